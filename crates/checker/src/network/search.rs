@@ -187,7 +187,9 @@ impl<'s> Search<'s> {
 
     /// An expander that knows which names may be exchanged.
     fn worker(&self) -> Expander<'s> {
-        self.expander().by_orbit(self.visited.mask(), self.symmetry)
+        let mut worker = self.expander().by_orbit(self.visited.mask(), self.symmetry);
+        worker.shortcuts = worker.new_shortcuts();
+        worker
     }
 
     /// Makes the first layer, and judges it.

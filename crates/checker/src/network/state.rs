@@ -21,10 +21,12 @@ pub(crate) struct State<'w> {
 }
 
 impl<'w> State<'w> {
+    #[inline]
     pub(crate) fn seats(self) -> &'w [u32] {
         &self.words[..self.n]
     }
 
+    #[inline]
     pub(crate) fn ledger(self) -> u32 {
         self.words[self.n]
     }
@@ -37,6 +39,7 @@ impl<'w> State<'w> {
         Spent::unpack(self.words[self.n + 2], self.words[self.n + 3])
     }
 
+    #[inline]
     pub(crate) fn messages(self) -> &'w [u32] {
         &self.words[self.n + HEAD..]
     }
@@ -314,7 +317,13 @@ pub(crate) fn compose(
             let info = tables.events[(event & !WEAK) as usize];
             (info.from, info.to)
         };
-        out[head..].sort_by_key(link);
+        // The messages that were there are in order, so that few have to move.
+        let messages = &mut out[head..];
+        for next in messages.len().saturating_sub(change.sends.len())..messages.len() {
+            let own = link(&messages[next]);
+            let place = messages[..next].partition_point(|other| link(other) <= own);
+            messages[place..=next].rotate_right(1);
+        }
     } else {
         out[head..].sort_unstable();
         if wires.any_number {

@@ -6,11 +6,13 @@ mod general;
 pub(crate) mod offers;
 mod plain;
 mod record;
+pub(crate) mod shortcuts;
 pub(crate) mod spies;
 
 use std::time::Instant;
 
 use self::offers::Sink;
+use self::shortcuts::Shortcuts;
 use super::model::compound::Locals;
 use super::model::print::Fingerprint;
 use super::model::step::{Kind, Step};
@@ -39,6 +41,8 @@ pub(crate) struct Expander<'s> {
     pub(crate) scope: &'s Scope,
     pub(crate) n: usize,
     pub(crate) base: Base,
+    /// The shortcuts of a worker of a breadth-first search, if it can have any.
+    pub(crate) shortcuts: Option<Box<Shortcuts>>,
     out: Vec<u32>,
     /// The messages that the step under way takes, by their places in order.
     pub(crate) gone: Vec<usize>,
@@ -108,6 +112,7 @@ impl<'s> Expander<'s> {
             scope,
             n,
             base,
+            shortcuts: None,
             out: Vec::new(),
             gone: Vec::new(),
             before: Vec::new(),

@@ -139,3 +139,31 @@ fn a_register_on_majorities_has_its_published_counts() {
     let found = search(&register::inquiry::<Abd>(&2, 2, false), 1);
     assert_eq!(counts(&found).0, 544);
 }
+
+/// A search with 128 bits takes every step in full, and one with 64 takes shortcuts where it can.
+fn is_the_same_without_shortcuts<P: Deceit>(mut inquiry: Inquiry<'_, P>) -> Findings {
+    let told = |found: &Findings| {
+        let explored = found.explored;
+        let runs: Vec<_> = found.broken.iter().map(|one| format!("{one:?}")).collect();
+        (explored.states, explored.transitions, explored.ends, found.cut_off, found.cited, runs)
+    };
+    let found = search(&inquiry, 1);
+    inquiry.wide = true;
+    assert_eq!(told(&found), told(&search(&inquiry, 1)));
+    found
+}
+
+#[test]
+fn shortcuts_give_the_same_successors_in_the_same_order() {
+    is_the_same_without_shortcuts(paxos::inquiry(&2));
+    is_the_same_without_shortcuts(register::inquiry::<Paxos>(&3, 1, false));
+    for timers in [None, Some(0), Some(2), Some(4)] {
+        let mut inquiry = two_phase::inquiry(4);
+        inquiry.scope.timers = timers;
+        is_the_same_without_shortcuts(inquiry);
+    }
+    // Nobody proposes anything, so that each decision breaks this: the way to it is retraced.
+    let mut inquiry = two_phase::inquiry(4);
+    inquiry.requirements = crate::models::named(&["agreement", "validity-proposed", "termination"]);
+    assert!(!is_the_same_without_shortcuts(inquiry).broken.is_empty());
+}

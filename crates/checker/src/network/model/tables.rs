@@ -28,7 +28,7 @@ pub(crate) struct Known {
     /// True if nobody crashes in it and no coin is tossed.
     pub(crate) plain: bool,
     /// The column of the ledgers after what it enters.
-    column: u32,
+    pub(crate) column: u32,
     /// True if it changes nothing.
     pub(crate) still: bool,
     /// The phases in which it was taken, as bits.
@@ -37,9 +37,6 @@ pub(crate) struct Known {
 
 /// The number of the landings that are found without a look into the map.
 const RECENT: usize = 1 << 13;
-
-/// The number of events for which a bit says whether a seat ignores them.
-const FILTERED: usize = 256;
 
 /// The number of ledgers that a column has at most.
 const COLUMN: usize = 1 << 14;
@@ -68,8 +65,6 @@ pub(crate) struct Tables<'s> {
     judged: FxHashMap<(u32, Case), u64>,
     /// For each ledger, the case that was judged last before the end of a run and at its end.
     verdicts: Vec<Option<(Case, u64)>>,
-    /// For each seat, which of the first events it is known to ignore, as bits.
-    ignored: Vec<[u64; FILTERED / 64]>,
     past: FxHashMap<u64, bool>,
 }
 
@@ -92,7 +87,6 @@ impl<'s> Tables<'s> {
             column_of: FxHashMap::default(),
             judged: FxHashMap::default(),
             verdicts: Vec::new(),
-            ignored: Vec::new(),
             past: FxHashMap::default(),
         };
         new.catch_up();
@@ -111,7 +105,6 @@ impl<'s> Tables<'s> {
         let new = source.seats(self.seats.len());
         self.traits.extend(new.iter().map(|info| info.traits()));
         self.seats.extend_from_slice(new);
-        self.ignored.resize(self.seats.len(), Default::default());
         self.events.extend_from_slice(source.events(self.events.len()));
     }
 
@@ -198,18 +191,7 @@ impl<'s> Tables<'s> {
         }
         let range = (from, self.known.len() as u32);
         self.landings.insert(key, range);
-        let is_ignored = |known: &Known| known.still && known.landing.cited == 0;
-        if let Some(bits) = self.ignored[seat as usize].get_mut(event as usize / 64) {
-            *bits |= u64::from(self.known[from as usize..].iter().all(is_ignored)) << (event % 64);
-        }
         range
-    }
-
-    /// The events that their receivers are known to ignore in these seats, as bits.
-    #[inline]
-    pub(crate) fn ignored(&self, seats: &[u32]) -> [u64; FILTERED / 64] {
-        let each = seats.iter().filter_map(|seat| self.ignored.get(*seat as usize));
-        each.fold(Default::default(), |all, one| std::array::from_fn(|at| all[at] | one[at]))
     }
 
     /// True if a message can change nothing in a seat or after it.
@@ -287,11 +269,16 @@ impl<'s> Tables<'s> {
     #[inline]
     pub(crate) fn enter_of(&mut self, ledger: u32, process: u16, known: usize) -> u32 {
         let Known { landing: Transition { entry, .. }, column, .. } = &self.known[known];
-        let (entry, column) = (*entry, *column as usize);
-        match self.columns[column].get(ledger as usize) {
-            Some(after) if *after != UNKNOWN => *after,
-            _ => self.enter_in(column, ledger, process, entry),
-        }
+        let (entry, column) = (*entry, *column);
+        let after = self.entered(column, ledger);
+        after.unwrap_or_else(|| self.enter_in(column as usize, ledger, process, entry))
+    }
+
+    /// The ledger after the entry of a column, if the column has it.
+    #[inline]
+    pub(crate) fn entered(&self, column: u32, ledger: u32) -> Option<u32> {
+        let after = self.columns[column as usize].get(ledger as usize);
+        after.copied().filter(|after| *after != UNKNOWN)
     }
 
     #[inline(never)]

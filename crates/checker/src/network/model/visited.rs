@@ -140,9 +140,31 @@ impl Shard {
     fn grow(&mut self, bytes: &AtomicU64) {
         let size = self.blocks.len() + self.blocks.len().div_ceil(5);
         let mut new = Self::new(size, !self.halves.is_empty());
-        self.for_each(|key, half| new.put(new.home(key), (key, half)));
+        if self.halves.is_empty() {
+            self.blocks.iter().for_each(|block| new.put_all(block));
+        } else {
+            self.for_each(|key, half| new.put(new.home(key), (key, half)));
+        }
         bytes.fetch_add(new.bytes() - self.bytes(), Ordering::Relaxed);
         *self = new;
+    }
+
+    /// Does what [`Shard::put`] does for each key of a block, without putting the keys together.
+    #[inline(always)]
+    fn put_all(&mut self, from: &Block) {
+        let (blocks, count) = (&mut self.blocks[..], usize::from(from.used).min(SLOTS));
+        for old in 0..count {
+            let mut at = ((u64::from(from.high[old]) * blocks.len() as u64) >> 32) as usize;
+            while usize::from(blocks[at].used) >= SLOTS {
+                at = if at + 1 == blocks.len() { 0 } else { at + 1 };
+            }
+            let (new, block) = (usize::from(blocks[at].used), &mut blocks[at]);
+            block.high[new] = from.high[old];
+            block.middle[new] = from.middle[old];
+            block.low[new] = from.low[old];
+            block.used += 1;
+        }
+        self.used += count;
     }
 
     #[inline(always)]

@@ -63,9 +63,7 @@ impl Search<'_> {
                 }
             }
             let (words, print) = chunk.get(place);
-            gather.parent = place as u32;
-            gather.successors = 0;
-            let expanded = expander.expand(words, print, &mut gather);
+            let expanded = gather.expand(expander, place as u32, (words, print));
             if self.lapsed.load(Ordering::Relaxed) {
                 break;
             }

@@ -11,8 +11,9 @@ use crate::network::model::step::Step;
 use crate::network::model::transition::Case;
 use crate::network::model::visited::Visited;
 use crate::network::state::{State, Wires};
-use crate::network::successors::Expander;
 use crate::network::successors::offers::{Offer, PlainStep, Sink, write};
+use crate::network::successors::shortcuts::{Found, Miss};
+use crate::network::successors::{Expanded, Expander};
 
 /// The number of successors that wait at most, and those of one more state.
 const BATCH: usize = 1 << 14;
@@ -52,7 +53,7 @@ pub(crate) struct Gather<'v> {
     size: usize,
     /// The latest successors, by their lowest bits. Its length is a power of two.
     recent: Vec<Fingerprint>,
-    pub(crate) parent: u32,
+    parent: u32,
     pub(crate) successors: u32,
     chunks: Vec<Chunk>,
     /// What is broken in new states: requirements, place among the chunks, place within.
@@ -122,6 +123,56 @@ impl<'v> Gather<'v> {
         self.waiting.len() >= BATCH
     }
 
+    /// Takes the successors of the state at a place of the chunk: by shortcuts, if it can.
+    #[inline]
+    pub(crate) fn expand(
+        &mut self,
+        expander: &mut Expander<'_>,
+        parent: u32,
+        (words, print): (&[u32], Fingerprint),
+    ) -> Expanded {
+        let state = State { words, n: expander.n };
+        (self.parent, self.successors) = (parent, 0);
+        let Some(shortcuts) = &mut expander.shortcuts else {
+            return expander.expand(words, print, self);
+        };
+        match shortcuts.expand(&expander.tables, (state, print as u64)) {
+            Ok(successors) => {
+                self.take_found(state, successors.found);
+                self.successors = successors.count.into();
+                successors.expanded
+            }
+            Err(miss) => {
+                let expanded = expander.expand(words, print, self);
+                if let (Miss::Unknown, Some(shortcuts)) = (miss, &mut expander.shortcuts) {
+                    shortcuts.learn(&mut expander.tables, state);
+                }
+                expanded
+            }
+        }
+    }
+
+    /// Takes successors that shortcuts gave. Their rules have been cited before.
+    #[inline]
+    fn take_found(&mut self, state: State<'_>, found: &[Found]) {
+        let (lost, before) = (u32::from(!state.messages().is_empty()), state.ledger());
+        let case = Case { down: 0, traitors: 0, settled: false, lost };
+        let (parent, end) = (self.parent, self.numbers.len() as u32);
+        let last = self.recent.len() - 1;
+        for &Found { print, known, ledger, process, successor } in found {
+            let print = Fingerprint::from(print);
+            if std::mem::replace(&mut self.recent[print as usize & last], print) == print {
+                continue;
+            }
+            if ledger != before {
+                self.judged.push((self.waiting.len() as u32, ledger, case));
+            }
+            let (plain, successor) = (Some(Plain { ledger, process, known }), successor.into());
+            self.orbits.push(print);
+            self.waiting.push(Waiting { print, parent, successor, plain, end });
+        }
+    }
+
     #[inline]
     fn wait(&mut self, offer: &Offer<'_>, plain: Option<Plain>) {
         if let Some((ledger, case)) = offer.judged {
@@ -181,8 +232,6 @@ impl<'v> Gather<'v> {
 }
 
 impl Sink for Gather<'_> {
-    const WANTS_STILL: bool = false;
-
     #[inline]
     fn stay(&mut self, _: Step, cited: u64) {
         self.successors += 1;

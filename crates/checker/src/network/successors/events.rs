@@ -28,35 +28,8 @@ impl Expander<'_> {
         owed
     }
 
-    /// Lets each message arrive, where all processes are up and messages stay on their way.
-    #[inline(never)]
-    fn deliver_each(&mut self, state: State<'_>, sink: &mut impl Sink) {
-        let ignored = self.tables.ignored(state.seats());
-        let mut before = u32::MAX;
-        for events in state.messages().chunks(64) {
-            // Most messages are old, and ignored. They are sorted out without a branch.
-            let mut idle = u64::MAX;
-            for event in events.iter().rev() {
-                let bits = ignored.get((event & !WEAK) as usize / 64).unwrap_or(&0);
-                idle = idle << 1 | bits >> (event % 64) & 1;
-            }
-            for event in members(!idle).map(|place| events[place] & !WEAK) {
-                if std::mem::replace(&mut before, event) != event {
-                    let to = self.tables.event(event).to;
-                    self.lands(state, to, Kind::Deliver, event, sink);
-                }
-            }
-        }
-    }
-
     /// Lets messages arrive; true if one must.
-    fn messages<S: Sink>(&mut self, state: State<'_>, sink: &mut S) -> bool {
-        let is_set = self.base.plain && self.base.wires.any_number;
-        let may_fail = self.scope.flips > 0 || self.base.crash.0;
-        if is_set && !(may_fail || self.scope.selective || S::WANTS_STILL) {
-            self.deliver_each(state, sink);
-            return false;
-        }
+    fn messages(&mut self, state: State<'_>, sink: &mut impl Sink) -> bool {
         let mut owed = false;
         let mut before = u32::MAX;
         let mut link = None;

@@ -21,9 +21,6 @@ pub(crate) struct Offer<'a> {
 
 /// Whoever takes successors.
 pub(crate) trait Sink {
-    /// False if [`Sink::still`] need not be called.
-    const WANTS_STILL: bool = true;
-
     /// Takes one; `write` puts it into words.
     fn offer(&mut self, offer: &Offer<'_>, write: &mut dyn FnMut(&mut Vec<u32>));
 
