@@ -77,6 +77,8 @@ pub struct Recording {
     pub others: u32,
     /// What a reader should know of the text that is not plain from the events, a sentence each.
     pub notes: Vec<String>,
+    /// The first line between two events at which somebody has left lines out.
+    pub gap: Option<u32>,
 }
 
 /// The reason why a text is not a history.

@@ -32,6 +32,31 @@ pub(crate) fn early(history: &History) -> Option<BTreeMap<Option<&Value>, (&Valu
     (!early.is_empty()).then_some(early)
 }
 
+/// The first value that a compare-and-set without an answer expects and nobody ever writes, and its
+/// line. It may have been there at first.
+pub(crate) fn expected(history: &History) -> Option<(&Value, u32)> {
+    let all = history.operations.iter().chain(&history.failed);
+    let written: BTreeSet<&Value> = all.filter_map(|one| one.call.written()).collect();
+    let open = history.operations.iter().filter(|one| one.returned.is_none());
+    let mut expected = open.filter_map(|one| Some((one.call.swapped()?.0, one.line)));
+    expected.find(|(value, _)| **value != Value::Nil && !written.contains(value))
+}
+
+/// True if a versioned register was read with a value that only failed operations had written.
+pub(crate) fn finds_failed_write(history: &History) -> bool {
+    fn written(one: &Operation) -> Option<(Option<&Value>, &Value)> {
+        let value = one.call.input.as_list()?.get(1).filter(|_| !one.call.is_read())?;
+        let new = value.as_list().filter(|_| one.call.name == "cas").and_then(<[Value]>::last);
+        Some((one.key.as_ref(), new.unwrap_or(value)))
+    }
+    let mut failed: BTreeSet<_> = history.failed.iter().filter_map(written).collect();
+    history.operations.iter().filter_map(written).for_each(|value| _ = failed.remove(&value));
+    history.operations.iter().filter(|one| one.call.is_read()).any(|one| {
+        let value = one.call.output.as_ref().and_then(|output| output.as_list()?.get(1));
+        value.is_some_and(|value| failed.contains(&(one.key.as_ref(), value)))
+    })
+}
+
 /// The reason why a history could not have been violated by any answer.
 pub(crate) fn no_evidence(history: &History) -> Option<String> {
     let (known, failed) = (&history.operations, history.failed.len());
@@ -67,6 +92,12 @@ pub(crate) fn thin(history: &History) -> Vec<String> {
     let failed = history.failed.len();
     if failed > all.len() {
         notes.push(format!("{failed} of {} operations failed", failed + all.len()));
+    }
+    let tells = |one: &Operation| matches!(one.call.output, Some(Value::Int(_)));
+    let is_sum = |one: &Operation| one.call.output.as_ref() != Some(&one.call.input);
+    let is_added = |one: &Operation| history.object == Object::Counter && one.call.name == "add";
+    if all.iter().any(|one| is_added(one) && tells(one) && is_sum(one)) {
+        notes.push("the numbers that additions were answered with are not checked".into());
     }
     let clients: BTreeSet<&Value> =
         all.iter().chain(&history.failed).map(|one| &one.process).collect();

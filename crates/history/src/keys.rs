@@ -27,7 +27,9 @@ impl Keyed {
             value => pair(value),
         };
         // Only a question shows that the second part is the value: the first is there already.
-        let tells = |one: &Operation| swaps(one) || is_question(&one.call.input);
+        let tells = |one: &Operation| {
+            swaps(one) || is_question(&one.call.input) || asks_version(&one.call.input)
+        };
         let keyed = all().any(tells)
             && all().all(|one| {
                 let answer = one.call.output.as_ref();
@@ -72,6 +74,12 @@ fn is_question(value: &Value) -> bool {
     }
 }
 
+/// True if it is a pair of a key and a value whose version is not known yet: `[k [nil 5]]`.
+fn asks_version(value: &Value) -> bool {
+    let inner = value.as_list().and_then(|parts| parts.get(1)?.as_list());
+    matches!(inner, Some([Value::Nil, _]))
+}
+
 fn take_key(value: &mut Value) -> Option<Value> {
     let Value::List(parts) = value else { return None };
     if parts.len() < 2 {
@@ -109,14 +117,16 @@ pub(crate) fn versioned(history: &History, keyed: Keyed) -> bool {
     let all = || history.operations.iter().chain(&history.failed);
     let version = |value: &Value| match keyed.value(value) {
         Value::List(parts) if parts.len() == 2 => Some(parts[0].clone()),
+        Value::Nil => Some(Value::Nil),
         _ => None,
     };
-    let asked = all().all(|one| version(&one.call.input) == Some(Value::Nil));
+    let asked = all().all(|one| version(&one.call.input) == Some(Value::Nil))
+        && all().any(|one| *keyed.value(&one.call.input) != Value::Nil);
     let told = |one: &Operation| match one.call.output.as_ref().map(version) {
         Some(Some(Value::Int(_) | Value::Nil)) | None => true,
         Some(_) => false,
     };
-    all().next().is_some() && asked && all().all(told)
+    asked && all().all(told)
 }
 
 /// The fencing token that whoever acquired a lock was given.
@@ -231,7 +241,8 @@ pub(crate) fn found(object: Object, operation: &Operation) -> Vec<(Option<&Value
         (Object::Registers, _) => reads(output),
         _ => Vec::new(),
     };
-    found.retain(|(_, value)| !matches!(value, Value::Nil) && value.as_name() != Some(""));
+    let is_missing = |value: &Value| object == Object::Kv && value.as_name() == Some("");
+    found.retain(|(_, value)| **value != Value::Nil && !is_missing(value));
     found
 }
 

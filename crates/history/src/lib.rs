@@ -40,6 +40,7 @@ mod read;
 mod reason;
 mod recognise;
 mod search;
+mod spelling;
 pub mod transactions;
 mod value;
 
@@ -52,6 +53,6 @@ pub use levels::{Assessment, Consistency, judge_at};
 pub use model::Model;
 pub use object::{Initial, Object};
 pub use question::{Answer, Doubt, Promise, Question};
-pub use read::{Format, etcd_operations, recording};
+pub use read::{Format, etcd_operations, memory_for, recording};
 pub use search::{Limits, Outcome, Span, Specification, Spent, Stuck, search};
 pub use value::Value;

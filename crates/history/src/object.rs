@@ -180,10 +180,10 @@ impl Object {
 
 /// A name as it is compared: without its namespace, in small letters, and without signs.
 pub(crate) fn plain(name: &str) -> Cow<'_, str> {
-    let name = name.rsplit('/').next().unwrap_or(name);
     if name.bytes().all(|byte| byte.is_ascii_lowercase()) {
         return Cow::Borrowed(name);
     }
+    let name = name.rsplit('/').next().unwrap_or(name);
     name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 

@@ -2,7 +2,7 @@
 //! held at first, and whether anything happened at all.
 
 use crate::event::BadHistory;
-use crate::evidence::{early, no_evidence, thin};
+use crate::evidence::{early, expected, finds_failed_write, no_evidence, thin};
 use crate::history::History;
 use crate::judge::{Judgement, Verdict, judge_with};
 use crate::levels::{Consistency, judge_at};
@@ -218,6 +218,11 @@ impl Question {
             let other = judge(&first.initial())?;
             if is_violated(&other) {
                 findings = other;
+                answer.notes.push(format!(
+                    "the value that line {} read had not been written: it is taken for the initial \
+                     value",
+                    first.line
+                ));
             } else {
                 answer.doubt = Some(first.doubt());
                 return Ok(());
@@ -254,12 +259,32 @@ impl Question {
                 }
                 Some(Doubt::Permits(enough))
             }
-            Object::Lock if !self.is_named => {
+            Object::Lock | Object::FencedLock if !self.is_named => {
                 let other = History { object: Object::ReentrantLock, ..history.clone() };
                 holds(&other, &|_| Initial::Usual).then_some(Doubt::Object(Object::ReentrantLock))
             }
+            Object::Versioned => {
+                let may_be_older = !finds_failed_write(history);
+                (may_be_older && holds(history, &|_| Initial::Unknown)).then(|| {
+                    Doubt::Undecided(
+                        "there is an order only if the register had been written before the \
+                         history began; if it had, add --initial unknown, and if not, --initial nil"
+                            .into(),
+                    )
+                })
+            }
             _ => {
-                let early = early(history)?;
+                let Some(early) = early(history) else {
+                    let (value, line) = expected(history)?;
+                    let holds = holds(history, &|_| Initial::Value(value.clone()));
+                    return holds.then(|| {
+                        Doubt::Undecided(format!(
+                            "the operation of line {line} expects {value}, which nobody wrote; if \
+                             that was there at first, give it with --initial, and if not, add \
+                             --initial nil"
+                        ))
+                    });
+                };
                 let first = First::of(history)?;
                 let initial = |key: Option<&Value>| match early.get(&key) {
                     Some((value, _)) => Initial::Value((*value).clone()),

@@ -7,6 +7,7 @@ use crate::history::{History, Operation};
 use crate::judge::{Shows, Witness};
 use crate::keys::{found, left};
 use crate::object::Object;
+use crate::value::Value;
 
 impl Witness {
     /// The reason why no order explains the history: a sentence without its full stop.
@@ -19,6 +20,7 @@ impl Witness {
             .chain(broke)
             .find_map(|one| about.unwritten(one))
             .or_else(|| about.counts(broke?))
+            .or_else(|| about.misplaced())
             .or_else(|| about.states(broke?))
             .unwrap_or_else(|| "no order of the operations explains all answers".into())
     }
@@ -97,18 +99,60 @@ impl Reason<'_> {
         let line = broke.line;
         if acquired > to_release + 1 {
             return Some(format!(
-                "with line {line}, {what} was acquired {}, but only {} asked to release it",
+                "with line {line}, {what} was acquired {}, but {}",
                 times(acquired),
-                clients(to_release),
+                requests(to_release, "release"),
             ));
         }
         (released > to_acquire).then(|| {
             format!(
-                "with line {line}, {what} was released {}, but only {} asked to acquire it",
+                "with line {line}, {what} was released {}, but {}",
                 times(released),
-                clients(to_acquire),
+                requests(to_acquire, "acquire"),
             )
         })
+    }
+
+    /// An element of a set or a queue is missing, or comes out of its turn.
+    fn misplaced(&self) -> Option<String> {
+        let (all, object) = (&self.history.operations, self.history.object);
+        let shown = || self.witness.operations.iter().filter_map(|at| all.get(*at));
+        let is = |one: &Operation, name: &str| self.same_key(&one) && one.call.name == name;
+        let before = |one: &Operation, other: &Operation| {
+            one.returned.is_some_and(|place| place < other.invoked)
+        };
+        // Nobody can have taken the element out by the end of that operation.
+        let stays = |put: &Operation, until: &Operation| {
+            let takes = |one: &Operation| {
+                is(one, "remove") && one.call.input == put.call.input
+                    || is(one, "dequeue") && one.gave(&put.call.input)
+            };
+            !all.iter().any(|one| takes(one) && !before(until, one))
+        };
+        let explain = |put: &Operation, one: &Operation| {
+            let (value, line) = (short(&put.call.input), put.line);
+            let found = one.call.output.as_ref()?;
+            let is_other = |other: &Operation| is(other, "enqueue") && other.call.input == *found;
+            let what = match (object, found) {
+                (Object::Set, Value::List(all) | Value::Set(all)) if is(one, "read") => (!all
+                    .contains(&put.call.input))
+                .then(|| format!("{value} is missing, though it was added in line {line}")),
+                (Object::Queue | Object::Bag, Value::Nil) if is(one, "dequeue") => {
+                    Some(format!("it found nothing, but {value} of line {line} was still there"))
+                }
+                (Object::Queue, _) if is(one, "dequeue") => {
+                    let mut others = all.iter().filter(|other| is_other(other));
+                    others.all(|other| before(put, other)).then(|| {
+                        format!("{value} of line {line} was put in earlier, and was still there")
+                    })
+                }
+                _ => None,
+            };
+            let what = what.filter(|_| before(put, one) && stays(put, one))?;
+            Some(format!("line {} (process {}): {what}", one.line, one.process))
+        };
+        let mut puts = shown().filter(|put| is(put, "add") || is(put, "enqueue"));
+        puts.find_map(|put| shown().find_map(|one| explain(put, one)))
     }
 
     /// The states that the object could have when the answer came.
@@ -156,10 +200,10 @@ fn times(count: usize) -> String {
     if count == 1 { "once".into() } else { format!("{count} times") }
 }
 
-fn clients(count: usize) -> String {
+fn requests(count: usize, verb: &str) -> String {
     match count {
-        0 => "nobody".into(),
-        1 => "one request".into(),
-        _ => format!("{count} requests"),
+        0 => format!("nobody asked to {verb} it"),
+        1 => format!("only one request asked to {verb} it"),
+        _ => format!("only {count} requests asked to {verb} it"),
     }
 }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use crate::brief::brief;
 use crate::event::{BadHistory, Recording};
-use crate::history::{Call, History, Operation, Paired, pair};
+use crate::history::{History, Operation, Paired, pair};
 use crate::keys;
 use crate::object::{Object, plain};
 use crate::value::Value;
@@ -27,6 +27,9 @@ impl History {
     fn read(recording: Recording, object: Option<Object>) -> Result<Self, BadHistory> {
         let Paired { operations, failed } = pair(recording.events)?;
         let mut history = Self { object: Object::Register, operations, failed };
+        if matches!(object, None | Some(Object::Registers | Object::Lists)) {
+            history.spell_steps();
+        }
         history.object = match object {
             Some(object) => object,
             None => recognise(&history)?,
@@ -39,17 +42,21 @@ impl History {
 /// The longest sentence on a mistake, in characters.
 const SENTENCE_MAX: usize = 200;
 
+/// The number of names of operations that are looked at. No object has more.
+const NAMES_MAX: usize = 64;
+
 /// Finds the object that the operations speak of.
 fn recognise(history: &History) -> Result<Object, BadHistory> {
     let operations = || history.operations.iter().chain(&history.failed);
     let mut names: Vec<&str> = Vec::new();
     for operation in operations() {
-        if !names.contains(&&*operation.call.name) {
+        if names.len() < NAMES_MAX && !names.contains(&&*operation.call.name) {
             names.push(&operation.call.name);
         }
     }
-    let steps = || operations().all(|one| keys::steps(&one.call.input).is_some());
-    if operations().next().is_some() && steps() {
+    let has_steps = |one: &Operation| keys::steps(&one.call.input).is_some();
+    let is_empty = |one: &Operation| one.call.input.as_list().is_some_and(<[Value]>::is_empty);
+    if operations().all(|one| has_steps(one) || is_empty(one)) && operations().any(has_steps) {
         let appends = operations().any(|one| {
             keys::steps(&one.call.input).is_some_and(|all| all.iter().any(keys::appends))
         });
@@ -202,42 +209,17 @@ impl History {
         }
         let grows = self.operations.iter().any(|one| one.call.name == "append");
         self.operations.iter().try_for_each(|one| keys::check(object, grows, one))?;
-        self.refuse_swaps();
-        self.expand_drains();
-        Ok(())
-    }
-
-    /// A compare-and-set that was answered with false did not take effect.
-    fn refuse_swaps(&mut self) {
-        let refused = |one: &mut Operation| {
-            one.call.name == "cas" && one.call.output == Some(Value::Bool(false))
-        };
-        self.failed.extend(self.operations.extract_if(.., refused));
-    }
-
-    /// A drain takes out one element after the other, until there is none.
-    fn expand_drains(&mut self) {
-        if !self.operations.iter().any(|one| one.call.name == "drain") {
-            return;
+        self.spell_refusals();
+        match object {
+            Object::Queue | Object::Bag | Object::Stack => {
+                self.spell_empty();
+                self.spell_drains();
+            }
+            Object::Lock | Object::OwnedLock | Object::ReentrantLock | Object::FencedLock => {
+                self.spell_lock_names();
+            }
+            _ => {}
         }
-        let puts = self.operations.iter().filter(|one| one.call.name == "enqueue").count();
-        let expand = |one: Operation| {
-            let parts = match (&*one.call.name, &one.call.output) {
-                ("drain", Some(Value::List(parts) | Value::Set(parts))) => {
-                    parts.iter().cloned().map(Some).collect()
-                }
-                ("drain", Some(_)) => Vec::new(),
-                // It may have taken out anything.
-                ("drain", None) => vec![None; puts],
-                _ => return vec![one],
-            };
-            let take = |output| Operation {
-                call: Call { output, ..Call::new("dequeue", Value::Nil) },
-                ..one.clone()
-            };
-            parts.into_iter().map(take).collect::<Vec<_>>()
-        };
-        let all = std::mem::take(&mut self.operations);
-        self.operations = all.into_iter().flat_map(expand).collect();
+        Ok(())
     }
 }

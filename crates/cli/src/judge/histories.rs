@@ -17,6 +17,7 @@ use super::args::JudgeArgs;
 use super::clients::picture;
 use super::recordings::{Read, recordings};
 use crate::failure::{Failure, exit};
+use crate::input::args::Format as Output;
 use crate::input::reading::{read_bytes, read_time};
 use crate::report::files::{Beginning, beginning};
 use crate::report::{Verdict, painted};
@@ -69,17 +70,29 @@ pub(crate) fn judge(args: &JudgeArgs) -> Result<Judged, Failure> {
     let mut files = Vec::new();
     for read in recordings(args)? {
         let started = Instant::now();
-        let Read { file, recording } = read;
+        let Read { file, recording, bytes } = read;
         let bad = |bad: BadHistory| Failure::file(format!("{file}:{bad}"));
-        let notes = recording.notes.clone();
+        let (notes, gap) = (recording.notes.clone(), recording.gap);
         let history = History::new(recording, args.model).map_err(bad)?;
+        let limits = limits(args, started)?;
         let question = Question {
             initial: initial(args, &history)?,
             promise: args.consistency,
             is_named: args.model.is_some(),
-            limits: limits(args, started)?,
+            limits: Limits {
+                // A list that grows has its old and its new room for a moment.
+                bytes: limits.bytes.saturating_sub(bytes as usize) / 2,
+                shrinks: !args.quiet || args.format != Output::Text || args.svg.is_some(),
+                ..limits
+            },
         };
         let mut answer = question.ask(&history).map_err(bad)?;
+        if let Some(line) = gap.filter(|_| answer.is_violated()) {
+            answer.doubt = Some(Doubt::Undecided(format!(
+                "no order explains it, but events are left out at line {line}, and these may \
+                 explain it; if none are, remove that line"
+            )));
+        }
         answer.notes.splice(..0, notes);
         let level = level(args.consistency, &history);
         let mut one = One { file, history, level, answer, orders: Vec::new(), seconds: 0.0 };

@@ -175,3 +175,16 @@ fn a_history_in_a_pipe_is_judged_from_its_first_line() {
         assert_eq!(child.wait().expect("it ends").code(), Some(10), "{name}");
     }
 }
+
+#[test]
+fn a_history_that_does_not_fit_into_the_memory_is_not_read() {
+    let file = crate::program::folder("large-history").join("long.log");
+    let text = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read 1\n";
+    std::fs::write(&file, text.repeat(20_000)).expect("it can be written");
+    let judge = |memory| {
+        crate::program::words(&["judge", &file.display().to_string(), "-q", "--memory", memory])
+    };
+    let said = judge("10M");
+    assert!(said.code == 20 && said.err.contains("--memory"), "{said:?}");
+    assert_eq!(judge("200M").code, 0);
+}

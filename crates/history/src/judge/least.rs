@@ -36,6 +36,9 @@ pub(super) fn least(
     pins: Option<Vec<u32>>,
     work: &mut Work,
 ) -> (Vec<usize>, Shows) {
+    if !work.limits.shrinks {
+        return (origins(part, broke.as_slice()), Shows::Latest);
+    }
     let all: Vec<u32> = (0..part.count()).collect();
     let end = work.configurations + TRIES_MAX;
     let mut tries = Shrinking { part, work, sure: true, end };

@@ -262,8 +262,8 @@ impl OneKey {
     fn judge(&mut self, part: &dyn Part) -> Came {
         let pins = match part.fast() {
             Fast::Holds => return Came::Holds,
-            Fast::Violated(pins) => Some(pins),
-            Fast::Shown(pins) => return Came::Violated(shown(part, pins)),
+            Fast::Violated(pins) if self.share.shrinks => Some(pins),
+            Fast::Violated(pins) | Fast::Shown(pins) => return Came::Violated(shown(part, pins)),
             Fast::Unfit => None,
         };
         self.searched = pins.is_none();

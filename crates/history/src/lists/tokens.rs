@@ -52,9 +52,9 @@ struct Tokens {
     /// True if strings are lists.
     grows: bool,
     letters: bool,
-    /// By length, so that pieces are found.
     pieces: Map<String, u32>,
-    longest: usize,
+    /// The lengths that pieces have, in bytes, each once.
+    lengths: Vec<usize>,
 }
 
 impl Tokens {
@@ -82,7 +82,9 @@ impl Tokens {
         pieces.dedup();
         pieces.retain(|piece| !piece.is_empty());
         self.letters = pieces.windows(2).any(|two| two[1].starts_with(two[0]));
-        self.longest = pieces.iter().map(|piece| piece.len()).max().unwrap_or(0);
+        self.lengths = pieces.iter().map(|piece| piece.len()).collect();
+        self.lengths.sort_unstable();
+        self.lengths.dedup();
         for piece in pieces {
             let number = self.number(&Value::Text(piece.into()));
             self.pieces.insert(piece.into(), number);
@@ -104,10 +106,8 @@ impl Tokens {
     fn split(&mut self, mut text: &str, out: &mut Vec<u32>) {
         while !text.is_empty() {
             if !self.letters {
-                let ends =
-                    (1..=self.longest.min(text.len())).filter(|at| text.is_char_boundary(*at));
-                let mut pieces = ends.filter_map(|at| Some((at, *self.pieces.get(&text[..at])?)));
-                if let Some((at, number)) = pieces.next() {
+                let piece = |at: &usize| Some((*at, *self.pieces.get(text.get(..*at)?)?));
+                if let Some((at, number)) = self.lengths.iter().find_map(piece) {
                     out.push(number);
                     text = &text[at..];
                     continue;
@@ -139,7 +139,7 @@ impl<'h> Subject<'h> {
             grows: false,
             letters: false,
             pieces: Map::default(),
-            longest: 0,
+            lengths: Vec::new(),
         };
         tokens.pieces(&plain);
         let mut subject = Self { letters: tokens.letters, ..Self::default() };

@@ -201,6 +201,8 @@ pub(crate) struct Contents<'m> {
 
 /// The number of operations from which on a search would hold too many states.
 const MANY: usize = 1000;
+/// The same for a set, whose additions can be left out in any combination.
+const MANY_OF_SET: usize = 24;
 
 /// The most configurations that are looked at for one element of a set.
 const LOOKED_MAX: u64 = 100_000;
@@ -305,10 +307,11 @@ impl Part for Contents<'_> {
             Order::Any => self.lives(lives::Next::Any),
             Order::Named => self.grown().or_else(|| self.each()),
         };
+        let many = if self.part.model.order == Order::Named { MANY_OF_SET } else { MANY };
         match found {
             None => Fast::Unfit,
             Some(Ok(())) => Fast::Holds,
-            Some(Err(pins)) if self.all.len() > MANY => Fast::Shown(pins),
+            Some(Err(pins)) if self.all.len() > many => Fast::Shown(pins),
             Some(Err(pins)) => Fast::Violated(pins),
         }
     }

@@ -23,7 +23,9 @@ pub(crate) struct Version {
 impl Versioned {
     pub(crate) fn new(initial: &Initial) -> Self {
         let start = match initial {
-            Initial::Usual => Version { number: Some(0), value: Some(Value::Nil) },
+            Initial::Usual | Initial::Value(Value::Nil) => {
+                Version { number: Some(0), value: Some(Value::Nil) }
+            }
             Initial::Value(value) => Version { number: None, value: Some(value.clone()) },
             Initial::Unknown => Version { number: None, value: None },
         };
@@ -43,6 +45,7 @@ impl Model for Versioned {
         let said = call.output.as_ref().unwrap_or(&call.input);
         let (number, value) = match said {
             Value::List(two) if two.len() == 2 => (two[0].as_int(), &two[1]),
+            Value::Nil if call.is_read() => (None, said),
             // An answer without a value: what was asked for counts.
             _ => match &call.input {
                 Value::List(two) if two.len() == 2 => (None, &two[1]),
@@ -123,7 +126,7 @@ impl Model for Registers {
         let call = &operation.call;
         let said = call.output.as_ref().filter(|output| **output != Value::Nil);
         let mut held = held.clone();
-        for one in steps(said.unwrap_or(&call.input))? {
+        for one in said.unwrap_or(&call.input).as_list()? {
             let (is_write, key, value) = step(one)?;
             if appends(one) {
                 let list = held.entry(key.clone()).or_insert_with(|| Value::List(Vec::new()));

@@ -110,11 +110,21 @@ impl<'t> Reader<'t> {
         }
     }
 
+    #[inline(always)]
     fn skip_at(&mut self, depth: usize) -> Result<usize, Mistake> {
-        let is_plain = |byte: u8| byte.is_ascii_graphic() && !matches!(byte, b',' | b';' | b'#');
-        if self.peek().is_some_and(is_plain) {
-            return Ok(self.at);
+        while let Some(byte) = self.peek() {
+            match byte {
+                b' ' | b',' | b'\n' => self.at += 1,
+                b';' | b'#' | ..b'!' | b'\x7f'.. => return self.skip_any(depth),
+                _ => break,
+            }
         }
+        Ok(self.at)
+    }
+
+    /// Passes white space of any kind, comments, and what `#_` leaves out.
+    #[inline(never)]
+    fn skip_any(&mut self, depth: usize) -> Result<usize, Mistake> {
         loop {
             self.skip_blank();
             let rest = &self.text.as_bytes()[self.at..];
@@ -181,6 +191,9 @@ impl<'t> Reader<'t> {
             parts.sort_unstable();
             return Ok(Value::Set(parts));
         }
+        if self.peek() == Some(b'"') {
+            return self.pattern(at);
+        }
         let tag = self.word();
         if tag.is_empty() {
             return Err(Mistake::new(at, "after # comes a tag or a set"));
@@ -190,6 +203,19 @@ impl<'t> Reader<'t> {
             return Ok(Value::Word(self.text[at..self.at].into()));
         }
         Ok(Value::Tagged(tag.into(), Box::new(self.form(depth + 1)?)))
+    }
+
+    /// A regular expression, as Clojure prints it: `#"a\d"`.
+    fn pattern(&mut self, at: usize) -> Result<Value, Mistake> {
+        let mut is_escaped = false;
+        let closes = |byte: u8| {
+            let closes = byte == b'"' && !is_escaped;
+            is_escaped = byte == b'\\' && !is_escaped;
+            closes
+        };
+        let length = self.text[self.at + 1..].bytes().position(closes);
+        self.at += 2 + length.ok_or_else(|| Mistake::new(at, "the string is never closed"))?;
+        Ok(Value::Word(self.text[at..self.at].into()))
     }
 
     fn many(&mut self, close: u8, depth: usize) -> Result<Vec<Value>, Mistake> {

@@ -30,6 +30,10 @@ struct Log<'t> {
     map: Option<Mistake>,
     /// The first line that has other words, and how many there are.
     passed: (u32, u32),
+    /// The offset of a line with which another test begins.
+    second_run: Option<usize>,
+    /// The first line of dots after an event.
+    gap: Option<u32>,
 }
 
 /// The mistakes of a line that ends too early.
@@ -56,6 +60,8 @@ pub(super) fn read(text: &str) -> Result<Recording, BadHistory> {
         odd: None,
         map: None,
         passed: (0, 0),
+        second_run: None,
+        gap: None,
     };
     let read = log.read();
     // In a program's log many things begin with a number, and in a text without events too.
@@ -199,6 +205,13 @@ impl Log<'_> {
         if first.is_empty() || first.starts_with([';', '#']) {
             return Ok(());
         }
+        if !self.recording.events.is_empty() {
+            if line.contains("jepsen.core") && line.contains("Running test") {
+                self.second_run.get_or_insert(start);
+            } else if ["...", "[...]", "(...)", "\u{2026}"].contains(&first.trim_end()) {
+                self.gap.get_or_insert(self.line);
+            }
+        }
         unknown_type(self.text, start, end)?;
         let odd = oddity(line, start);
         let few = 2;
@@ -253,6 +266,11 @@ impl Log<'_> {
             self.recording.others += 1;
             return Ok(());
         }
+        if let Some(at) = self.second_run {
+            let what = "another test begins here: cut the log, and judge each test by itself";
+            return Err(Mistake::new(at, what));
+        }
+        self.recording.gap = self.gap;
         let line = self.line;
         let process = word(process);
         let read = self.operation(mark.kind, end).and_then(|parts| {

@@ -13,4 +13,4 @@ mod recording;
 mod time;
 
 pub use self::etcd::etcd_operations;
-pub use self::recording::{Format, recording};
+pub use self::recording::{Format, memory_for, recording};

@@ -87,7 +87,7 @@ impl Unordered {
             let ends = self.ends_of_events()?;
             self.events = scheduled(self.events, ends, &mut notes);
         }
-        Ok(Recording { events: self.events, others: self.others, notes })
+        Ok(Recording { events: self.events, others: self.others, notes, gap: None })
     }
 
     fn sort_by_index(&mut self) -> Result<(), BadHistory> {

@@ -81,6 +81,27 @@ pub fn recording(text: &str, format: Option<Format>) -> Result<Recording, BadHis
     Ok(recording)
 }
 
+/// The bytes of memory that a line takes, with as many words as an event has, and each further
+/// word.
+const LINE_BYTES: u64 = 400;
+const LINE_WORDS: u64 = 16;
+const WORD_BYTES: u64 = 72;
+
+/// An estimate of the memory that it takes to read a history and prepare its search, in bytes. It
+/// is 0 for a text of less than a megabyte.
+#[must_use]
+pub fn memory_for(text: &str) -> u64 {
+    if text.len() < 1 << 20 {
+        return 0;
+    }
+    let lines = memchr::memchr_iter(b'\n', text.as_bytes()).count() as u64;
+    let ends_word = |byte: &u8| u8::from(matches!(byte, b' ' | b',' | b'[' | b'{'));
+    let in_part = |part: &[u8]| u64::from(part.iter().map(ends_word).fold(0, u8::wrapping_add));
+    let words: u64 = text.as_bytes().chunks(128).map(in_part).sum();
+    let more = words.saturating_sub(LINE_WORDS * lines);
+    2 * text.len() as u64 + LINE_BYTES * lines + WORD_BYTES * more
+}
+
 fn bad(line: u32, what: String) -> BadHistory {
     BadHistory { line, column: None, what }
 }
@@ -99,6 +120,7 @@ fn mixed(text: &str, found: Format, wrong: BadHistory) -> BadHistory {
     let Some(line) = text.lines().nth(wrong.line.saturating_sub(1) as usize) else { return wrong };
     let line = line.trim_start();
     let (here, is_other) = match line.as_bytes().first() {
+        Some(b'{') if line.trim_end().len() == 1 => return wrong,
         Some(b'{') if is_json(line) => ("JSON", found == Format::Edn),
         Some(b'{') => ("EDN", found == Format::Json),
         _ => ("a line of a log", found != Format::JepsenLog && lines::has_event(line)),

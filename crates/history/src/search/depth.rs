@@ -15,6 +15,8 @@ use super::specification::{
 
 /// How often the limits are looked at, in configurations.
 const LOOK_EVERY: u64 = 64;
+/// The number of concurrent operations from which on they are looked at in each configuration.
+const WIDE: usize = 1000;
 
 /// Searches an order, and gives it.
 pub(crate) fn in_depth(
@@ -84,7 +86,7 @@ impl<'s> Search<'s> {
                 return Outcome::Linearizable(self.order());
             }
             self.looked += 1;
-            if self.looked % LOOK_EVERY == 1
+            if (self.looked % LOOK_EVERY == 1 || self.near.len() > WIDE)
                 && let Some(spent) = self.spent(limits)
             {
                 return Outcome::Stopped(spent);

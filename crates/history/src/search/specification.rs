@@ -70,12 +70,20 @@ pub struct Limits {
     /// The configurations that are looked at in depth for each operation, before all are followed
     /// through time.
     pub early: u64,
+    /// True if the fewest operations that show a violation are looked for. If not, a witness may
+    /// have only the operation at which the history broke.
+    pub shrinks: bool,
 }
 
 impl Limits {
     /// Without end.
-    pub const NONE: Self =
-        Self { deadline: None, bytes: usize::MAX, configurations: u64::MAX, early: 10 };
+    pub const NONE: Self = Self {
+        deadline: None,
+        bytes: usize::MAX,
+        configurations: u64::MAX,
+        early: 10,
+        shrinks: true,
+    };
 }
 
 /// The limit that was reached.

@@ -13,6 +13,7 @@ mod random;
 mod recorded;
 mod revisions;
 mod search;
+mod spellings;
 mod transactions;
 mod witnesses;
 
