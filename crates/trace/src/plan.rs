@@ -185,12 +185,15 @@ pub enum Upset {
         /// Which.
         bit: u32,
     },
-    /// A flipped bit of the next message on a link.
+    /// A flipped bit of a message that is sent from now on.
     FlipMessage {
         /// The process that sends it.
         from: u16,
         /// To whom.
         to: u16,
+        /// The number of messages that pass on this link before it; none if it is left out.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        skip: Option<u32>,
         /// Which.
         bit: u32,
     },

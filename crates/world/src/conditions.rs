@@ -138,12 +138,14 @@ pub enum FaultEvent {
         /// The number of the bit.
         bit: u32,
     },
-    /// A bit of the next message on a link, or of its codeword, flips.
+    /// A bit of a message that is sent from now on, or of its codeword, flips.
     FlipMessage {
         /// The process that sends it.
         from: Process,
         /// To whom.
         to: Process,
+        /// The number of messages that pass on this link before it.
+        skip: u32,
         /// Which; counted round if there are fewer.
         bit: u32,
     },

@@ -149,10 +149,12 @@ impl Clock<'_> {
         };
         self.plan.fates.insert(letter, fate);
         for bit in one.bits.iter().flat_map(|(_, bits)| bits) {
-            let flip = FaultEvent::FlipMessage { from: letter.from, to: letter.to, bit: *bit };
-            // Messages of one step are hit in their order.
-            let before = sent.saturating_sub(STEP_TICKS / 2) + u64::from(letter.number % 400);
-            self.plan.fault_events.push((before, flip));
+            // One step may send several messages on a link.
+            let earlier = self.sent.range(Letter { number: 0, ..letter }..letter);
+            let skip = earlier.filter(|(_, at)| **at == sent).count() as u32;
+            let flip =
+                FaultEvent::FlipMessage { from: letter.from, to: letter.to, skip, bit: *bit };
+            self.plan.fault_events.push((sent.saturating_sub(STEP_TICKS / 2), flip));
         }
     }
 

@@ -24,7 +24,7 @@ pub(crate) struct AdviseArgs {
     /// Largest number of faulty processes; not needed if --faults has numbers
     #[arg(short = 'f', value_name = "F")]
     f: Option<u16>,
-    /// The kind of faults, or several with their numbers: byzantine=1,symmetric=1,manifest=2
+    /// The kind of faults, or several with their numbers: byzantine=1,symmetric=1,crash=2
     ///
     /// A symmetric fault sends the same wrong message to all. A manifest fault is one that every
     /// receiver notices, as silence or a failed check.

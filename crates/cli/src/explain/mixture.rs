@@ -2,7 +2,8 @@
 //!
 //! Sources: Thambidurai and Park, "Interactive consistency with multiple failure modes", SRDS 1988;
 //! Lincoln and Rushby, "A formally verified algorithm for interactive consistency under a hybrid
-//! fault model", FTCS 1993, which repairs the algorithm.
+//! fault model", FTCS 1993, which repairs the algorithm; Garay and Perry, "A continuum of failure
+//! models for distributed computing", WDAG 1992.
 
 use std::fmt::Write;
 
@@ -20,16 +21,25 @@ pub(crate) struct Mixture {
     pub(crate) symmetric: u16,
     /// Processes whose fault every receiver notices, as silence or a failed check.
     pub(crate) manifest: u16,
+    /// Processes that stop; their last round may reach only some.
+    crash: u16,
+    /// Processes that leave out some of their messages, or send them with an error that is
+    /// detected.
+    omission: u16,
 }
 
 /// The words of the kinds.
-const KINDS: [&str; 3] = ["byzantine", "symmetric", "manifest"];
+const KINDS: [&str; 5] = ["byzantine", "symmetric", "manifest", "crash", "omission"];
 
 /// The answer for a mixture.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Answer {
     /// An algorithm is known, which takes so many rounds.
     Possible(u32),
+    /// Flooding does it: nobody lies.
+    Flooding(u32),
+    /// The algorithm for crashes and lies does it.
+    WithCrashes,
     /// No algorithm exists.
     Impossible,
     /// Neither is known here.
@@ -50,6 +60,8 @@ impl Mixture {
                 "byzantine" => &mut mixture.byzantine,
                 "symmetric" => &mut mixture.symmetric,
                 "manifest" => &mut mixture.manifest,
+                "crash" => &mut mixture.crash,
+                "omission" => &mut mixture.omission,
                 _ => {
                     let (known, near) = (KINDS.join(", "), hint(kind, KINDS));
                     return Err(Failure::usage(format!(
@@ -66,32 +78,58 @@ impl Mixture {
 
     /// The number of faulty processes.
     pub(crate) fn total(self) -> u32 {
-        u32::from(self.byzantine) + u32::from(self.symmetric) + u32::from(self.manifest)
+        self.counts().into_iter().map(u32::from).sum()
     }
 
-    /// The group that is left without the processes whose fault everybody notices.
-    pub(crate) fn without_manifest(self, n: u16) -> u16 {
-        n.saturating_sub(self.manifest)
+    /// The numbers in the order of [`KINDS`].
+    fn counts(self) -> [u16; 5] {
+        [self.byzantine, self.symmetric, self.manifest, self.crash, self.omission]
+    }
+
+    /// The group that is left if all faulty processes but the byzantine ones say nothing of use.
+    /// What is impossible there is impossible here.
+    pub(crate) fn left(self, n: u16) -> u16 {
+        n.saturating_sub((self.total() - u32::from(self.byzantine)).try_into().unwrap_or(n))
+    }
+
+    /// True if the group that is [left](Self::left) has the same answer.
+    pub(crate) fn reduces(self, n: u16) -> bool {
+        self.total() == u32::from(self.byzantine) + u32::from(self.manifest)
+            || self.answer(n) == Answer::Impossible
+    }
+
+    /// The number that n must exceed for the algorithm for crashes and lies. Whatever is worse than
+    /// a crash counts as a lie.
+    fn needed_with_crashes(self) -> u32 {
+        let [a, s, b, c, o] = self.counts().map(u32::from);
+        3 * (a + s + o) + b + c
     }
 
     /// The number that n must exceed for the hybrid oral messages algorithm.
     fn needed(self) -> u32 {
-        3 * u32::from(self.byzantine) + 2 * u32::from(self.symmetric) + u32::from(self.manifest)
+        3 * self.asymmetric() + 2 * u32::from(self.symmetric) + u32::from(self.manifest)
+    }
+
+    /// The number of processes that may be heard differently by different ones.
+    fn asymmetric(self) -> u32 {
+        u32::from(self.byzantine) + u32::from(self.crash) + u32::from(self.omission)
     }
 
     fn answer(self, n: u16) -> Answer {
         let byzantine = u32::from(self.byzantine);
         match u32::from(n) {
-            _ if byzantine == 0 => Answer::Possible(1),
-            n if n > self.needed() => Answer::Possible(byzantine + 1),
-            n if n > 2 && n <= 3 * byzantine + u32::from(self.manifest) => Answer::Impossible,
+            _ if self.asymmetric() == 0 => Answer::Possible(1),
+            _ if byzantine == 0 && self.symmetric == 0 => Answer::Flooding(self.total() + 1),
+            n if n > self.needed() => Answer::Possible(self.asymmetric() + 1),
+            n if n > self.needed_with_crashes() => Answer::WithCrashes,
+            _ if self.left(n) > 2 && u32::from(self.left(n)) <= 3 * byzantine => Answer::Impossible,
             _ => Answer::Open,
         }
     }
 
     /// The command that shows the answer, if one does.
     fn shown(self, n: u16) -> Option<String> {
-        let Self { byzantine, symmetric, manifest } = self;
+        let Self { byzantine, symmetric, manifest, .. } = self;
         match self.answer(n) {
             Answer::Possible(2) if symmetric == 0 && manifest == 0 => {
                 Some(format!("quorate check omh -n {n} -f 1"))
@@ -99,10 +137,13 @@ impl Mixture {
             Answer::Possible(2) if symmetric == 0 => {
                 Some(format!("quorate check omh -n {n} -f 1 --set silent={manifest} --require ic1"))
             }
-            Answer::Impossible if self.without_manifest(n) > 2 => Some(format!(
-                "quorate prove traitors -n {n} --faults byzantine={byzantine},manifest={manifest} \
-                 --rounds 2"
-            )),
+            Answer::Impossible => {
+                let others = n - self.left(n);
+                Some(format!(
+                    "quorate prove traitors -n {n} --faults \
+                     byzantine={byzantine},manifest={others} --rounds 2"
+                ))
+            }
             _ => None,
         }
     }
@@ -120,24 +161,40 @@ impl Mixture {
                 format!(
                     "possible in {rounds} rounds, by the hybrid oral messages algorithm: n = {n} \
                      is more than 3a + 2s + b = {needed}, for a byzantine, s symmetric and b \
-                     manifest faults"
+                     manifest faults{}",
+                    if rounds > u32::from(self.byzantine) + 1 {
+                        "; crashes and omissions count as byzantine"
+                    } else {
+                        ""
+                    }
                 ),
                 "Thambidurai, Park 1988; Lincoln, Rushby 1993",
             ),
+            Answer::Flooding(rounds) => (
+                format!("possible in {rounds} rounds, by flooding: nobody lies"),
+                "Hadzilacos 1984",
+            ),
+            Answer::WithCrashes => (
+                format!(
+                    "possible: n = {n} is more than 3a + c = {}, for c crashes and manifest \
+                     faults, and a others",
+                    self.needed_with_crashes()
+                ),
+                "Garay, Perry 1992",
+            ),
             Answer::Impossible => (
                 format!(
-                    "impossible: without the manifest faults n = {} and f = {} are left, and \
-                     traitors leave no agreement unless n > 3f",
-                    self.without_manifest(n),
+                    "impossible: if the other faulty processes are silent, n = {} and f = {} are \
+                     left, and traitors leave no agreement unless n > 3f",
+                    self.left(n),
                     self.byzantine,
                 ),
                 "Pease, Shostak, Lamport 1980",
             ),
             Answer::Open => (
                 format!(
-                    "not known here: n = {n} is not more than 3a + 2s + b = {needed}, which the \
-                     hybrid oral messages algorithm needs, but more than 3a + b, which every \
-                     algorithm needs"
+                    "not known here: the hybrid oral messages algorithm needs more than {needed} \
+                     processes, and no theorem here rules out n = {n}"
                 ),
                 "Thambidurai, Park 1988; Lincoln, Rushby 1993",
             ),
@@ -146,11 +203,12 @@ impl Mixture {
 
     /// The answer for people.
     pub(crate) fn text(self, n: u16) -> String {
-        let Self { byzantine, symmetric, manifest } = self;
+        let kinds = KINDS.into_iter().zip(self.counts()).filter(|(_, count)| *count > 0);
+        let kinds: Vec<String> = kinds.map(|(kind, count)| format!("{count} {kind}")).collect();
         let (reason, source) = self.reason(n);
         let mut out = format!(
-            "n = {n}, {byzantine} byzantine, {symmetric} symmetric and {manifest} manifest faults, \
-             synchronous\n\nthe Byzantine generals, interactive consistency\n"
+            "n = {n}, synchronous; faults: {}\n\nthe Byzantine generals, interactive consistency\n",
+            if kinds.is_empty() { "none".into() } else { kinds.join(", ") }
         );
         let _ = writeln!(out, "{}", wrapped(&format!("{reason} ({source})"), "  "));
         if let Some(command) = self.shown(n) {
@@ -163,7 +221,8 @@ impl Mixture {
     pub(crate) fn json(self, n: u16) -> Json {
         let (reason, source) = self.reason(n);
         let (answer, rounds) = match self.answer(n) {
-            Answer::Possible(rounds) => ("possible", Some(rounds)),
+            Answer::Possible(rounds) | Answer::Flooding(rounds) => ("possible", Some(rounds)),
+            Answer::WithCrashes => ("possible", None),
             Answer::Impossible => ("impossible", None),
             Answer::Open => ("open", None),
         };
@@ -176,6 +235,8 @@ impl Mixture {
                 "byzantine": self.byzantine,
                 "symmetric": self.symmetric,
                 "manifest": self.manifest,
+                "crash": self.crash,
+                "omission": self.omission,
             },
             "answer": answer,
             "rounds_needed": rounds,
@@ -191,7 +252,7 @@ mod tests {
     use super::{Answer, Mixture};
 
     fn answer(n: u16, byzantine: u16, symmetric: u16, manifest: u16) -> Answer {
-        Mixture { byzantine, symmetric, manifest }.answer(n)
+        Mixture { byzantine, symmetric, manifest, ..Mixture::default() }.answer(n)
     }
 
     #[test]
@@ -205,11 +266,21 @@ mod tests {
     }
 
     #[test]
+    fn a_crash_costs_one_process_too() {
+        let answer = |n, text| Mixture::read(text).ok().flatten().map(|it| it.answer(n));
+        assert_eq!(answer(4, "byzantine=1,crash=1"), Some(Answer::Impossible));
+        assert_eq!(answer(5, "byzantine=1,crash=1"), Some(Answer::WithCrashes));
+        assert_eq!(answer(7, "byzantine=1,crash=1"), Some(Answer::Possible(3)));
+        assert_eq!(answer(5, "byzantine=1,omission=1"), Some(Answer::Open));
+        assert_eq!(answer(3, "crash=1,omission=1"), Some(Answer::Flooding(3)));
+    }
+
+    #[test]
     fn mixtures_are_read_as_numbers_by_kind() {
         let read = Mixture::read("byzantine=1,manifest=2").expect("it is well written");
-        assert_eq!(read, Some(Mixture { byzantine: 1, symmetric: 0, manifest: 2 }));
+        assert_eq!(read, Some(Mixture { byzantine: 1, manifest: 2, ..Mixture::default() }));
         assert_eq!(Mixture::read("crash"), Ok(None));
-        assert!(Mixture::read("byzantine=1,crash=2").is_err());
+        assert!(Mixture::read("byzantine=1,late=2").is_err());
         assert!(Mixture::read("byzantine=many").is_err());
     }
 }

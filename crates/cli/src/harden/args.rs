@@ -26,7 +26,7 @@ pub(crate) struct HardenArgs {
     /// Largest number of faults that the protocol is built for [default: the most for n]
     #[arg(short = 'f', value_name = "F", allow_negative_numbers = true)]
     pub(crate) f: Option<i64>,
-    /// The value that each process proposes: 0,1,1,0
+    /// The value that each process proposes: 0,1,1,0 [default: the worst for each protection]
     #[arg(long, value_name = "V,V,...", allow_hyphen_values = true)]
     pub(crate) inputs: Option<String>,
     /// Set a parameter of the protocol
@@ -69,6 +69,9 @@ pub(crate) struct HardenArgs {
     #[arg(long, value_name = "N", default_value_t = 20_000, help_heading = OUTPUT,
         value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     pub(crate) samples: u64,
+    /// Time for the comparison: 20s, 5m
+    #[arg(long, value_name = "TIME", default_value = "60s", help_heading = OUTPUT)]
+    pub(crate) budget: String,
     /// Seed of the samples
     #[arg(long, value_name = "S", default_value_t = 1, help_heading = OUTPUT)]
     pub(crate) seed: u64,

@@ -22,8 +22,8 @@ const TICKS: f64 = 1e6;
 enum Place {
     /// A state, from the step at this time on.
     State(Process, u64),
-    /// A message.
-    Message(Letter),
+    /// A message, after so many others that were sent on its link at the same time.
+    Message(Letter, u32),
     /// A record, by its number on the disk.
     Record(Process, u32),
 }
@@ -65,6 +65,7 @@ impl<'e> NetworkExecution<'e> {
     /// Finds the data of the run between any two of its events.
     fn measure(&mut self) -> Result<(), Failure> {
         let mut found: BTreeMap<Place, (u64, u64, u32)> = BTreeMap::new();
+        let mut messages: BTreeMap<Letter, (u64, u64, u32)> = BTreeMap::new();
         let mut at = 0;
         while at < self.over_at {
             if self.moments.len() == MOMENTS_MAX {
@@ -79,7 +80,7 @@ impl<'e> NetworkExecution<'e> {
                 found.insert(Place::State(who, at), (at, next, *width));
             }
             for (letter, [sent, due], width) in &sizes.messages {
-                found.entry(Place::Message(*letter)).or_insert((*sent, *due, *width));
+                messages.entry(*letter).or_insert((*sent, *due, *width));
             }
             for (who, records) in (0..).map(Process).zip(&sizes.records) {
                 for (number, width) in (0..).zip(records) {
@@ -89,11 +90,16 @@ impl<'e> NetworkExecution<'e> {
             }
             at = next;
         }
+        for (letter, datum) in &messages {
+            let earlier = messages.range(Letter { number: 0, ..*letter }..*letter);
+            let skip = earlier.filter(|(_, other)| other.0 == datum.0).count() as u32;
+            found.insert(Place::Message(*letter, skip), *datum);
+        }
         for (place, (from, to, width)) in found.into_iter().filter(|(_, (.., width))| *width > 0) {
             let (kind, process, hit_at) = match place {
                 Place::State(process, _) => (Kind::State, process, from + 1),
                 // A flip hits the next message that is sent.
-                Place::Message(letter) => (Kind::Message, letter.from, from.saturating_sub(1)),
+                Place::Message(letter, _) => (Kind::Message, letter.from, from.saturating_sub(1)),
                 Place::Record(process, _) => (Kind::Record, process, from + 1),
             };
             let seconds = (to - from) as f64 / TICKS;
@@ -117,8 +123,8 @@ impl<'e> NetworkExecution<'e> {
                     let (place, at) = self.places[*datum];
                     let flip = |bit: u32| match place {
                         Place::State(process, _) => FaultEvent::FlipState { process, bit },
-                        Place::Message(Letter { from, to, .. }) => {
-                            FaultEvent::FlipMessage { from, to, bit }
+                        Place::Message(Letter { from, to, .. }, skip) => {
+                            FaultEvent::FlipMessage { from, to, skip, bit }
                         }
                         Place::Record(process, record) => {
                             FaultEvent::FlipRecord { process, record, bit }
@@ -150,8 +156,9 @@ impl<'e> NetworkExecution<'e> {
                 FaultEvent::FlipState { process, bit } => {
                     flips.push(format!("{process}@{at}#{bit}"));
                 }
-                FaultEvent::FlipMessage { from, to, bit } => {
-                    flips.push(format!("{from}@{at}:{to}#{bit}"));
+                FaultEvent::FlipMessage { from, to, skip, bit } => {
+                    let skip = if skip > 0 { format!("+{skip}") } else { String::new() };
+                    flips.push(format!("{from}@{at}:{to}{skip}#{bit}"));
                 }
                 FaultEvent::FlipRecord { process, record, bit } => {
                     flips.push(format!("{process}@{at}:disk{record}#{bit}"));

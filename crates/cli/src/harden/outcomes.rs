@@ -2,12 +2,13 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
+use std::time::Instant;
 
 use quorate_kernel::Process;
 use quorate_world::{Code, Effect, Protection};
 
 use super::execution::{Execution, Hit, Outcome};
-use crate::failure::Failure;
+use crate::failure::{Failure, exit};
 
 /// Data and processes that are hit, by number, and what becomes of them: first the data, then each
 /// process at each moment.
@@ -21,6 +22,8 @@ pub(crate) type Damage = BTreeMap<usize, Effect>;
 pub(crate) struct Outcomes<'e> {
     pub(crate) execution: &'e dyn Execution,
     known: RefCell<HashMap<Damage, Outcome>>,
+    /// The time after which nothing more is answered.
+    pub(crate) deadline: Option<Instant>,
 }
 
 /// The code with which the protocol runs.
@@ -29,7 +32,7 @@ const CODE: Code = Code::Crc;
 impl<'e> Outcomes<'e> {
     /// No run was made yet.
     pub(crate) fn new(execution: &'e dyn Execution) -> Self {
-        Self { execution, known: RefCell::default() }
+        Self { execution, known: RefCell::default(), deadline: None }
     }
 
     /// The number of a process that stops at a moment.
@@ -38,7 +41,15 @@ impl<'e> Outcomes<'e> {
     }
 
     /// The result of an execution with this damage.
+    ///
+    /// # Errors
+    /// If the time is up, or the engine refuses the run.
     pub(crate) fn of(&self, mut damage: Damage) -> Result<Outcome, Failure> {
+        if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+            let text = "inconclusive: the time was up before all protections were compared: give \
+                        more with --budget, or take fewer --samples";
+            return Err(Failure { code: exit::INCONCLUSIVE, text: text.into() });
+        }
         damage.retain(|_, effect| *effect != Effect::None);
         if let Some(outcome) = self.known.borrow().get(&damage) {
             return Ok(*outcome);

@@ -3,7 +3,6 @@
 use std::fmt::Write;
 
 use quorate_diagram::plot::{Powers, powers_svg};
-use quorate_world::Protection;
 use serde_json::{Value as Json, json};
 
 use super::estimate::{Found, Stratum};
@@ -61,8 +60,13 @@ impl Hardened<'_> {
             None if self.is_undecided() => "inconclusive: the estimates are too wide".into(),
             None => "not enough: no protection here meets the target".into(),
         };
+        let inputs = match self.tried {
+            (_, 1) => String::new(),
+            (tried, all) if tried as u128 == all => ", any inputs".into(),
+            (tried, all) => format!(", {tried} of {} inputs", grouped(all)),
+        };
         format!(
-            "{what} ({}, n = {}, f = {}; {} executions, target {})\n",
+            "{what} ({}, n = {}, f = {}{inputs}; {} executions, target {})\n",
             experiment.card.name,
             experiment.group.n,
             experiment.group.f,
@@ -112,8 +116,8 @@ impl Hardened<'_> {
         failing.into_iter().find_map(|row| Some((row, row.found.as_ref()?)))
     }
 
-    fn command(&self, protection: Protection, found: &Found) -> Result<String, Failure> {
-        let experiment = (self.shown)(protection, &found.hits)?;
+    fn command(&self, row: &Row, found: &Found) -> Result<String, Failure> {
+        let experiment = self.study.shown(row, &found.hits)?;
         Ok(match experiment.timed {
             Some(_) => reproduce::in_time("run", &experiment),
             None => reproduce::command("run", &experiment),
@@ -121,7 +125,7 @@ impl Hardened<'_> {
     }
 
     fn example(&self, row: &Row, found: &Found) -> Result<String, Failure> {
-        let experiment = (self.shown)(row.protection, &found.hits)?;
+        let experiment = self.study.shown(row, &found.hits)?;
         let Some(report) = crate::panics::contain(|| ask::made(&experiment)).transpose()? else {
             let (causes, name) = (causes(&found.hits), row.protection.word());
             return Ok(format!("\nWith {name}, {causes} can make the protocol's code panic.\n"));
@@ -135,16 +139,18 @@ impl Hardened<'_> {
             false => format!("With {}", row.protection.word()),
         };
         let said = format!("{name}, {} can lead to {what}:", causes(&found.hits));
-        let command = self.command(row.protection, found)?;
-        let picture = report.text(&OutputArgs::default(), colour());
-        Ok(format!("\n{}\n\n{picture}reproduce: {command}\n", wrapped(&said, "")))
+        let mut picture = report.text(&OutputArgs::default(), colour());
+        if !picture.contains("\nreproduce: ") {
+            let _ = writeln!(picture, "reproduce: {}", self.command(row, found)?);
+        }
+        Ok(format!("\n{}\n\n{picture}", wrapped(&said, "")))
     }
 
     /// The answer for programs.
     pub(super) fn json(&self) -> Result<Json, Failure> {
         let (experiment, mission) = (self.experiment, &self.mission);
         let row = |row: &Row| {
-            let example = row.found.as_ref().map(|found| self.command(row.protection, found));
+            let example = row.found.as_ref().map(|found| self.command(row, found));
             Ok(json!({
                 "protection": row.protection.word(),
                 "memory_bits": row.memory_bits,
@@ -166,6 +172,7 @@ impl Hardened<'_> {
             "f": experiment.group.f,
             "executions": mission.executions,
             "target": mission.target,
+            "inputs_tried": self.tried.0,
             "enough": self.enough.map(|at| self.rows[at].protection.word()),
             "protections": rows,
         }))
@@ -179,7 +186,7 @@ impl Hardened<'_> {
             let failure = row.failure();
             Powers {
                 name: row.protection.word(),
-                note: format!("{} bits", grouped(row.cost_bits().into())),
+                note: format!("{}; {} bits", probability(failure), grouped(row.cost_bits().into())),
                 low: failure.low.log10(),
                 high: failure.high.log10(),
                 marked: self.enough == Some(at),

@@ -235,7 +235,8 @@ fn read_upsets(words: &Words, group: Group) -> Result<Vec<(u64, FaultEvent)>, Fa
         let (at, process, rest) = read_moment(text, group)?;
         refuse_rest(text, rest, "p3@900ms")?;
         let crashes = |crash: &String| crash.split('@').next() == text.split('@').next();
-        if !words.crash.iter().any(crashes) {
+        // A process that detects a flipped bit stops too.
+        if !words.crash.iter().chain(&words.flip).any(crashes) {
             return Err(Failure::usage(format!(
                 "{text:?} has nothing to bring back: say when {process} crashes, as in --crash \
                  {process}@10ms"
@@ -384,7 +385,13 @@ fn read_flip(text: &str, group: Group) -> Result<(u64, FaultEvent), Failure> {
             FaultEvent::FlipState { process, bit }
         }
         Some(what) => match what.strip_prefix("disk") {
-            None => FaultEvent::FlipMessage { from: process, to: read_process(what, group)?, bit },
+            None => {
+                let (to, skip) = what.split_once('+').unwrap_or((what, "0"));
+                let skip = skip.parse().map_err(|_| {
+                    Failure::usage(format!("{skip:?} is no number of messages: write {to}+1"))
+                })?;
+                FaultEvent::FlipMessage { from: process, to: read_process(to, group)?, skip, bit }
+            }
             Some(record) => {
                 let record = record.parse().map_err(|_| {
                     Failure::usage(format!("{record:?} is not the number of a record: write disk0"))

@@ -20,7 +20,7 @@ use crate::input::args::Format;
 use crate::input::reading::{read_bytes, read_time};
 use crate::report::files::check_output;
 use crate::report::terminal::{colour, print};
-use crate::text::{plural, quoted};
+use crate::text::quoted;
 
 /// The most processes, values to be decided and rounds of a question.
 const N_MAX: u16 = 12;
@@ -129,17 +129,16 @@ fn without_manifest(n: u16, faults: &str, format: Format) -> Result<SizeArgs, Fa
             "{faults:?} has no numbers of faults: write byzantine=1,manifest=1, or take -f"
         )));
     };
-    if mixture.symmetric > 0 {
-        return Err(Failure::usage(
-            "symmetric faults cannot be proved anything about here; `quorate advise` has the \
-             known bound",
-        ));
+    if !mixture.reduces(n) {
+        return Err(Failure::usage(format!(
+            "with these faults `prove` shows only what is impossible; `quorate advise -n {n} \
+             --faults {faults}` has the known bound"
+        )));
     }
-    let left = mixture.without_manifest(n);
-    if format == Format::Text && mixture.manifest > 0 {
+    let left = mixture.left(n);
+    if format == Format::Text && left < n {
         print(&format!(
-            "Everybody notices {}: of n = {n} processes, {left} are left that count.\n",
-            plural(mixture.manifest.into(), "manifest fault")
+            "Faulty processes that are not byzantine may be silent: {left} of {n} are left.\n"
         ))?;
     }
     Ok(SizeArgs { n: left, f: mixture.byzantine })

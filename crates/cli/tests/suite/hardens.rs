@@ -46,3 +46,27 @@ fn impossible_missions_are_refused() {
         refused(&quorate(&format!("harden om {words}")), 2, words);
     }
 }
+
+/// With the inputs 0, 1, 0 the smallest value survives any one flip. Only these were tried, and no
+/// protection seemed to be needed.
+#[test]
+fn each_protection_is_tried_with_its_worst_inputs() {
+    let said = quorate("harden wait-for-all -n 3");
+    assert!(
+        said.out.starts_with("enough: tmr (wait-for-all, n = 3, f = 0, any inputs"),
+        "{said:?}"
+    );
+    assert_eq!(said.out.matches("reproduce:").count(), 1);
+    assert!(pasted(said.line("reproduce:").expect("a command")).out.starts_with("violated"));
+    let given = quorate("harden wait-for-all -n 3 --inputs 0,1,0 -q");
+    assert!(given.out.starts_with("enough: none"), "{given:?}");
+    refused(&quorate("harden om --budget 0s"), 20, "no time");
+}
+
+/// A process of Ben-Or may propose and decide in one step. The search flipped a bit of the second
+/// message, and the run that was made again that of the first.
+#[test]
+fn a_flip_can_hit_the_second_message_of_a_step() {
+    let said = quorate("check ben-or --flips 1 --inputs 0,0,0 --require agreement -q");
+    assert_eq!(said.code, 10, "{said:?}");
+}

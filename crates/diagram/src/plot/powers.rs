@@ -12,14 +12,14 @@ const MORE: &str = include_str!("../page/powers.css");
 /// The columns of the picture: names, the scale, and remarks.
 const NAMES: i32 = 300;
 const SCALE: i32 = 420;
-const NOTES: i32 = 140;
+const NOTES: i32 = 230;
 const MARGIN: i32 = 20;
 /// The heights of the heading, of a row and of the foot.
 const HEAD: i32 = 76;
 const ROW: i32 = 34;
 const FOOT: i32 = 50;
 /// The smallest power that is drawn.
-const LEAST: f64 = -18.0;
+const LEAST: f64 = -33.0;
 
 /// A probability that lies between two powers of ten.
 #[derive(Clone, PartialEq, Debug)]
@@ -86,7 +86,7 @@ pub fn powers_svg(title: &str, subtitle: &str, rows: &[Powers], bound: f64) -> S
             // Between the two bounds it is not known.
             pen.rect("open", Area { x: from, y: y + 4, width: to - from, height: 16 }, 2);
         }
-        pen.text("quiet", left + SCALE + 12, y + 16, &fit::cut(&row.note, 30));
+        pen.text("quiet", left + SCALE + 12, y + 16, &fit::cut(&row.note, 36));
         pen.close();
     }
     let x = place(bound);

@@ -359,7 +359,7 @@ impl Swarm {
             let fault_event = match dice.below(3) {
                 0 => FaultEvent::FlipState { process, bit },
                 1 => FaultEvent::FlipRecord { process, record: dice.next() as u32, bit },
-                _ => FaultEvent::FlipMessage { from: process, to: other, bit },
+                _ => FaultEvent::FlipMessage { from: process, to: other, skip: 0, bit },
             };
             plan.fault_events.push((dice.below(act), fault_event));
         }

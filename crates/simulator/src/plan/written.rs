@@ -207,8 +207,9 @@ fn upset_text(fault_event: &FaultEvent) -> UpsetText {
         FaultEvent::FlipRecord { process, record, bit } => {
             UpsetText::FlipRecord { process: process.0, record: *record, bit: *bit }
         }
-        FaultEvent::FlipMessage { from, to, bit } => {
-            UpsetText::FlipMessage { from: from.0, to: to.0, bit: *bit }
+        FaultEvent::FlipMessage { from, to, skip, bit } => {
+            let skip = Some(*skip).filter(|skip| *skip > 0);
+            UpsetText::FlipMessage { from: from.0, to: to.0, skip, bit: *bit }
         }
         FaultEvent::Say { from, to, word } => {
             UpsetText::Say { from: from.0, to: to.0, word: word_text(word) }
@@ -246,8 +247,9 @@ fn upset_of(fault_event: &UpsetText) -> FaultEvent {
         UpsetText::FlipRecord { process, record, bit } => {
             FaultEvent::FlipRecord { process: one(*process), record: *record, bit: *bit }
         }
-        UpsetText::FlipMessage { from, to, bit } => {
-            FaultEvent::FlipMessage { from: one(*from), to: one(*to), bit: *bit }
+        UpsetText::FlipMessage { from, to, skip, bit } => {
+            let skip = skip.unwrap_or(0);
+            FaultEvent::FlipMessage { from: one(*from), to: one(*to), skip, bit: *bit }
         }
         UpsetText::Say { from, to, word } => {
             FaultEvent::Say { from: one(*from), to: one(*to), word: word_of(word) }

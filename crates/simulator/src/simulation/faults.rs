@@ -5,7 +5,7 @@ use quorate_world::{DAMAGE, Effect, FaultEvent, Occurrence, Word, read_flipped};
 
 use crate::plan::Letter;
 use crate::plan::link_model::{Fate, Purpose, draw};
-use crate::simulation::{Due, Simulation};
+use crate::simulation::{Due, PendingFlip, Simulation};
 use crate::words::{Lie, Offered, Speaker, Spoken, all_words, speak, word_of};
 
 /// The reason why a process cannot boot.
@@ -84,12 +84,11 @@ impl<P: Deceit> Simulation<'_, P> {
         let length = code.length(message.bits(domain));
         let (mut flipped, mut damaged) = (None, false);
         // Those that flip at the same time hit the same message.
-        let first = self.flips.iter().find(|(by, at, ..)| (*by, *at) == (from, to));
-        if let Some((_, _, since, _)) = first.copied().filter(|_| length > 0) {
-            let is_due = |flip: &mut (Process, Process, u64, u32)| {
-                (flip.0, flip.1, flip.2) == (from, to, since)
-            };
-            let due: Vec<u32> = self.flips.extract_if(.., is_due).map(|flip| flip.3).collect();
+        let is_next = |flip: &PendingFlip| flip.link == (from, to) && flip.skip == 0;
+        let first = self.flips.iter().copied().find(is_next);
+        if let Some(first) = first.filter(|_| length > 0) {
+            let is_due = |flip: &mut PendingFlip| is_next(flip) && flip.since == first.since;
+            let due: Vec<u32> = self.flips.extract_if(.., is_due).map(|flip| flip.bit).collect();
             let bits = distinct(due.into_iter(), length);
             let before = message.clone();
             match read_flipped(message, code, &bits, domain) {
@@ -97,6 +96,9 @@ impl<P: Deceit> Simulation<'_, P> {
                 None => damaged = true,
             }
             flipped = (!bits.is_empty()).then_some((bits, before));
+        }
+        for flip in self.flips.iter_mut().filter(|flip| flip.link == (from, to)) {
+            flip.skip = flip.skip.saturating_sub(1);
         }
         let named = self.named(to);
         let Some(recorder) = &mut self.recorder else { return (0, damaged) };
@@ -235,8 +237,8 @@ impl<P: Deceit> Simulation<'_, P> {
                 let (from, to) = (numbers(from), numbers(to));
                 self.note(Process(0), quorate_trace::What::Heal { from, to });
             }
-            FaultEvent::FlipMessage { from, to, bit } => {
-                self.flips.push((*from, *to, self.now, *bit));
+            FaultEvent::FlipMessage { .. } => {
+                self.flips.extend(PendingFlip::of(self.now, fault_event).filter(|_| self.now > 0));
             }
             FaultEvent::FlipState { process, .. } => {
                 let bits = self.at_once(number, |event| match event {
