@@ -81,6 +81,9 @@ impl NetworkRunner<'_> {
         report.notes.extend(notes(found, orders.order, given.is_narrow));
         report.notes.extend(liars::note(&orders.scope));
         report.notes.extend(interchangeable(&found.symmetry, self.experiment));
+        if given.bounds.savings {
+            report.notes.extend(self.savings(&orders, found, seconds));
+        }
         report.notes.extend(kept::notes(given, &line, found));
         report.notes.extend(self.export(given)?);
         report.reproduce = line;

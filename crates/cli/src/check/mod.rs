@@ -11,6 +11,7 @@ pub(crate) mod liars;
 mod odds;
 mod order;
 pub(crate) mod rounds;
+mod savings;
 pub(crate) mod sizes;
 pub(crate) mod unbounded;
 mod waver;

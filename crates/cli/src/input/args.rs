@@ -107,6 +107,9 @@ pub(crate) struct BoundArgs {
     /// Search also what differs only in the names of processes or values
     #[arg(long)]
     pub(crate) no_symmetry: bool,
+    /// On a network, search again without each reduction, and say how many states it saved
+    #[arg(long)]
+    pub(crate) savings: bool,
     /// Compare states by 128-bit fingerprints [default: 64 bits]
     #[arg(long)]
     pub(crate) wide: bool,
@@ -289,7 +292,7 @@ pub(crate) struct ExperimentArgs {
     ///
     /// p2@3 flips a bit of the state or of a message of p2. p2@3#5 flips bit 5 of its state, and
     /// p2@3:p1#0 flips bit 0 of its message to p1. p2@30ms:disk0#1 flips bit 1 of its first stored
-    /// record.
+    /// record. p2@30ms:p1+1#0 lets one message to p1 pass, and hits the next.
     #[arg(long, value_name = "P@R[:Q][#BIT]", help_heading = FAULTS)]
     pub(crate) flip: Vec<String>,
     /// Protect data against flipped bits: parity, crc, secded, tmr [default: none]

@@ -75,3 +75,15 @@ fn a_requirement_is_tested_if_another_output_would_break_it() {
     assert_eq!(none.code, 20, "{none:#?}");
     assert!(none.out.contains("agreement  not-tested"), "{}", none.out);
 }
+
+#[test]
+fn the_savings_are_those_of_searches_without_each_reduction() {
+    let question = "check ben-or -n 3 -f 1 --rounds 1 --timers 0 --require agreement";
+    let said = quorate(&format!("{question} --savings"));
+    for option in ["--no-symmetry", "--no-reduction"] {
+        let alone = quorate(&format!("{question} {option}"));
+        let states = alone.line("searched all").and_then(|line| line.split(" distinct").next());
+        let states = states.and_then(|start| start.split(' ').next_back()).expect("a count");
+        assert!(said.out.contains(&format!("With {option}: {states} states")), "{}", said.out);
+    }
+}
