@@ -37,7 +37,11 @@ pub(crate) fn command(catalogue: &Catalogue, args: &ErrataArgs) -> Result<u8, Fa
         Format::Json => format!("{}\n", shown.json()),
         Format::Text => shown.text(&output, colour()),
     })?;
-    Ok(if shown.is_as_told() { exit::AS_EXPECTED } else { exit::NOT_AS_EXPECTED })
+    Ok(match shown.is_as_told() {
+        true => exit::AS_EXPECTED,
+        false if shown.is_unanswered() => exit::INCONCLUSIVE,
+        false => exit::NOT_AS_EXPECTED,
+    })
 }
 
 fn find(name: &str) -> Result<&'static Erratum, Failure> {

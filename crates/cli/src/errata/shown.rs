@@ -53,10 +53,19 @@ impl Shown {
     /// A schedule may also go on without an end that could be judged.
     pub(super) fn is_as_told(&self) -> bool {
         let lines = &self.published.requirements;
-        let scheduled = matches!(self.question.runs, Runs::Scenario(_));
         let breaks = lines.iter().any(|line| line.is_violated(self.question.requirement));
-        let goes_on = scheduled && self.published.verdict == Verdict::Inconclusive;
-        (breaks || goes_on) && self.repaired.decisive().is_none()
+        (breaks || self.goes_on()) && self.repaired.decisive().is_none()
+    }
+
+    /// True if the published form is a schedule that ends before anything is decided.
+    fn goes_on(&self) -> bool {
+        let scheduled = matches!(self.question.runs, Runs::Scenario(_));
+        scheduled && self.published.verdict == Verdict::Inconclusive
+    }
+
+    /// True if the time was up before the published form broke.
+    pub(super) fn is_unanswered(&self) -> bool {
+        self.published.verdict == Verdict::Inconclusive && !self.goes_on()
     }
 
     /// The length of the run that is shown, as [`Case::length`] has it.
@@ -101,12 +110,25 @@ impl Shown {
         }
         let [published, repaired] = &self.commands;
         let (searched_text, length) = (searched(&self.published), self.length_text());
-        let _ = writeln!(out, "As published: {length}, found in {searched_text}");
+        let _ = match self.is_unanswered() {
+            true => writeln!(out, "As published: the time was up after {searched_text}"),
+            false => writeln!(out, "As published: {length}, found in {searched_text}"),
+        };
+        if !self.case.in_source.is_empty() {
+            let _ = writeln!(out, "  in the source: {}", self.case.in_source);
+        }
         let _ = writeln!(out, "  {published}\n");
         if output.quiet {
             out.push_str(&self.published.text(output, colour));
         } else {
             out.push_str(&self.published.brief(colour));
+        }
+        if self.goes_on() {
+            let _ = writeln!(
+                out,
+                "\nNo progress is made for as long as this schedule lasts. It can be continued in \
+                 the same way,\nbut a run that ends cannot show that: so the verdict is inconclusive."
+            );
         }
         let _ = writeln!(out, "\nAs repaired: {}", searched(&self.repaired));
         let _ = writeln!(out, "  {repaired}\n");
@@ -118,7 +140,7 @@ impl Shown {
                 "  Nothing was found before the time was up. Search for longer with --budget 10m."
             );
         }
-        if !self.is_as_told() {
+        if !self.is_as_told() && !self.is_unanswered() {
             let _ = writeln!(out, "\nThis is not what the entry says. Please report it.");
         }
         self.others(&mut out);

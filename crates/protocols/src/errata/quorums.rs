@@ -135,7 +135,7 @@ const IBFT: Erratum = Erratum {
         block, and the proposer takes it.",
     found: "Users who wrote it anew, 2018, and Roberto Saltini and David Hyland-Wood, 2019, by \
         hand.",
-    note: "",
+    note: "One block is agreed on, by `pbft` with the quorums or the locks of IBFT.",
     sources: &[
         "github.com/ethereum/EIPs, issue 650",
         "Saltini, Hyland-Wood, Correctness analysis of IBFT, 2019",
@@ -157,7 +157,7 @@ const DBFT: Erratum = Erratum {
         another block. In 2.0 some have left the view and some cannot: neither side is a quorum.",
     repair: "Leave the view, and report what was prepared in it, as in PBFT.",
     found: "Qin Wang and others, 2020, from the program; its developers, 2023, in operation.",
-    note: "",
+    note: "One block is agreed on, by `pbft` with the phases of dBFT.",
     sources: &[
         "Wang and others, Security analysis on dBFT protocol of NEO, FC 2020",
         "github.com/neo-project/neo-modules, issue 792",

@@ -52,7 +52,8 @@ const ONE_SERVER: Erratum = Erratum {
     repair: "A leader changes members only after it has committed an entry of its own term.",
     found: "Huanchen Zhang and Brandon Amos, who wrote a specification for a course, 2015; Diego \
         Ongaro published it with the repair",
-    note: "The run here has four servers and removes two of them.",
+    note: "The run here is smaller than the published one: it has four servers, not five, and \
+        removes two of them.",
     sources: &[
         "Ongaro, Consensus: Bridging Theory and Practice, 2014, 4.1",
         "Ongaro, bug in single-server membership changes, raft-dev, 2015",
