@@ -15,6 +15,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let is = |key: &str, value: &str| std::env::var(key).is_ok_and(|is| is == value);
     if is("CARGO_CFG_TARGET_OS", "linux") && is("DEBUG", "false") {
         println!("cargo::rustc-link-arg-bins=-Wl,--strip-all");
+        // At a fixed address, as Go links its programs, the loader need not write 50,000 pointers
+        // at each start: that took longer than to judge a short history. Libraries, heap and stack
+        // keep their random addresses.
+        if is("CARGO_CFG_TARGET_ENV", "gnu") && is("CARGO_CFG_TARGET_ARCH", "x86_64") {
+            println!("cargo::rustc-link-arg-bins=-no-pie");
+        }
     }
     FOLDERS.into_iter().try_for_each(include)
 }
