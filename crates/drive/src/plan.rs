@@ -225,6 +225,22 @@ impl Plan {
             + if let Fates::Given(fates) = &self.fates { fates.len() } else { 0 }
     }
 
+    /// True if it has no request and no fault that the other plan lacks.
+    pub(crate) fn is_part_of(&self, other: &Self) -> bool {
+        /// True if a list is another one with some items left out.
+        fn is_within<T: PartialEq>(part: &[T], whole: &[T]) -> bool {
+            let mut whole = whole.iter();
+            part.iter().all(|one| whole.any(|other| other == one))
+        }
+        let (Fates::Given(fates), Fates::Given(others)) = (&self.fates, &other.fates) else {
+            return false;
+        };
+        is_within(&self.requests, &other.requests)
+            && is_within(&self.cuts, &other.cuts)
+            && is_within(&self.outages, &other.outages)
+            && is_within(fates, others)
+    }
+
     /// The outage of a node that there is now.
     pub(crate) fn outage(&self, node: usize, now: u64) -> Option<&Outage> {
         let is_this = |one: &&Outage| one.node == node && (one.from..one.until).contains(&now);

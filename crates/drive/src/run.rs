@@ -89,6 +89,8 @@ struct Client {
     /// The number under which the client appears in the history: a new one after each request of
     /// which nobody knows the outcome.
     process: usize,
+    /// The number of its last request.
+    request: usize,
     polled: Positions,
 }
 

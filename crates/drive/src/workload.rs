@@ -66,6 +66,12 @@ impl Workload {
         ("txn-rw-register", Self::TxnRwRegister),
     ];
 
+    /// True if the answers are judged as a history.
+    #[must_use]
+    pub fn has_history(self) -> bool {
+        matches!(self, Self::LinKv | Self::TxnListAppend | Self::TxnRwRegister)
+    }
+
     /// True if clients read what is there after all faults are over.
     pub(crate) fn reads_last(self) -> bool {
         matches!(self, Self::Broadcast | Self::GSet | Self::GCounter | Self::PnCounter)
@@ -185,7 +191,10 @@ fn violation(workload: Workload, all: &[Asked]) -> Option<Wrong> {
                 let Answer::Ok(answer) = &one.answer else { return None };
                 let id = answer["id"].to_string();
                 let first = seen.insert(id.clone(), one.node)?;
-                Some(Wrong::new(format!("n{first} and n{} both made the id {id}", one.node)))
+                Some(Wrong::new(match one.node {
+                    node if node == first => format!("n{node} made the id {id} twice"),
+                    node => format!("n{first} and n{node} both made the id {id}"),
+                }))
             })
         }
         Workload::Broadcast => elements(all, "message", "messages"),
@@ -212,7 +221,9 @@ fn elements(all: &[Asked], added: &str, read: &str) -> Option<Wrong> {
             return Some(Wrong::new(format!("n{} has {odd}, which nobody sent", one.node)));
         }
         let (node, lost) = done.iter().find(|(_, value)| one.is_last && !has.contains(value))?;
-        Some(Wrong::new(format!("n{} never got {lost}, which n{node} had acknowledged", one.node)))
+        let says = format!("n{} never got {lost}, which n{node} had acknowledged", one.node);
+        // An element is the number of the request that adds it.
+        Some(Wrong { suspects: lost.parse().into_iter().collect(), ..Wrong::new(says) })
     })
 }
 
@@ -271,7 +282,9 @@ fn consistency(workload: Workload, promise: Promise, text: &str) -> Result<Verdi
             let steps: Vec<String> = one.steps.iter().map(ToString::to_string).collect();
             format!("  line {}: process {}, {}\n", one.line, one.process, steps.join("; "))
         });
-        return Ok(Verdict::Violated(Wrong { says: anomaly.to_string(), drawn: lines.collect() }));
+        let suspects = requests(text, transactions.iter().map(|one| one.line));
+        let (says, drawn) = (anomaly.to_string(), lines.collect());
+        return Ok(Verdict::Violated(Wrong { says, drawn, suspects }));
     }
     let witness = match &answer.judgement.verdict {
         quorate_history::Verdict::Violated(witness) => witness,
@@ -280,10 +293,24 @@ fn consistency(workload: Workload, promise: Promise, text: &str) -> Result<Verdi
             return Ok(Verdict::Inconclusive("the history is too hard; use fewer requests".into()));
         }
     };
-    let shown: Vec<_> =
-        witness.operations.iter().filter_map(|at| history.operations.get(*at)).collect();
-    let says = answer.reason.clone().unwrap_or_else(|| witness.reason(&history));
-    Ok(Verdict::Violated(Wrong { says, drawn: draw(&shown) }))
+    // The sentence names the first answer that nothing explains, so that is drawn too.
+    let shown: BTreeSet<&usize> = witness.operations.iter().chain(&witness.broke).collect();
+    let shown: Vec<_> = shown.into_iter().filter_map(|at| history.operations.get(*at)).collect();
+    let mut says = answer.reason.clone().unwrap_or_else(|| witness.reason(&history));
+    // The advice is for those who write histories. Here the node has said that it failed.
+    if let Some(advice) = says.find("is marked as failed") {
+        says.replace_range(advice.., "was answered with an error that says it had no effect");
+    }
+    let suspects = requests(text, shown.iter().map(|one| one.line));
+    Ok(Verdict::Violated(Wrong { says, drawn: draw(&shown), suspects }))
+}
+
+/// The numbers of the requests in these lines of a history.
+fn requests(history: &str, lines: impl Iterator<Item = u32>) -> Vec<usize> {
+    let lines: BTreeSet<u32> = lines.collect();
+    let events = (1..).zip(history.lines()).filter(|(line, _)| lines.contains(line));
+    let events = events.filter_map(|(_, event)| serde_json::from_str::<Json>(event).ok());
+    events.filter_map(|event| Some(event["number"].as_u64()? as usize)).collect()
 }
 
 /// The event of a request in a history, as `type` and what was answered. Nothing for workloads

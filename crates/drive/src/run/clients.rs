@@ -103,9 +103,9 @@ impl Run<'_> {
             return self.push(request.at - now, Item::Ask(client));
         }
         own.requests.pop_front();
-        let process = own.process;
+        own.request = request.number;
         let body = self.plan.workload.request(self.seed, request.number, &own.polled);
-        self.note(process, "invoke", &body);
+        self.note(client, "invoke", &body);
         self.happens(client, Happened::Asked(spoken(&body)));
         self.ask(client, body);
     }
@@ -126,7 +126,7 @@ impl Run<'_> {
         let Some((_, body)) = self.clients[client].open.take() else { return };
         if self.phase == Phase::Load {
             let (kind, done) = completed(&body, &answer);
-            self.note(self.clients[client].process, kind, &done);
+            self.note(client, kind, &done);
             if kind == "info" {
                 self.clients[client].process += self.clients.len();
             }
@@ -135,8 +135,11 @@ impl Run<'_> {
         self.asked.push(Asked { node: client, body, answer, is_last: self.phase == Phase::End });
     }
 
-    fn note(&mut self, process: usize, kind: &str, body: &Json) {
-        if let Some(event) = line(self.plan.workload, process, kind, body) {
+    fn note(&mut self, client: usize, kind: &str, body: &Json) {
+        let own = &self.clients[client];
+        if let Some(mut event) = line(self.plan.workload, own.process, kind, body) {
+            event["node"] = format!("n{client}").into();
+            event["number"] = own.request.into();
             self.history.push_str(&event.to_string());
             self.history.push('\n');
         }

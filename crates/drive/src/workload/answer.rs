@@ -75,11 +75,13 @@ pub struct Wrong {
     pub says: String,
     /// The operations that show it, drawn; empty if the sentence says all.
     pub drawn: String,
+    /// The numbers of the requests that show it, as far as they are known.
+    pub suspects: Vec<usize>,
 }
 
 impl Wrong {
     pub(crate) fn new(says: String) -> Self {
-        Self { says, drawn: String::new() }
+        Self { says, drawn: String::new(), suspects: Vec::new() }
     }
 }
 

@@ -13,7 +13,7 @@ def reply(message, body):
     send(message["src"], {**body, "in_reply_to": message["body"]["msg_id"]})
 
 
-def serve(handle):
+def serve(handle, start=lambda: None):
     global name, others
     for line in sys.stdin:
         message = json.loads(line)
@@ -22,6 +22,7 @@ def serve(handle):
             name = body["node_id"]
             others = [other for other in body["node_ids"] if other != name]
             reply(message, {"type": "init_ok"})
+            start()
         elif body["type"] == "topology":
             reply(message, {"type": "topology_ok"})
         else:

@@ -1,6 +1,8 @@
 //! Nodes as real processes. They are written in Python: where there is none, the tests say that
 //! they are skipped.
 
+mod mistakes;
+
 use std::io::Write;
 use std::path::Path;
 use std::process::Command;
@@ -18,7 +20,7 @@ fn node(words: &str) -> Option<Program> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/nodes");
     let mut words = words.split(' ');
     let script = folder.join(words.next().unwrap_or_default()).display().to_string();
-    let command = ["python3".into(), "-B".into(), script]
+    let command = ["python3".into(), "-BS".into(), script]
         .into_iter()
         .chain(words.map(String::from))
         .collect();
