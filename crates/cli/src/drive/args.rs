@@ -83,6 +83,9 @@ pub(crate) struct DriveArgs {
     /// Existing folder for what nodes print to standard error
     #[arg(long, value_name = "FOLDER")]
     pub(crate) log: Option<PathBuf>,
+    /// Write what the clients of a store saw, for `quorate judge`
+    #[arg(long, value_name = "FILE")]
+    pub(crate) history: Option<PathBuf>,
     /// Save the run: `quorate replay FILE` makes it again
     #[arg(long, value_name = "FILE")]
     pub(crate) trace: Option<PathBuf>,

@@ -12,7 +12,7 @@ use quorate_drive::{Options, Outcome, Plan, Program, Verdict, run, shrink};
 use serde::{Deserialize, Serialize};
 
 use self::args::DriveArgs;
-use self::shown::{Repeats, Shown};
+use self::shown::{Origin, Repeats, Shown};
 use crate::failure::{Failure, exit};
 use crate::input::args::{Format, OutputArgs, ReplayArgs};
 use crate::input::reading::read_time;
@@ -42,13 +42,54 @@ pub(crate) fn drive(args: &DriveArgs) -> Result<u8, Failure> {
     let [svg, html, trace] = [&args.svg, &args.html, &args.trace].map(Clone::clone);
     let output =
         OutputArgs { format: args.format, svg, html, trace, quiet: args.quiet, verbose: false };
-    files::check_outputs(&output, &[])?;
+    files::check_outputs(&output, args.history.as_deref().as_slice())?;
+    if let Some(path) = &args.history {
+        if !args.workload.has_history() {
+            return Err(Failure::usage("only `lin-kv` and the transactions have a history"));
+        }
+        files::check_output(path, &[])?;
+    }
     if let Some(folder) = args.log.as_ref().filter(|folder| !folder.is_dir()) {
         return Err(Failure::file(format!("{} is no folder: make it first", folder.display())));
     }
     let budget = read_time(&args.budget)?;
     let program = Program { command: args.command.clone(), log: args.log.clone() };
-    let mut options = Options {
+    let mut options = options(args)?;
+    let (began, mut runs) = (Instant::now(), 1);
+    let mut outcome = run(&program, &Plan::new(&options)).map_err(Failure::file)?;
+    let is_short = began.elapsed() < SHORT;
+    while runs < args.runs && outcome.verdict == Verdict::Holds {
+        (runs, options.seed) = (runs + 1, options.seed.wrapping_add(1));
+        outcome = run(&program, &Plan::new(&options)).map_err(|why| {
+            Failure::file(format!("{why}\nreproduce: {}", shown::reproduce(args, options.seed)))
+        })?;
+    }
+    let mut origin = None;
+    if outcome.wrong().is_some() {
+        let (faults, found) = (outcome.plan.faults(), Instant::now());
+        outcome = shrink(&program, outcome, budget);
+        let is_cut_short = found.elapsed() >= budget;
+        origin = Some(Origin { requests: options.requests, faults, is_cut_short });
+    }
+    let repeats = repeats(&Program { log: None, ..program }, &outcome, is_short);
+    let reproduce = shown::reproduce(args, options.seed);
+    present(
+        &Shown { command: &args.command, outcome: &outcome, runs, repeats, origin, reproduce },
+        &output,
+    )?;
+    if let Some(path) = &args.history {
+        files::write(path, outcome.history.as_bytes())?;
+    }
+    Ok(match outcome.verdict {
+        Verdict::Holds => exit::AS_EXPECTED,
+        Verdict::Violated(_) => exit::SAFETY,
+        Verdict::Inconclusive(_) => exit::INCONCLUSIVE,
+    })
+}
+
+/// The options of the first run.
+fn options(args: &DriveArgs) -> Result<Options, Failure> {
+    Ok(Options {
         workload: args.workload,
         consistency: args.consistency,
         time: args.time.as_deref().map(read_time).transpose()?,
@@ -61,27 +102,6 @@ pub(crate) fn drive(args: &DriveArgs) -> Result<u8, Failure> {
         crashes: args.crashes.into(),
         wipes: args.wipes.into(),
         pauses: args.pauses.into(),
-    };
-    let (began, mut runs) = (Instant::now(), 1);
-    let mut outcome = run(&program, &Plan::new(&options)).map_err(Failure::file)?;
-    let is_short = began.elapsed() < SHORT;
-    while runs < args.runs && outcome.verdict == Verdict::Holds {
-        (runs, options.seed) = (runs + 1, options.seed.wrapping_add(1));
-        outcome = run(&program, &Plan::new(&options)).map_err(Failure::file)?;
-    }
-    if outcome.wrong().is_some() {
-        outcome = shrink(&program, outcome, budget);
-    }
-    let repeats = repeats(&Program { log: None, ..program }, &outcome, is_short);
-    let reproduce = shown::reproduce(args, options.seed);
-    present(
-        &Shown { command: &args.command, outcome: &outcome, runs, repeats, reproduce },
-        &output,
-    )?;
-    Ok(match outcome.verdict {
-        Verdict::Holds => exit::AS_EXPECTED,
-        Verdict::Violated(_) => exit::SAFETY,
-        Verdict::Inconclusive(_) => exit::INCONCLUSIVE,
     })
 }
 
@@ -151,7 +171,8 @@ pub(crate) fn replay(args: &ReplayArgs) -> Result<Option<u8>, Failure> {
     let program = Program { command: command.clone(), log: None };
     let outcome = run(&program, &saved.plan).map_err(Failure::file)?;
     let repeats = if outcome.used_timers { Repeats::Timers } else { Repeats::NotTried };
-    let shown = Shown { command, outcome: &outcome, runs: 1, repeats, reproduce: String::new() };
+    let (origin, reproduce) = (None, String::new());
+    let shown = Shown { command, outcome: &outcome, runs: 1, repeats, origin, reproduce };
     present(&shown, &args.output)?;
     let is_same = outcome.wrong().is_some() == saved.failed;
     Ok(Some(if is_same { exit::AS_EXPECTED } else { exit::NOT_AS_EXPECTED }))

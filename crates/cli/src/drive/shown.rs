@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use quorate_drive::{Fate, Fates, OutageKind, Outcome, Plan, Workload};
+use quorate_history::brief;
 use serde_json::{Value as Json, json};
 
 use super::args::DriveArgs;
@@ -11,6 +12,18 @@ use crate::text::{hanging, plural, quoted};
 
 /// The number of faults that are listed.
 const MOST_FAULTS: usize = 12;
+
+/// The number of characters of a fault that are shown.
+const FAULT_MAX: usize = 160;
+
+/// The run that failed first, before it was made simpler.
+#[derive(Clone, Copy)]
+pub(crate) struct Origin {
+    pub(crate) requests: usize,
+    pub(crate) faults: usize,
+    /// True if the time for a simpler run was used up.
+    pub(crate) is_cut_short: bool,
+}
 
 /// The result of running a plan a second time.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -29,6 +42,7 @@ pub(crate) struct Shown<'a> {
     /// The number of runs; the outcome is that of the last.
     pub(crate) runs: u32,
     pub(crate) repeats: Repeats,
+    pub(crate) origin: Option<Origin>,
     /// The command that does the same again; empty if there is none.
     pub(crate) reproduce: String,
 }
@@ -115,6 +129,23 @@ impl Shown<'_> {
                 self.runs
             ));
         }
+        let plan = &self.outcome.plan;
+        if self.outcome.wrong().is_some_and(|wrong| !wrong.drawn.is_empty()) {
+            notes.push(format!(
+                "process k is a client of node k mod {}; `drive --history FILE` writes the lines",
+                plan.nodes
+            ));
+        }
+        if let Some(Origin { requests, faults, is_cut_short }) = self.origin {
+            if (requests, faults) != (plan.requests.len(), plan.faults()) {
+                let [requests, faults] =
+                    [plural(requests as u128, "request"), plural(faults as u128, "fault")];
+                notes.push(format!("simplified from a run with {requests} and {faults}"));
+            }
+            if is_cut_short {
+                notes.push("a longer `--budget` may find a simpler run".into());
+            }
+        }
         let cause = match self.repeats {
             Repeats::Timers => "the nodes use timers",
             Repeats::Differently => "the nodes are not deterministic",
@@ -146,7 +177,7 @@ impl Shown<'_> {
             }
             let faults = faults(plan);
             for fault in faults.iter().take(MOST_FAULTS) {
-                let _ = writeln!(out, "{}", hanging("  fault:  ", fault));
+                let _ = writeln!(out, "{}", hanging("  fault:  ", &brief(fault, FAULT_MAX)));
             }
             if faults.len() > MOST_FAULTS {
                 let _ = writeln!(out, "  and {} more", faults.len() - MOST_FAULTS);

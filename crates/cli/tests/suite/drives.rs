@@ -42,9 +42,27 @@ fn a_run_that_fails_is_made_simple_and_made_again() {
 }
 
 #[test]
+fn the_lines_that_are_named_are_those_of_the_history() {
+    let Some(node) = node("primary.py") else { return };
+    let history = folder("drives-history").join("history.jsonl").display().to_string();
+    let asked = "drive -w lin-kv --nodes 3 --duplicates 50 --budget 0s --history";
+    let mut line: Vec<&str> = asked.split(' ').collect();
+    line.extend([&history, "--", "python3", "-B", &node, "--twice"]);
+    let said = words(&line);
+    assert_eq!((said.code, &*said.err), (10, ""), "{}", said.out);
+    assert!(said.out.contains("a longer `--budget`"), "{}", said.out);
+    assert!(!said.out.contains("marked as"), "{}", said.out);
+    let named = said.out.split("shown:  ").nth(1).and_then(|rest| rest.split(':').next());
+    let judged = words(&["judge", &history]);
+    assert_eq!(judged.code, 10, "{}", judged.out);
+    assert!(judged.out.contains(named.expect("a line")), "{}{}", said.out, judged.out);
+}
+
+#[test]
 fn nodes_that_do_not_work_are_named() {
     refused(&quorate("drive -w echo -- /there/is/no/node"), 3, "no program");
     refused(&quorate("drive -w echo -- true"), 3, "a program that ends");
     refused(&quorate("drive -w king -- true"), 2, "no workload");
+    refused(&quorate("drive -w echo --history seen -- true"), 2, "no history");
     refused(&quorate("drive -w echo"), 2, "no command");
 }
