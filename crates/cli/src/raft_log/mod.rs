@@ -28,6 +28,10 @@ pub(crate) fn trace(args: &TraceArgs) -> Result<u8, Failure> {
         [] => vec![INPUT.into()],
         _ => named.iter().map(|path| path.display().to_string()).collect(),
     };
+    // Its second copy would look like nodes that have forgotten everything.
+    if let Some(at) = (1..names.len()).find(|at| names[..*at].contains(&names[*at])) {
+        return Err(Failure::usage(format!("{} is named twice", names[at])));
+    }
     let sources = (0..).zip(&names).map(|(at, name)| open(at, name));
     let mut sources = sources.collect::<Result<Vec<Source>, Failure>>()?;
     let mut checker = Checker::default();

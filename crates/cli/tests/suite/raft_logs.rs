@@ -91,4 +91,7 @@ fn what_is_no_log_is_named_with_its_line() {
     let nothing = log.lines().take(3).map(|line| format!("{line}\n")).collect::<String>();
     let said = words(&["trace", &file(&at, "nothing", &nothing)]);
     assert_eq!(said.code, 20, "{}", said.out);
+    let right = file(&at, "right", &log);
+    let said = words(&["trace", &right, &right]);
+    assert_eq!((said.code, said.err.contains("is named twice")), (2, true), "{}", said.err);
 }
