@@ -4,6 +4,8 @@
 //	mkdir traces
 //	GOFLAGS=-mod=mod go run -tags with_tla . -runs 100 -out traces
 //	quorate trace traces/0.ndjson
+//
+// With this tag the library sleeps for 1 ms at each message, so 100 runs take three minutes.
 package main
 
 import (
