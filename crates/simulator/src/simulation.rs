@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use quorate_kernel::{
     Deceit, Effects, Ledger, Links, Margin, Problem, Process, ProcessSet, Protocol, Released, Seen,
 };
-use quorate_world::{CutShort, FaultEvent, Host, Occurrence, Stage};
+use quorate_world::{CutShort, Host, Occurrence, Stage};
 
 use self::circle::Image;
 use self::digest::Digest;
@@ -28,29 +28,6 @@ use crate::plan::link_model::{Draws, Fate, Purpose, draw};
 use crate::plan::{Letter, Plan};
 use crate::record::Recorder;
 use crate::words::Offered;
-
-/// A flip that waits for a message on its link.
-#[derive(Clone, Copy)]
-pub(crate) struct PendingFlip {
-    link: (Process, Process),
-    since: u64,
-    /// The number of messages that are still to pass.
-    skip: u32,
-    bit: u32,
-}
-
-impl PendingFlip {
-    fn of(since: u64, event: &FaultEvent) -> Option<Self> {
-        let FaultEvent::FlipMessage { from, to, skip, bit } = *event else { return None };
-        Some(Self { link: (from, to), since, skip, bit })
-    }
-
-    /// The flips of time 0. They also hit what processes send when they boot.
-    fn at_start(plan: &Plan) -> Vec<Self> {
-        let first = plan.fault_events.iter().filter(|(at, _)| *at == 0);
-        first.filter_map(|(at, event)| Self::of(*at, event)).collect()
-    }
-}
 
 /// The number of events that a run has at most where nothing else is said.
 pub const EVENTS_MAX: u64 = 20_000_000;
@@ -123,8 +100,7 @@ pub(crate) struct Simulation<'a, P: Deceit> {
     /// What waits for a cut to be healed, where links promise to be reliable.
     pub(crate) held: Vec<Due<P>>,
     pub(crate) traitors: ProcessSet,
-    /// The flips that wait for their messages.
-    pub(crate) flips: Vec<PendingFlip>,
+    pub(crate) flips: Vec<faults::PendingFlip>,
     pub(crate) outcome: Outcome,
     pub(crate) recorder: Option<Recorder>,
     pub(crate) digest: Option<Digest>,
@@ -191,7 +167,7 @@ impl<'a, P: Deceit> Simulation<'a, P> {
             seen: Vec::new(),
             held: Vec::new(),
             traitors: plan.liars(),
-            flips: PendingFlip::at_start(plan),
+            flips: faults::PendingFlip::at_start(plan),
             outcome: Outcome::new(arena.group),
             recorder,
             digest: audited.then(Digest::new),

@@ -127,7 +127,8 @@ impl Shown {
             let _ = writeln!(
                 out,
                 "\nNo progress is made for as long as this schedule lasts. It can be continued in \
-                 the same way,\nbut a run that ends cannot show that: so the verdict is inconclusive."
+                 the same way,\nbut a run that ends cannot show that: so the verdict is \
+                 inconclusive."
             );
         }
         let _ = writeln!(out, "\nAs repaired: {}", searched(&self.repaired));

@@ -1,11 +1,14 @@
 //! What is done to a run: faults, lies, messages put on the wire, and the end.
 
+mod flips;
+
 use quorate_kernel::{Bits, Deceit, Effects, Ledger, Links, Message, Process, ProcessSet, Timing};
 use quorate_world::{DAMAGE, Effect, FaultEvent, Occurrence, Word, read_flipped};
 
+pub(super) use self::flips::PendingFlip;
 use crate::plan::Letter;
 use crate::plan::link_model::{Fate, Purpose, draw};
-use crate::simulation::{Due, PendingFlip, Simulation};
+use crate::simulation::{Due, Simulation};
 use crate::words::{Lie, Offered, Speaker, Spoken, all_words, speak, word_of};
 
 /// The reason why a process cannot boot.
