@@ -78,7 +78,7 @@ pub(crate) struct DriveArgs {
     #[arg(long, value_name = "SEED", default_value_t = 1)]
     pub(crate) seed: u64,
     /// Longest time to look for a simpler run that fails
-    #[arg(long, value_name = "TIME", default_value = "20s")]
+    #[arg(long, value_name = "TIME", default_value = "6s")]
     pub(crate) budget: String,
     /// Existing folder for what nodes print to standard error
     #[arg(long, value_name = "FOLDER")]
