@@ -22,6 +22,9 @@ use crate::run::replay;
 use crate::subject::{Subject, protocol, rounds};
 use crate::{ask, errata, exercise, harden, help, judge, prove, tour};
 
+/// True in the lab. Everybody who opens it loads the program, so what it never asks is left out.
+const IN_BROWSER: bool = cfg!(target_family = "wasm");
+
 /// The program `quorate`, with protocols of your own beside those of the catalogue.
 #[derive(Clone, Debug)]
 pub struct Program {
@@ -86,7 +89,8 @@ impl Program {
     /// Carries out the command. Histories are judged without the catalogue and without the options
     /// of the other commands: to make these takes longer than to judge a short history.
     fn answer(self) -> Result<u8, Failure> {
-        if let Some(args) = help::judge_args()
+        if !IN_BROWSER
+            && let Some(args) = help::judge_args()
             && histories::are(&args)?
         {
             return judge_histories(&args);
@@ -102,6 +106,12 @@ impl Program {
 fn command(catalogue: &Catalogue, cli: Cli) -> Result<u8, Failure> {
     let text = match cli.command {
         None => return tour::tour(),
+        Some(
+            Command::Judge(_)
+            | Command::Harden(_)
+            | Command::Man { .. }
+            | Command::Completions { .. },
+        ) if IN_BROWSER => return Err(Failure::usage("this command needs the installed program")),
         Some(Command::Run(args)) => match &args.next {
             Some(at) => ask::next(catalogue, &args, at)?,
             None => return ask::run(catalogue, &args)?.finish(),

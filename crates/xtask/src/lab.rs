@@ -12,6 +12,9 @@ use crate::sums;
 /// Where the finished file is, below the root of the project.
 const FINISHED: &str = "crates/cli/src/lab/quorate.wasm.gz";
 
+/// The file with the version of the compiler that built it. Another one gives other bytes.
+const COMPILER: &str = "crates/cli/src/lab/quorate.wasm.compiler";
+
 /// What the program is built for.
 const TARGET: &str = "wasm32-wasip1";
 
@@ -35,6 +38,10 @@ const PASSES: NonZeroU64 = NonZeroU64::new(5).unwrap();
 /// A sentence that says what is missing, or what failed.
 pub(crate) fn build(root: &Path, compare: bool) -> Result<String, String> {
     let root = root.canonicalize().map_err(|error| format!("{}: {error}", root.display()))?;
+    let compiler = said("rustc", &["--version"])?;
+    if compare && fs::read_to_string(root.join(COMPILER)).is_ok_and(|it| it.trim() != compiler) {
+        return Ok(format!("skipped: {FINISHED} is of another compiler, which {COMPILER} names"));
+    }
     let program = compiled(&root)?;
     let built = fs::read(&program).map_err(|error| format!("the program: {error}"))?;
     let packed = packed(&built)?;
@@ -49,6 +56,8 @@ pub(crate) fn build(root: &Path, compare: bool) -> Result<String, String> {
         return same.then(|| format!("{FINISHED} is up to date")).ok_or_else(other);
     }
     fs::write(&path, &packed).map_err(|error| format!("{}: {error}", path.display()))?;
+    fs::write(root.join(COMPILER), compiler + "\n")
+        .map_err(|error| format!("{COMPILER}: {error}"))?;
     sums::write(&root, &program.with_extension("d"))?;
     Ok(format!("wrote {FINISHED}: {sizes}"))
 }

@@ -260,10 +260,9 @@ function toggleWhy(judged) {
 
 function listBranches() {
   const nodes = branches.map((branch, index) => {
-    const isBroken = branch.run.violated.length > 0;
-    const mark = isBroken ? "✗" : "✓";
+    const [mark, tone] = branch.run.mark;
     const node = button("", () => open(index), { "aria-pressed": String(index === current) });
-    node.append(element("span", { class: isBroken ? "bad" : "good" }, mark));
+    node.append(element("span", { class: tone }, mark));
     const isNext = branch.parent === undefined || branch.parent === index - 1;
     const from = isNext ? "" : ` (from ${branch.parent + 1})`;
     node.append(` ${index + 1} ${branch.title}${from}`);

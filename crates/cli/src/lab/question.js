@@ -46,7 +46,7 @@ export function about() {
   const one = protocols.find((known) => known.name === $("protocol").value);
   if (!one) return;
   $("about").replaceChildren(
-    element("strong", {}, one.name), `: ${one.title} (${one.timing} timing). `,
+    element("strong", {}, one.name), `: ${one.title}. `,
     element("button", { type: "button", id: "explain", class: "link" }, "Explain"),
   );
   const known = pieces.filter((piece) => piece.protocol === one.name);

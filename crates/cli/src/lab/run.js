@@ -43,6 +43,12 @@ export class Run {
     return this.closing.requirements.filter((one) => one.verdict === "violated");
   }
 
+  // The sign of the verdict, and its class.
+  get mark() {
+    if (this.violated.length > 0) return ["✗", "bad"];
+    return this.closing.verdict === "inconclusive" ? ["?", "quiet"] : ["✓", "good"];
+  }
+
   // A step is what one process does at once: it sends, or it receives and changes its state.
   #steps() {
     const steps = [];

@@ -4,14 +4,13 @@ import { button, element, table } from "./dom.js";
 // More rows than this are not shown at once.
 const ROWS = 120;
 
-// Columns do not become narrower than a word; the table scrolls instead.
-const room = (run) => `min-width:${56 + 66 * run.header.n}px`;
-
 function heads(run, first) {
   const special = run.header.special;
   const faults = new Map(run.header.faulty.map((one) => [one.process, one.kind]));
   const cells = Array.from({ length: run.header.n }, (_, process) => {
-    const parts = [special?.process === process && special.part, faults.get(process)];
+    // On a network, parts change hands; the fields say who has one.
+    const part = !run.inTime && special?.process === process && special.part;
+    const parts = [part, faults.get(process)];
     const text = parts.filter(Boolean).join(", ");
     const note = element("span", { class: faults.has(process) ? "lies" : "quiet" }, text);
     return element("th", { scope: "col" }, `${run.name(process)} `, note);
@@ -54,11 +53,18 @@ function history(run) {
   return changes;
 }
 
-// A list is drawn as cells, one an entry; entries that begin alike have the same colour.
+// A list is drawn as cells, one an entry; entries that begin alike have the same colour. A long
+// one is folded, and has a line for each entry.
 function content(value) {
   const [, inside] = /^[[{](.+)[\]}]$/s.exec(value) ?? [];
-  const parts = inside ? entries(inside) : [];
-  if (parts.length === 0 || value.length > 400) return value;
+  const isLong = value.length > (inside ? 400 : 120);
+  const parts = inside || isLong ? entries(inside ?? value) : [];
+  if (parts.length === 0) return value;
+  if (isLong && parts.length > 1) {
+    const lines = parts.map((part) => element("span", { class: "line" }, part));
+    return element("details", {}, element("summary", {}, `${parts.length} entries`), ...lines);
+  }
+  if (isLong) return value;
   const cells = parts.map((part) => {
     const [kind] = /[\w.]+/.exec(part.replace(/^\d+: /, "")) ?? ["0"];
     const colour = [...kind].reduce((sum, letter) => sum + letter.codePointAt(0), 0) % 6;
@@ -119,8 +125,7 @@ export function byRound(run, step, chosen, go) {
     }
     return row;
   });
-  const attributes = { class: run.inTime ? "timed" : undefined, style: room(run) };
-  return element("table", attributes, heads(run, run.inTime ? "time" : "round"),
+  return element("table", {}, heads(run, run.inTime ? "time" : "round"),
     element("tbody", {}, ...body));
 }
 
@@ -137,7 +142,7 @@ export function byField(run, step, chosen) {
   const rows = (some) => some.map((name) => element("tr", {},
     element("th", { scope: "row" }, name.replaceAll("_", " ")),
     ...latest.map((change) => now(of(change, name), change?.step === step))));
-  const draw = (some) => element("table", { class: "fields", style: room(run) },
+  const draw = (some) => element("table", { class: "fields" },
     heads(run, "field"), element("tbody", {}, ...rows(some)));
   const others = moving.filter((name) => !main.includes(name));
   const box = element("div", {}, draw(main));
@@ -181,10 +186,11 @@ export function compared(branches, current, open) {
       return cell;
     });
     const violated = branch.run.violated.map((one) => one.name).join(", ");
-    const verdict = violated ? `✗ ${violated}` : `✓ ${branch.run.closing.verdict}`;
+    const [mark, tone] = branch.run.mark;
+    const verdict = `${mark} ${violated || branch.run.closing.verdict}`;
     return element("tr", { class: index === current ? "current" : undefined },
       element("th", { scope: "row" }, button(`${index + 1} ${branch.title}`, () => open(index))),
-      ...cells, element("td", { class: violated ? "bad" : "good" }, verdict));
+      ...cells, element("td", { class: tone }, verdict));
   });
   return table(undefined, ["run", ...names, "verdict"], rows);
 }

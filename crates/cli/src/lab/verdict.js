@@ -21,7 +21,13 @@ export function verdict(run, step, why, go) {
     const more = { class: "judged turning", title: run.named(run.turning.text) };
     nodes.push(button(text, () => go(at), more));
   }
-  if (others.length > 0) nodes.push(rest(others, atEnd));
+  const isOpen = (one) => atEnd && one.verdict === "inconclusive";
+  for (const judged of others.filter(isOpen)) {
+    const text = `? ${judged.name} cannot be decided here: the run ends too early`;
+    nodes.push(element("p", { class: "judged", title: judged.text }, text));
+  }
+  const holding = others.filter((one) => !isOpen(one));
+  if (holding.length > 0) nodes.push(rest(holding, atEnd));
   $("verdict").replaceChildren(...nodes);
 }
 

@@ -262,6 +262,12 @@ const steps = {
     await isAccessible(page);
   },
 
+  async "does not say of a run without a decision that it holds"() {
+    await open("#run+ben-or-common-coin+--require+termination");
+    await until("#verdict", "termination cannot be decided here");
+    assert.doesNotMatch(await text("#verdict") + await text("#branches"), /✓/);
+  },
+
   async "hides the traitor who is to be found"() {
     await open("#exercise=four-generals-who-lies&scene=0");
     await until("#lesson", "Who can have lied?");
