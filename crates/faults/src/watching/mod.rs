@@ -171,7 +171,8 @@ async fn compact(endpoints: Vec<String>, signs: Arc<Signs>, mut chance: Pcg32) -
         if past.read_on(&node, now).await.is_err() {
             continue;
         }
-        let revision = now - i64::from(chance.next_u32() % 20);
+        // The last revision stays: in the end its hash is asked for, and a compacted one has none.
+        let revision = now - 1 - i64::from(chance.next_u32() % 20);
         if revision > signs.compacted.load(Ordering::SeqCst) {
             signs.compacted.store(revision, Ordering::SeqCst);
             let asked = CompactionRequest { revision, physical: false };
