@@ -72,7 +72,10 @@ function rest(others, atEnd) {
 // What was proved, with its bounds.
 export function proof({ verdict: word, protocol, n, f, work, bounds, notes }) {
   const size = `${protocol}, n = ${n}, f = ${f}`;
-  const [runs, states] = [work.runs, work.states].map((one) => one.toLocaleString("en"));
+  // Of a very large number only the first digits are known here.
+  const digits = (one) =>
+    (Number.isSafeInteger(one) ? one.toLocaleString("en") : one.toExponential(2).replace("+", ""));
+  const [runs, states] = [work.runs, work.states].map(digits);
   const count = `${runs} runs, ${states} states`;
   const head = { proved: "✓ No break exists", inconclusive: "? No answer within the limits" };
   const lines = [`${head[word] || "✓ No break was found"} (${size}). Searched: ${count}.`];
