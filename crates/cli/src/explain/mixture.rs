@@ -87,7 +87,7 @@ impl Mixture {
     }
 
     /// The group that is left if all faulty processes but the byzantine ones say nothing of use.
-    /// What is impossible there is impossible here.
+    /// A task that is impossible for that group is impossible for the whole one.
     pub(crate) fn left(self, n: u16) -> u16 {
         n.saturating_sub((self.total() - u32::from(self.byzantine)).try_into().unwrap_or(n))
     }

@@ -9,6 +9,7 @@ use crate::network::model::compound::Local;
 use crate::network::model::seats::SeatInfo;
 use crate::network::model::source::Model;
 use crate::network::model::transition::{Case, EventInfo, Image, Root, Thing, Transition, WEAK};
+use crate::network::state::HEAD;
 
 impl<P: Deceit> Model for Interner<'_, P> {
     fn undecided(&self, ledger: u32) -> u64 {
@@ -67,6 +68,7 @@ impl<P: Deceit> Model for Interner<'_, P> {
                     let weak = lossy || may_stop(on.from) || may_stop(on.to);
                     if weak { event | WEAK } else { event }
                 }));
+                self.put_in_order(&mut words, seats.len() + HEAD);
                 Root { beginning: usize::from(beginning), words }
             }));
         }
@@ -142,5 +144,25 @@ impl<P: Deceit> Model for Interner<'_, P> {
         let ledgers = self.ledgers.len() * 256;
         let tables = (seats + ledgers + self.events.len() * 96) as u64;
         tables + self.locals_bytes + self.mirrors.bytes()
+    }
+}
+
+impl<P: Deceit> Interner<'_, P> {
+    /// Sorts the messages of a root, from `head` on, as steps keep them in every other state: by
+    /// link if links keep order, or else by number, and each once if they are a set.
+    fn put_in_order(&self, words: &mut Vec<u32>, head: usize) {
+        let (scope, mut messages) = (&self.inquiry.scope, words.split_off(head));
+        if scope.fifo {
+            messages.sort_by_key(|event| {
+                let on = self.event_infos[(event & !WEAK) as usize];
+                (on.from, on.to)
+            });
+        } else {
+            messages.sort_unstable();
+            if scope.any_number {
+                messages.dedup();
+            }
+        }
+        words.extend(messages);
     }
 }
