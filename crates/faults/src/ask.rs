@@ -138,6 +138,11 @@ impl Node {
         Ok((held(&answer), revision(answer.header)))
     }
 
+    /// Reads the revision of the store, linearizably.
+    pub(crate) async fn revision(&self) -> Result<i64, Silent> {
+        Ok(self.get("nothing").await?.1)
+    }
+
     /// Writes a key; with the revision that it made.
     pub(crate) async fn put(&self, key: &str, value: &str) -> Result<i64, Silent> {
         let answer = self.wait(self.kv().put(put(key, value))).await?;

@@ -145,8 +145,7 @@ async fn look_at_nodes(stage: &Stage, done: &[Done], compacted: bool, verdict: &
             Err(why) => verdict.open.push(format!("p{number} {why}")),
         }
     }
-    let revision = done.iter().map(|one| one.revision).max().unwrap_or(0);
-    verdict.of_hashes(&nodes, revision).await;
+    verdict.of_hashes(&nodes).await;
     // What one has all have, since the hashes are the same.
     if let Some((_, node)) = nodes.first().filter(|_| !compacted) {
         verdict.of_past(done, node).await;

@@ -95,8 +95,16 @@ impl Verdict {
         }
     }
 
-    /// Asks all nodes for the hash of everything at one revision.
-    pub(crate) async fn of_hashes(&mut self, nodes: &[(u16, Node)], revision: i64) {
+    /// Asks all nodes for the hash of everything at the newest revision that all have. An older
+    /// revision may be compacted, and then it has no hash.
+    pub(crate) async fn of_hashes(&mut self, nodes: &[(u16, Node)]) {
+        let mut revision = i64::MAX;
+        for (number, node) in nodes {
+            match node.revision().await {
+                Ok(now) => revision = revision.min(now),
+                Err(why) => return self.open.push(format!("p{number} tells no revision: {why:?}")),
+            }
+        }
         let mut hashes = Vec::new();
         for (number, node) in nodes {
             match node.hash(revision).await {

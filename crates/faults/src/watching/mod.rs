@@ -28,8 +28,6 @@ use watcher::{WATCHES, Watcher};
 
 /// The number of clients that watch, each on a stream of its own.
 const WATCHERS: u64 = 4;
-/// The key that the watches do not need to know, at which the store's revision is asked for.
-const NOTHING: &str = "nothing";
 /// The keys that are written together.
 const TOGETHER: [&str; 3] = ["several-a", "several-b", "several-c"];
 
@@ -86,14 +84,14 @@ impl Watching {
         let mut past = past.map_err(stopped)?;
         let silent = |why: Silent| format!("the past cannot be read: {why:?}");
         let node = Node::connect(&self.endpoints[0], verdict::PATIENCE).await?;
-        let (_, now) = node.get(NOTHING).await.map_err(silent)?;
+        let now = node.revision().await.map_err(silent)?;
         self.signs.until.store(now, Ordering::SeqCst);
         let mut watchers = Vec::new();
         while let Some(ended) = self.watchers.join_next().await {
             watchers.push(ended.map_err(stopped)?);
         }
         // Something that was given up may still have been written.
-        let (_, now) = node.get(NOTHING).await.map_err(silent)?;
+        let now = node.revision().await.map_err(silent)?;
         past.read_on(&node, now).await.map_err(silent)?;
         let mut found = past.lacks(acknowledged(done));
         let mut orders = Orders::new();
@@ -167,7 +165,7 @@ async fn compact(endpoints: Vec<String>, signs: Arc<Signs>, mut chance: Pcg32) -
     while !signs.stop.load(Ordering::SeqCst) {
         sleep(some_ms(&mut chance, 1_500)).await;
         let Some(node) = any_node(&endpoints, &mut chance).await else { continue };
-        let Ok((_, now)) = node.get(NOTHING).await else { continue };
+        let Ok(now) = node.revision().await else { continue };
         if past.read_on(&node, now).await.is_err() {
             continue;
         }
