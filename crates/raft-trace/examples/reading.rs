@@ -1,5 +1,5 @@
 //! Judges logs, and prints how long that took: `cargo run --release -p quorate-raft-trace --example
-//! speed -- FILE...`
+//! reading -- FILE...`
 
 use std::fs::File;
 use std::io::Write;

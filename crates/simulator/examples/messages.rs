@@ -1,6 +1,6 @@
 //! One exchange, simulated or bare, to count the instructions of.
 //!
-//! `valgrind --tool=callgrind target/release/examples/exchange simulated relay 5`
+//! `valgrind --tool=callgrind target/release/examples/messages simulated relay 5`
 
 #[path = "../benches/bare/mod.rs"]
 mod bare;
