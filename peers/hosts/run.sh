@@ -1,15 +1,18 @@
 #!/bin/bash
-# One search alone, and on four hosts in network namespaces, with the time and memory of both. Then
-# one host is cut off, and the search goes on from the checkpoint. Needs root, ip and GNU time.
+# One search alone, and on four hosts in network namespaces, with the time and memory of both. Each
+# host may take a quarter of the memory that the search took alone. Then one host is cut off,
+# and the search goes on from the checkpoint. Needs root, ip and GNU time.
 #
 #   peers/hosts/run.sh [PROGRAM [OPTIONS OF CHECK...]]
+#
+# SHARE=1 lets each host take all of it, for a search whose local states take most of the memory.
 #
 # Exits with 1 if counts or verdicts differ.
 set -eu
 program=$(realpath "${1:-$(dirname "$0")/../../target/release/quorate}")
 question=("${@:2}")
-((${#question[@]})) || question=(raft -n 3 --inputs 0,1,- --timing asynchronous --links reliable
-    --fifo --rounds 2 --timers 1 --crashes 1 --restarts 1 --require log-agreement)
+((${#question[@]})) || question=(paxos -n 7 --inputs 0,-,-,-,-,-,- --set start=all --timers 0
+    --timing asynchronous --crashes 0 --no-reduction --no-symmetry)
 work=$(mktemp -d)
 name=quorate-$$
 trap 'for k in 0 1 2 3 4; do ip netns del "$name-$k"; done; rm -rf "$work"' EXIT
@@ -41,6 +44,7 @@ costs() {
 search 0
 answer 0
 costs "one host" cost0
+question+=(--memory "$(awk -v share="${SHARE:-0.25}" '{ printf "%dK", $3 * share }' cost0)")
 start
 wait
 same

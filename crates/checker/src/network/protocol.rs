@@ -208,6 +208,21 @@ impl<'q, P: Deceit> Interner<'q, P> {
         }
     }
 
+    /// The numbers of seats, events, entries and ledgers.
+    pub(crate) fn sizes(&self) -> [usize; 4] {
+        [self.seats.len(), self.events.len(), self.entries.len(), self.ledgers.len()]
+    }
+
+    /// Forgets what was numbered since the tables had these sizes.
+    pub(crate) fn truncate(&mut self, [seats, events, entries, ledgers]: [usize; 4]) {
+        self.seats.truncate(seats);
+        self.infos.truncate(seats);
+        self.events.truncate(events);
+        self.event_infos.truncate(events);
+        self.entries.truncate(entries);
+        self.ledgers.truncate(ledgers);
+    }
+
     pub(crate) fn info_of(&self, seat: u32) -> Arc<SeatInfo> {
         Arc::clone(&self.infos[seat as usize])
     }

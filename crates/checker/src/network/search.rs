@@ -246,7 +246,7 @@ impl<'s> Search<'s> {
             if self.layer.is_empty() || self.wanted == 0 {
                 return None;
             }
-            self.chunk_size = chunk_size(waiting);
+            self.chunk_size = chunk_size(waiting, self.memory_bytes);
             self.log_bytes = self.logs.iter().map(Log::bytes).sum();
             let explored = &mut self.found.explored;
             explored.frontier_max = explored.frontier_max.max(waiting);

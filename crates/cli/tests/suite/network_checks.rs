@@ -329,3 +329,15 @@ fn three_processes_of_raft_are_searched_through_two_terms() {
         assert_eq!(installs, question.contains("snapshot"), "{question}: {silent:?}");
     }
 }
+
+/// Each process of Paxos draws one of 2n lengths for its timer when it boots. A search once began
+/// with all 14^7 ways to draw them, and filled the machine before it looked at time or memory.
+#[test]
+fn lots_at_boot_that_change_no_state_are_one_beginning() {
+    let said = quorate(
+        "check paxos -n 7 --inputs -,-,-,-,-,-,- --set start=all --timing asynchronous --timers 0 \
+         --crashes 0 --no-symmetry",
+    );
+    let searched = said.line("searched all").unwrap_or_default();
+    assert!(searched.starts_with("1 distinct states, 1 transitions"), "{said:#?}");
+}

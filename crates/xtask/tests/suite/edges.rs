@@ -36,6 +36,7 @@ const FREE_OUTSIDE: &[(&str, &[&str])] = &[
     ("prover", &[]),
     ("raft-trace", &[]),
     ("drive", &["history"]),
+    ("hosts", &["checker"]),
     ("testkit", &[]),
     ("wire", &[]),
     ("backup", &["store"]),

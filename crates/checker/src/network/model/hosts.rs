@@ -1,7 +1,8 @@
 //! The hosts of one search, and what they tell each other (decision 0036).
 //!
 //! Each host owns the fingerprints of a part of all states, and answers whether they are new.
-//! Whatever all hosts must see in the same order goes through host 0.
+//! Whatever all hosts must see in the same order goes through host 0. It passes that on when a host
+//! asks for it, so that one message brings many.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -17,9 +18,9 @@ mod kind {
     pub(super) const REPLY: u8 = 1;
     /// Bytes for one host.
     pub(super) const DIRECT: u8 = 2;
-    /// Bytes that host 0 is to pass on to all.
+    /// Bytes that host 0 is to pass on to all, and 1 if all wait for them.
     pub(super) const SUBMIT: u8 = 3;
-    /// The same, passed on, and the host that they came from.
+    /// Several of these, passed on: each after its sender and its length.
     pub(super) const ORDERED: u8 = 4;
 }
 
@@ -43,6 +44,8 @@ pub struct Hosts {
     link: Box<dyn Fn(usize, Vec<u8>) + Send + Sync>,
     inbox: Mutex<Inbox>,
     arrived: Condvar,
+    /// At host 0, for each host, the broadcasts that were not passed on to it yet.
+    backlogs: Mutex<Vec<Vec<u8>>>,
 }
 
 impl std::fmt::Debug for Hosts {
@@ -64,6 +67,7 @@ impl Hosts {
             link: Box::new(link),
             inbox: Mutex::default(),
             arrived: Condvar::new(),
+            backlogs: Mutex::new(vec![Vec::new(); count]),
         }
     }
 
@@ -100,16 +104,41 @@ impl Hosts {
                 self.post(from, (kind::REPLY, number), look_up(&visited, &bytes));
                 return Some(());
             }
-            kind::SUBMIT => {
-                let tag = (kind::ORDERED, from as u32);
-                (0..self.count).for_each(|to| self.post(to, tag, bytes.clone()));
-                return Some(());
-            }
+            kind::SUBMIT => return self.order(from, &bytes, number == 1),
             kind::REPLY => drop(self.inbox().replies.insert((number, from), bytes)),
             kind::DIRECT => self.inbox().direct.push_back(bytes),
-            kind::ORDERED => self.inbox().ordered.push_back((number as usize, bytes)),
+            kind::ORDERED => return self.take_ordered(&bytes),
             _ => return None,
         }
+        self.arrived.notify_all();
+        Some(())
+    }
+
+    /// Gives a broadcast its place in the order. Passes on all so far, to its sender or to all.
+    fn order(&self, from: usize, bytes: &[u8], to_all: bool) -> Option<()> {
+        let head = [from as u64, bytes.len() as u64].map(u64::to_le_bytes);
+        let mut backlogs = self.backlogs.lock().unwrap_or_else(PoisonError::into_inner);
+        for (to, backlog) in backlogs.iter_mut().enumerate() {
+            backlog.extend(head.as_flattened());
+            backlog.extend(bytes);
+            match to {
+                _ if to != from && !to_all => {}
+                0 => self.take_ordered(&std::mem::take(backlog))?,
+                _ => self.post(to, (kind::ORDERED, 0), std::mem::take(backlog)),
+            }
+        }
+        Some(())
+    }
+
+    fn take_ordered(&self, mut bytes: &[u8]) -> Option<()> {
+        let mut inbox = self.inbox();
+        while let Some((from, rest)) = bytes.split_first_chunk() {
+            let (length, rest) = rest.split_first_chunk()?;
+            let one;
+            (one, bytes) = rest.split_at_checked(u64::from_le_bytes(*length) as usize)?;
+            inbox.ordered.push_back((u64::from_le_bytes(*from) as usize, one.into()));
+        }
+        drop(inbox);
         self.arrived.notify_all();
         Some(())
     }
@@ -143,9 +172,13 @@ impl Hosts {
         self.wait(|inbox| inbox.direct.pop_front())
     }
 
-    /// Sends bytes to all hosts. All get all broadcasts in the same order.
-    pub(crate) fn broadcast(&self, bytes: Vec<u8>) {
-        self.post(0, (kind::SUBMIT, 0), bytes);
+    /// Sends bytes to all hosts. All get all broadcasts in the same order. Unless it is urgent, the
+    /// others get it only with their own next one, or with one that is.
+    pub(crate) fn broadcast(&self, bytes: Vec<u8>, is_urgent: bool) {
+        match self.index {
+            0 => self.order(0, &bytes, is_urgent).unwrap_or_else(|| self.lose()),
+            _ => self.post(0, (kind::SUBMIT, is_urgent.into()), bytes),
+        }
     }
 
     /// The next broadcast, with its sender.

@@ -53,6 +53,7 @@ impl Block {
 }
 
 /// A hash table in which a key stands in its home block, or in the next one that had room.
+#[derive(Clone)]
 #[repr(align(64))]
 struct Shard {
     blocks: Vec<Block>,
@@ -136,17 +137,21 @@ impl Shard {
         true
     }
 
+    /// Grows in its own allocation as long as that has room. With a new one each time, the old ones
+    /// would be too small for any shard, and the process would hold several times the set.
     #[inline(never)]
     fn grow(&mut self, bytes: &AtomicU64) {
-        let size = self.blocks.len() + self.blocks.len().div_ceil(5);
-        let mut new = Self::new(size, !self.halves.is_empty());
+        let (old, size) = (self.clone(), self.blocks.len() + self.blocks.len().div_ceil(5));
+        self.used = 0;
+        self.blocks.clear();
+        self.blocks.resize(size, Block::default());
         if self.halves.is_empty() {
-            self.blocks.iter().for_each(|block| new.put_all(block));
+            old.blocks.iter().for_each(|block| self.put_all(block));
         } else {
-            self.for_each(|key, half| new.put(new.home(key), (key, half)));
+            self.halves.resize(size, [0; SLOTS]);
+            old.for_each(|key, half| self.put(self.home(key), (key, half)));
         }
-        bytes.fetch_add(new.bytes() - self.bytes(), Ordering::Relaxed);
-        *self = new;
+        bytes.fetch_add(self.bytes() - old.bytes(), Ordering::Relaxed);
     }
 
     /// Does what [`Shard::put`] does for each key of a block, without putting the keys together.

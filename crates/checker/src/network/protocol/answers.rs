@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use quorate_kernel::{Deceit, Links, Process, engine};
+use rustc_hash::FxHashSet;
 
 use super::{Event, Interner, LocalState};
 use crate::network::model::compound::Local;
@@ -44,7 +45,10 @@ impl<P: Deceit> Model for Interner<'_, P> {
         for beginning in 0..self.inquiry.beginnings.len() as u16 {
             let mut partial = vec![(Vec::new(), open, Vec::new())];
             for who in (0..self.inquiry.seats() as u16).map(Process) {
-                let landings = self.first(who, beginning);
+                // Lots that only set the length of a timer lead to the same root. Their number
+                // would be multiplied for each process.
+                let (mut landings, mut met) = (self.first(who, beginning), FxHashSet::default());
+                landings.retain(|one| met.insert((one.seat, one.entry, one.sends.clone())));
                 let mut next = Vec::new();
                 for (seats, ledger, messages) in partial {
                     for landing in &landings {

@@ -34,6 +34,8 @@ pub(crate) struct Logged<'q, P: Deceit> {
     pub(crate) hosts: Option<&'q Hosts>,
     /// The questions that were answered in the order of all hosts. Again, they number nothing.
     agreed: FxHashSet<Box<[Call]>>,
+    /// Those that gave out no number here, and that the other hosts were not told yet.
+    untold: Vec<Call>,
     /// The bytes that hosts have given to the next [`Model::gather`].
     gathered: BTreeMap<usize, Vec<u8>>,
     /// A digest of the sizes of the tables after the last one, which all hosts must share.
@@ -53,41 +55,78 @@ impl<'q, P: Deceit> Logged<'q, P> {
             from: Vec::new(),
             hosts: None,
             agreed: FxHashSet::default(),
+            untold: Vec::new(),
             gathered: BTreeMap::new(),
             sizes: 0,
         }
     }
 
-    /// Has all hosts answer a question at the same place in their order.
+    /// Has all hosts answer a question at the same place in their order. If it gives out no
+    /// number, the place does not matter: then this host does not wait, and tells the others later.
     fn agree(&mut self, calls: &[Call]) {
         let Some(hosts) = self.hosts.filter(|_| !self.agreed.contains(calls)) else { return };
-        let words = calls.iter().flat_map(|call| call.words());
-        hosts.broadcast(words.flat_map(u64::to_le_bytes).chain([CALLS]).collect());
-        while !self.agreed.contains(calls) {
-            if self.follow(hosts).is_none() {
-                return hosts.lose();
+        self.untold.extend(calls);
+        if calls.iter().all(|call| self.numbers_nothing(*call)) {
+            self.agreed.insert(calls.into());
+            return;
+        }
+        self.tell(hosts);
+        // All before the own broadcast is answered too: it may be what is asked next.
+        loop {
+            match self.follow(hosts) {
+                None => return hosts.lose(),
+                Some(from) if from == hosts.index => return,
+                Some(_) => {}
             }
         }
     }
 
-    /// Takes the next broadcast; `None` if a host is lost, or its tables differ.
-    fn follow(&mut self, hosts: &Hosts) -> Option<()> {
+    /// Broadcasts the questions that the other hosts were not told yet.
+    fn tell(&mut self, hosts: &Hosts) {
+        let words = self.untold.drain(..).flat_map(Call::words);
+        hosts.broadcast(words.flat_map(u64::to_le_bytes).chain([CALLS]).collect(), false);
+    }
+
+    /// True if the answer to a question names only what has a number already. This is tried out,
+    /// and what it numbers is forgotten. The checks of symmetry and of past messages cannot forget.
+    fn numbers_nothing(&mut self, call: Call) -> bool {
+        let roles = &mut self.roles;
+        if roles.is_mirrored() || roles.drops() {
+            return false;
+        }
+        let before = roles.sizes();
+        match call {
+            Call::Land(seat, event) => drop(roles.landed(seat, event)),
+            Call::Enter(ledger, process, entry) => _ = roles.entered(ledger, process, entry),
+            Call::Judge(..) => {}
+            _ => return false,
+        }
+        let is_same = roles.sizes() == before;
+        roles.truncate(before);
+        is_same
+    }
+
+    /// Takes the next broadcast, and returns its sender; `None` if a host is lost, or its tables
+    /// differ.
+    fn follow(&mut self, hosts: &Hosts) -> Option<usize> {
         let (from, mut bytes) = hosts.take_broadcast()?;
         if bytes.pop()? == GATHERED {
             let sizes = bytes.split_off(bytes.len().checked_sub(8)?);
             self.gathered.insert(from, bytes);
-            return (sizes == self.sizes.to_le_bytes()).then_some(());
+            return (sizes == self.sizes.to_le_bytes()).then_some(from);
         }
         let words: Vec<u64> =
             bytes.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word)).collect();
         let calls: Box<[Call]> =
             words.as_chunks().0.iter().map(|one| Call::of(*one)).collect::<Option<_>>()?;
-        if self.agreed.insert(calls.clone()) {
-            for call in calls {
-                self.can_ask(call).then(|| self.ask(call))?;
+        for question in calls.split_inclusive(|call| !matches!(call, Call::From(_))) {
+            if self.agreed.insert(question.into()) {
+                for call in question {
+                    self.can_ask(*call).then(|| self.ask(*call))?;
+                }
             }
         }
-        Some(())
+        Some(from)
     }
 
     /// Finds which names may be exchanged, and where runs begin; false if that has to be done
@@ -282,17 +321,16 @@ impl<P: Deceit> Model for Logged<'_, P> {
 
     fn gather(&mut self, mut bytes: Vec<u8>) -> Option<Vec<Vec<u8>>> {
         let Some(hosts) = self.hosts else { return Some(vec![bytes]) };
+        self.tell(hosts);
         bytes.extend(self.sizes.to_le_bytes().into_iter().chain([GATHERED]));
-        hosts.broadcast(bytes);
+        hosts.broadcast(bytes, true);
         while self.gathered.len() < hosts.count {
             if self.follow(hosts).is_none() {
                 hosts.lose();
                 return None;
             }
         }
-        let Interner { seats, events, ledgers, .. } = &self.roles;
-        self.sizes =
-            digest([seats.len(), events.len(), ledgers.len()].map(|n| n as u64).into_iter());
+        self.sizes = digest(self.roles.sizes().into_iter().map(|size| size as u64));
         Some(std::mem::take(&mut self.gathered).into_values().collect())
     }
 

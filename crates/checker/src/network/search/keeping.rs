@@ -138,9 +138,11 @@ impl Search<'_> {
         done
     }
 
-    /// True if what waits should wait on disk.
-    fn is_short(&self, tables_bytes: u64) -> bool {
-        self.bytes() + tables_bytes > self.memory_bytes / 2
+    /// True if what waits should wait on disk. It counts three times: its chunks come and go, and
+    /// the allocator keeps the gaps that they leave.
+    pub(super) fn is_short(&self, tables_bytes: u64) -> bool {
+        let waiting = self.waiting.load(Ordering::Relaxed);
+        self.bytes() + 2 * waiting + tables_bytes > self.memory_bytes / 2
     }
 
     /// Keeps what was found for the next layer, in memory or on disk.

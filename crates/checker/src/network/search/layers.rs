@@ -5,14 +5,13 @@
 //! states after its sibling its parent comes, and which of the parent's successors it is. That is
 //! one byte for most states.
 
-use std::borrow::Cow;
-
 use crate::network::model::print::Fingerprint;
 
 /// The number of states that a chunk has at most, after a layer of so many. Small chunks let
-/// workers share a small layer, and large ones are looked up faster.
-pub(crate) fn chunk_size(layer: u64) -> usize {
-    (layer / 8).clamp(32, 1 << 15) as usize
+/// workers share a small layer, and large ones are looked up faster. A worker holds several
+/// unpacked ones, so they are small beside the memory that the search may take.
+pub(crate) fn chunk_size(layer: u64, memory_bytes: u64) -> usize {
+    (layer / 8).min(memory_bytes >> 15).clamp(32, 1 << 15) as usize
 }
 
 /// The distance between parents, and the number of a successor, from which on they do not fit into
@@ -125,18 +124,15 @@ impl Chunk {
 
     /// Makes the states readable by [`Chunk::get`].
     pub(crate) fn unpack(&mut self) {
-        if let Cow::Owned(words) = self.all_words() {
-            (self.words, self.packed) = (words, Vec::new());
+        let width = self.width();
+        if width > 0 {
+            self.words = unpacked(width, &std::mem::take(&mut self.packed));
         }
     }
 
-    fn all_words(&self) -> Cow<'_, [u32]> {
-        match self.packed.len() / self.ends.last().map_or(1, |end| 1.max(*end as usize)) {
-            0 => Cow::Borrowed(&self.words),
-            1 => widen::<1>(&self.packed).into(),
-            2 => widen::<2>(&self.packed).into(),
-            _ => widen::<4>(&self.packed).into(),
-        }
+    /// The number of bytes of a packed word; 0 if the chunk is not packed.
+    fn width(&self) -> usize {
+        self.packed.len() / self.ends.last().map_or(1, |end| 1.max(*end as usize))
     }
 
     /// The state at a place, and its print.
@@ -155,18 +151,15 @@ impl Chunk {
         (self.packed.len() + words * 4 + prints * 8 + self.log.capacity()) as u64
     }
 
-    /// Its states as bytes, without the log.
+    /// Its states as bytes, without the log. Packed words stay packed.
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let all = self.all_words();
-        let (words, states) = (all.len(), self.ends.len());
-        let mut bytes = Vec::with_capacity((words + 5 * states + 4) * 4);
-        let heads = [self.parents, words as u32, states as u32, u32::from(self.wide)];
-        for word in heads.iter().chain(&*all).chain(&self.ends) {
-            bytes.extend(word.to_le_bytes());
-        }
-        for print in self.prints.iter().chain(&self.halves) {
-            bytes.extend(print.to_le_bytes());
-        }
+        let (words, form) = (self.ends.last().copied().unwrap_or(0), self.width() as u32);
+        let heads = [self.parents, words, self.len() as u32, form << 1 | u32::from(self.wide)];
+        let mut bytes = Vec::with_capacity(self.bytes() as usize + size_of_val(&heads));
+        bytes.extend(heads.iter().chain(&self.words).flat_map(|word| word.to_le_bytes()));
+        bytes.extend(&self.packed);
+        bytes.extend(self.ends.iter().flat_map(|end| end.to_le_bytes()));
+        bytes.extend(self.prints.iter().chain(&self.halves).flat_map(|print| print.to_le_bytes()));
         bytes
     }
 
@@ -175,13 +168,15 @@ impl Chunk {
         let (heads, rest) = bytes.split_at_checked(16)?;
         let mut heads = words(heads).into_iter();
         let (parents, length) = (heads.next()?, heads.next()? as usize);
-        let (states, wide) = (heads.next()? as usize, heads.next()? != 0);
-        let (text, rest) = rest.split_at_checked(length.checked_mul(4)?)?;
+        let (states, form) = (heads.next()? as usize, heads.next()? as usize);
+        let (wide, width) = (form & 1 == 1, Some(form >> 1).filter(|it| matches!(it, 0..=2 | 4))?);
+        let text = length.checked_mul(if width == 0 { 4 } else { width })?;
+        let (text, rest) = rest.split_at_checked(text)?;
         let (ends, rest) = rest.split_at_checked(states.checked_mul(4)?)?;
         let (low, high) = rest.split_at_checked(states.checked_mul(8)?)?;
-        let (words, ends) = (words(text), words(ends));
+        let (words, ends) = (unpacked(width, text), words(ends));
         let (prints, halves) = (halves(low), halves(high));
-        let ordered = ends.is_sorted() && ends.last().is_none_or(|end| *end as usize <= length);
+        let ordered = ends.is_sorted() && ends.last().map_or(0, |end| *end as usize) == length;
         let whole = ordered && halves.len() == if wide { states } else { 0 };
         whole.then_some(Self { words, ends, prints, halves, ..Self::new(parents, wide) })
     }
@@ -256,6 +251,16 @@ fn narrow<const N: usize>(words: &[u32]) -> Vec<u8> {
     words.iter().map(bytes).collect::<Vec<[u8; N]>>().into_flattened()
 }
 
+/// The words of bytes that have a [`Chunk::width`].
+fn unpacked(width: usize, bytes: &[u8]) -> Vec<u32> {
+    match width {
+        0 => words(bytes),
+        1 => widen::<1>(bytes),
+        2 => widen::<2>(bytes),
+        _ => widen::<4>(bytes),
+    }
+}
+
 /// The inverse of [`narrow`].
 fn widen<const N: usize>(bytes: &[u8]) -> Vec<u32> {
     let word = |bytes: &[u8; N]| {
@@ -309,7 +314,7 @@ mod tests {
             let mut chunk = Chunk::new(0, false);
             chunk.push(&[word, 0], 7, 200, 31);
             let (bytes, mut packed) = (chunk.encode(), chunk.pack());
-            assert_eq!(packed.encode(), bytes);
+            assert_eq!(Chunk::decode(&packed.encode()).map(|read| read.encode()), Some(bytes));
             packed.unpack();
             assert_eq!(packed.get(0), (&[word, 0][..], 7));
             assert_eq!(packed.log().parent(0), (Address { chunk: 0, place: 200 }, 31));

@@ -108,7 +108,7 @@ impl Spill {
     pub(crate) fn copy(&self, waiting: &Waiting, layer: Layer) -> io::Result<(Vec<u8>, Log)> {
         match waiting {
             Waiting::Here(chunk) => Ok((chunk.encode(), chunk.log())),
-            Waiting::Away(away) => Ok((self.read(away, layer)?.encode(), away.log.clone())),
+            Waiting::Away(away) => Ok((self.read(away, layer)?.pack().encode(), away.log.clone())),
         }
     }
 

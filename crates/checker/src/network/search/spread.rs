@@ -106,8 +106,13 @@ impl Search<'_> {
             let bytes = hosts.take_sent()?;
             let mut read = In::of(&bytes);
             let (at, chunk) = (read.word()? as usize, read.chunk()?.pack());
-            *self.waiting.get_mut() += chunk.bytes();
-            *self.layer.get_mut(at)? = Some(Waiting::Here(chunk));
+            // One that the disk does not take stays in memory.
+            let waiting = match self.is_short(chunk.bytes()) {
+                true => self.spill.put(chunk, Layer::This).0,
+                false => Waiting::Here(chunk),
+            };
+            *self.waiting.get_mut() += waiting.bytes();
+            *self.layer.get_mut(at)? = Some(waiting);
         }
         Some(())
     }
