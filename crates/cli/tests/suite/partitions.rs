@@ -202,3 +202,24 @@ fn linearizability_is_not_claimed_of_reads_by_lease() {
     let claim: Vec<&str> = claim.take(3).map(str::trim).collect();
     assert!(claim.join(" ").contains("but not with reads=lease"), "{card}");
 }
+
+/// p2 is down while about 50 commands are applied. With `snapshot` the leader drops them, and has
+/// to send its state. With `trim` it keeps them until p2 has them, and drops them then.
+#[test]
+fn a_leader_trims_no_entries_that_a_follower_lacks() {
+    let trace = folder("trims").join("run.jsonl");
+    for (set, installs) in [("snapshot=20", true), ("snapshot=1000 --set trim=20", false)] {
+        let said = quorate(&format!(
+            "run raft --seed 1 --inputs 1,-,- --set each=60 --set window=2 --set {set} --timing \
+             synchronous --links reliable --crash p2@100ms --restart p2@2s --trace {}",
+            trace.display()
+        ));
+        assert_eq!(said.code, 0, "{said:#?}");
+        let events = std::fs::read_to_string(&trace).expect("it was written");
+        let fired = |process: &str, rule: &str| {
+            events.lines().skip(1).any(|line| line.contains(process) && line.contains(rule))
+        };
+        assert!(fired("\"process\":0", "7 compact"), "{set}");
+        assert_eq!(fired("\"process\":2", "7 install"), installs, "{set}");
+    }
+}

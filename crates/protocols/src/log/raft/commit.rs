@@ -105,10 +105,27 @@ impl<C: Payload> Raft<C> {
         } else {
             self.apply_batch(index, cx);
         }
-        if index >= cx.stable().snapshot.last.index.saturating_add(cx.config.snapshot) {
+        if self.is_snapshot_due(index, cx) {
             self.compact(super::LogId { term, index }, cx);
         }
         true
+    }
+
+    /// True if a snapshot is to be taken of all through an index. A leader puts an early one off
+    /// while a follower lacks entries: it would have to send that follower the whole state.
+    fn is_snapshot_due(&self, index: u64, cx: &Cx<'_, C>) -> bool {
+        let (last, trim) = (&cx.stable().snapshot, cx.config.trim);
+        let is_needed = || {
+            let Role::Leader(lead) = &self.role else { return false };
+            let mut others = cx.group.others(cx.me).map(|other| &lead.progress[other.index()]);
+            others.any(|other| {
+                // One that has not answered for more than a window of entries may be down.
+                let is_late = other.match_index.saturating_add(cx.config.window.into()) < index;
+                other.linked && (other.probing || other.next <= index || is_late)
+            })
+        };
+        index >= last.last.index.saturating_add(cx.config.snapshot)
+            || trim > 0 && self.length >= last.length.saturating_add(trim) && !is_needed()
     }
 
     fn apply_members(&mut self, active: ActiveConfig, cx: &mut Cx<'_, C>) {

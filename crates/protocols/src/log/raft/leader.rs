@@ -25,9 +25,9 @@ pub struct Progress {
     /// Through which index its log is the leader's.
     pub(super) match_index: u64,
     /// The index of what is sent next.
-    next: u64,
+    pub(super) next: u64,
     /// True if one message at a time is sent, until it is known where the logs agree.
-    probing: bool,
+    pub(super) probing: bool,
     /// What its answers are bound to: its membership, and the last round that it answered.
     pub(super) reply_to: ReplyTo,
     /// True if anything is sent to it: it is a member, or is to be one.

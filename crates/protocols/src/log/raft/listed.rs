@@ -88,6 +88,7 @@ const NOTES: &str = "The paper's log, with what has been added since: the questi
     N processes are the members in the beginning, changes=N how many changes are drawn with \
     change=drawn, q1=N and q2=N are the quorums of elections and commits (with unsafe=yes they may \
     be too small, to see it break), snapshot=ENTRIES how often the state is stored, \
+    trim=COMMANDS after how many it is stored earlier if no follower needs the entries, \
     window=MESSAGES how many messages with entries may be under way, batch=COMMANDS for how many \
     commands to wait before the next and linger=TICKS how long at most, each=TIMES how often each \
     process proposes its input, chunk=COMMANDS how many go into one message, beat=TICKS how often \
@@ -175,7 +176,7 @@ const SAFE: &[&str] = &[
 
 const NUMBERS: &[&str] = &[
     "q1", "q2", "snapshot", "window", "batch", "linger", "chunk", "each", "beat", "patience",
-    "expire", "members", "changes", "spread",
+    "expire", "members", "changes", "spread", "trim",
 ];
 
 /// What quorums are set to, of so many members.
@@ -305,6 +306,7 @@ fn configured<F: Form>(setup: &Setup<'_>) -> Result<Config, String> {
         joint: F::JOINT,
         refuses_removed: F::SHUNS,
         snapshot: setup.number("snapshot", 4, 1, 1 << 32)?,
+        trim: setup.number("trim", 0, 0, 1 << 32)?,
         window: setup.number("window", 8, 1, 1 << 10)? as u16,
         batch: setup.number("batch", 1, 1, 1 << 10)? as u32,
         linger_ticks: setup.number("linger", delay / 4 + 1, 1, 1 << 40)?,

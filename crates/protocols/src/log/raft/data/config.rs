@@ -32,6 +32,9 @@ pub struct Config {
     pub refuses_removed: bool,
     /// After how many entries to take a snapshot.
     pub snapshot: u64,
+    /// After how many commands to take one earlier, unless a follower still needs the entries; 0
+    /// for never. An entry can have many commands.
+    pub trim: u64,
     /// The number of messages with entries may be under way; more commands wait for the next.
     pub window: u16,
     /// The number of commands to wait for before the next such message.
