@@ -1,42 +1,41 @@
 //! The changes of a store, in the order of their revisions.
 //!
 //! They are in parts that copies have in common. So a copy of all of them costs little, and stays
-//! as it is while changes are added to the store; what is changed in a part is changed in a copy of
-//! it.
+//! as it is while changes are added to the store. All but the newest parts go to an archive, if
+//! there is one.
 
+mod part;
+
+use std::borrow::Cow;
 use std::sync::Arc;
 
-use crate::request::KeyValue;
-use crate::value::Bytes;
+pub(crate) use self::part::Part;
+use crate::archive::Archive;
+use crate::change::{Change, Revision};
 
-/// The moment of a change, in revisions of the store.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Revision {
-    /// The revision of the request.
-    pub main: i64,
-    /// Its number within the request, from 0.
-    pub sub: i64,
-}
-
-/// A change of a key.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Change {
-    pub(crate) key: Bytes,
-    /// The value then; `None` if it is removed.
-    pub(crate) value: Option<KeyValue>,
-}
-
-/// The number of changes that a part has at most.
-const PART: usize = 512;
-
-type Part = Arc<Vec<(Revision, Change)>>;
+/// The number of parts that stay in memory.
+const RECENT: usize = 16;
+/// The number of bytes that the newest changes of a server count as, which it keeps in memory.
+/// Watches and comparisons with other replicas mostly read these.
+pub const RECENT_BYTES: u64 = 1 << 20;
 
 /// Changes, each with its revision.
-#[derive(Clone, Default, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Changes {
-    /// None is empty. Each stands behind its first revision.
-    parts: Vec<(Revision, Part)>,
+    /// None is empty.
+    parts: Vec<Part>,
     many: usize,
+    /// The number of bytes from which on a part is full.
+    part_bytes: u64,
+    archive: Option<Arc<dyn Archive>>,
+    /// The number of parts that were offered to the archive.
+    offered: usize,
+}
+
+impl Default for Changes {
+    fn default() -> Self {
+        Self::new(None, RECENT_BYTES)
+    }
 }
 
 impl PartialEq for Changes {
@@ -49,6 +48,16 @@ impl PartialEq for Changes {
 impl Eq for Changes {}
 
 impl Changes {
+    pub(crate) fn new(archive: Option<Arc<dyn Archive>>, recent_bytes: u64) -> Self {
+        let part_bytes = recent_bytes / RECENT as u64;
+        Self { parts: Vec::new(), many: 0, part_bytes, archive, offered: 0 }
+    }
+
+    /// No changes, with the same archive.
+    pub(crate) fn emptied(&self) -> Self {
+        Self::new(self.archive.clone(), self.part_bytes * RECENT as u64)
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.many
     }
@@ -57,87 +66,96 @@ impl Changes {
     pub(crate) fn push(&mut self, at: Revision, change: Change) {
         self.many += 1;
         match self.parts.last_mut() {
-            Some((_, part)) if part.len() < PART => Arc::make_mut(part).push((at, change)),
-            _ => self.parts.push((at, Arc::new(vec![(at, change)]))),
+            Some(part) if part.bytes < self.part_bytes => part.push(at, change),
+            _ => {
+                let mut part = Part::new(at);
+                part.push(at, change);
+                self.parts.push(part);
+                self.archive_old();
+            }
         }
     }
 
+    /// Offers all but the newest parts to the archive, each once.
+    fn archive_old(&mut self) {
+        let Some(archive) = &self.archive else { return };
+        let old = self.parts.len().saturating_sub(RECENT);
+        self.parts.iter_mut().take(old).skip(self.offered).for_each(|part| part.archive(archive));
+        self.offered = old;
+    }
+
     pub(crate) fn last(&self) -> Option<Revision> {
-        let (_, part) = self.parts.last()?;
-        part.last().map(|(at, _)| *at)
+        self.parts.last()?.last()
     }
 
-    pub(crate) fn get(&self, at: Revision) -> Option<&Change> {
-        let part = self.parts.partition_point(|(first, _)| *first <= at).checked_sub(1)?;
-        let part = &self.parts[part].1;
-        let place = part.binary_search_by_key(&at, |(at, _)| *at).ok()?;
-        Some(&part[place].1)
+    /// The number of the part in which a change at a revision would be.
+    fn part_of(&self, at: Revision) -> usize {
+        self.parts.partition_point(|part| part.first <= at).saturating_sub(1)
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (Revision, &Change)> {
-        self.parts.iter().flat_map(|(_, part)| part.iter()).map(|(at, change)| (*at, change))
+    pub(crate) fn get(&self, at: Revision) -> Option<Cow<'_, Change>> {
+        self.parts.get(self.part_of(at))?.get(at)
+    }
+
+    /// True if the change at a revision removes its key.
+    pub(crate) fn removes(&self, at: Revision) -> bool {
+        self.parts.get(self.part_of(at)).is_some_and(|part| part.removes(at))
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (Revision, Cow<'_, Change>)> {
+        self.parts.iter().flat_map(|part| part.from(0))
     }
 
     /// The changes from a revision on.
-    pub(crate) fn from(&self, from: Revision) -> impl Iterator<Item = (Revision, &Change)> {
-        let part = self.parts.partition_point(|(first, _)| *first <= from).saturating_sub(1);
-        let all = self.parts[part..].iter().flat_map(|(_, part)| part.iter());
-        // Only the first part has earlier ones.
-        let skip =
-            self.parts.get(part).map_or(0, |(_, part)| part.partition_point(|(at, _)| *at < from));
-        all.skip(skip).map(|(at, change)| (*at, change))
+    pub(crate) fn from(&self, from: Revision) -> impl Iterator<Item = (Revision, Cow<'_, Change>)> {
+        self.parts[self.part_of(from)..].iter().flat_map(move |part| part.from(part.before(from)))
     }
 
-    /// The changes of one part after another, by the number of the part.
-    pub(crate) fn part(&self, number: usize) -> Option<&[(Revision, Change)]> {
-        self.parts.get(number).map(|(_, part)| part.as_slice())
+    /// A part, by its number.
+    pub(crate) fn part(&self, number: usize) -> Option<&Part> {
+        self.parts.get(number)
     }
 
     /// Removes all changes from a revision on, and hands them out.
     pub(crate) fn cut(&mut self, from: Revision) -> Vec<Change> {
         let mut gone = Vec::new();
-        while let Some((first, part)) = self.parts.last_mut()
-            && part.last().is_some_and(|(last, _)| *last >= from)
+        while let Some(part) = self.parts.last_mut()
+            && part.last().is_some_and(|last| last >= from)
         {
-            let is_whole = *first >= from;
-            let kept = part.partition_point(|(at, _)| *at < from);
-            let cut = Arc::make_mut(part).drain(kept..).map(|(_, change)| change);
-            gone.splice(..0, cut);
-            if is_whole {
-                self.parts.pop();
-            }
+            gone.splice(..0, part.cut(from));
+            self.parts.pop_if(|part| part.len() == 0);
         }
         self.many -= gone.len();
+        self.offered = self.offered.min(self.parts.len().saturating_sub(1));
         gone
     }
 
     /// Removes the changes at these revisions, which are in order, and hands out how many bytes
     /// they counted as.
-    pub(crate) fn remove(&mut self, gone: &[Revision]) -> u64 {
-        let (mut gone, mut bytes) = (gone.iter().peekable(), 0);
-        let mut parts: Vec<(Revision, Part)> = Vec::with_capacity(self.parts.len());
-        for (first, mut part) in std::mem::take(&mut self.parts) {
-            let last = part.last().map_or(first, |(last, _)| *last);
-            if gone.peek().is_some_and(|next| **next <= last) {
-                let before = part.len();
-                Arc::make_mut(&mut part).retain(|(at, change)| {
-                    while gone.next_if(|next| **next < *at).is_some() {}
-                    let goes = gone.next_if(|next| *next == at).is_some();
-                    bytes += if goes { change.bytes() } else { 0 };
-                    !goes
-                });
-                self.many -= before - part.len();
+    pub(crate) fn remove(&mut self, mut gone: &[Revision]) -> u64 {
+        let mut bytes = 0;
+        self.offered = 0;
+        for mut part in std::mem::take(&mut self.parts) {
+            let own;
+            (own, gone) = gone.split_at(gone.partition_point(|at| Some(*at) <= part.last()));
+            if !own.is_empty() {
+                let before = (part.len(), part.bytes);
+                part.remove(own);
+                self.many -= before.0 - part.len();
+                bytes += before.1 - part.bytes;
             }
-            match parts.last_mut() {
-                _ if part.is_empty() => {}
+            match self.parts.last_mut() {
+                _ if part.len() == 0 => {}
                 // What is left of two fits into one.
-                Some((_, before)) if before.len() + part.len() <= PART => {
-                    Arc::make_mut(before).extend(part.iter().cloned());
+                Some(before) if before.bytes + part.bytes <= self.part_bytes => {
+                    part.from(0).for_each(|(at, change)| before.push(at, change.into_owned()));
                 }
-                _ => parts.push((part[0].0, part)),
+                _ => {
+                    self.parts.push(part);
+                    self.archive_old();
+                }
             }
         }
-        self.parts = parts;
         bytes
     }
 }
@@ -154,6 +172,10 @@ mod tests {
 
     fn change(main: i64) -> Change {
         Change { key: main.to_be_bytes().as_slice().into(), value: None }
+    }
+
+    fn borrowed<'m>((at, change): (&Revision, &'m Change)) -> (Revision, Cow<'m, Change>) {
+        (*at, Cow::Borrowed(change))
     }
 
     /// Changes are added, cut off and removed; a map has the same at each time, and a copy that was
@@ -176,13 +198,13 @@ mod tests {
             let end = at(next - round * 11 % 700);
             let cut: Vec<Change> = map.split_off(&end).into_values().collect();
             assert_eq!(changes.cut(end), cut);
-            assert!(changes.iter().eq(map.iter().map(|(at, change)| (*at, change))));
+            assert!(changes.iter().eq(map.iter().map(borrowed)));
             assert_eq!(changes.len(), map.len());
             assert_eq!(changes.last(), map.keys().next_back().copied());
-            assert!(copy.iter().eq(then.iter().map(|(at, change)| (*at, change))));
+            assert!(copy.iter().eq(then.iter().map(borrowed)));
             for one in [0, next / 3, next / 2, next - 1, next, next + 1].map(at) {
-                assert_eq!(changes.get(one), map.get(&one));
-                let rest = map.range(one..).map(|(at, change)| (*at, change));
+                assert_eq!(changes.get(one).as_deref(), map.get(&one));
+                let rest = map.range(one..).map(borrowed);
                 assert!(changes.from(one).eq(rest), "from {one:?}");
             }
         }

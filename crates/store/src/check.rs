@@ -163,8 +163,7 @@ impl Store {
         if !(put.ignore_value || put.ignore_lease) {
             return Ok(());
         }
-        let now = self.keys.get(&*put.key).and_then(|changes| self.at(changes, self.revision));
-        if now.is_none() { Err(Error::KeyNotFound) } else { Ok(()) }
+        if self.now(&put.key).is_none() { Err(Error::KeyNotFound) } else { Ok(()) }
     }
 
     /// True if the lease of a put is there.

@@ -1,6 +1,7 @@
 //! Forgetting what was at earlier revisions.
 
 use crate::error::Error;
+use crate::history::History;
 use crate::store::{Revision, Store};
 use crate::value::Bytes;
 
@@ -17,34 +18,34 @@ impl Store {
             return Err(Error::Future);
         }
         self.compacted = revision;
-        let removed_then = |key: &Bytes, changes: &[Revision]| {
-            let at = changes.iter().rfind(|change| change.main <= revision)?;
-            let removed = self.changes.get(*at).is_some_and(|change| change.value.is_none());
-            (at.main == revision && removed).then(|| (at.sub, key.clone()))
+        let removed_then = |(key, history): (&Bytes, &History)| {
+            let at = history.changes[..history.through(revision)].last()?;
+            (at.main == revision && self.changes.removes(*at)).then(|| (at.sub, key.clone()))
         };
-        let mut removed: Vec<(i64, Bytes)> =
-            self.keys.iter().filter_map(|(key, changes)| removed_then(key, changes)).collect();
-        removed.sort_unstable();
-        self.removed = removed;
-        let kept = |store: &Self, changes: &[Revision]| store.kept(changes, revision);
-        let many = |changes: &Vec<Revision>| {
-            let before = changes.partition_point(|change| change.main <= revision);
-            before - usize::from(kept(self, changes).is_some())
+        self.removed = self.keys.iter().filter_map(removed_then).collect();
+        self.removed.sort_unstable();
+        let many = |history: &History| {
+            history.through(revision) - usize::from(self.kept(history, revision).is_some())
         };
         let many: Vec<usize> = self.keys.values().map(many).collect();
-        let all = self.keys.values_mut().zip(many);
-        let mut gone: Vec<Revision> =
-            all.flat_map(|(changes, many)| changes.drain(..many)).collect();
+        let mut gone: Vec<Revision> = Vec::new();
+        for (history, many) in self.keys.values_mut().zip(many) {
+            gone.extend(history.changes.drain(..many));
+            history.changes.shrink_to(2 * history.changes.len());
+        }
         gone.sort_unstable();
         self.bytes -= self.changes.remove(&gone);
-        self.keys.retain(|_, changes| !changes.is_empty());
+        self.keys.retain(|_, history| !history.changes.is_empty());
         Ok(())
     }
 
     /// The change by which a key is there at a revision; `None` if it is not there.
-    pub(crate) fn kept(&self, changes: &[Revision], revision: i64) -> Option<Revision> {
-        let before = changes.partition_point(|change| change.main <= revision);
-        let last = changes[..before].last()?;
-        self.changes.get(*last).filter(|change| change.value.is_some()).map(|_| *last)
+    pub(crate) fn kept(&self, history: &History, revision: i64) -> Option<Revision> {
+        let (before, after) = history.changes.split_at(history.through(revision));
+        let is_there = |last: &Revision| match after.is_empty() {
+            true => history.now.is_some(),
+            false => !self.changes.removes(*last),
+        };
+        before.last().copied().filter(is_there)
     }
 }

@@ -20,12 +20,12 @@ impl Store {
     pub(crate) fn holds(&self, compare: &Compare) -> bool {
         let mut there = self
             .wanted(compare.wanted())
-            .filter_map(|(_, changes)| self.at(changes, self.revision))
+            .filter_map(|(_, history)| self.at(history, self.revision))
             .peekable();
         if there.peek().is_none() {
             return compare.holds_of(None);
         }
-        there.all(|one| compare.holds_of(Some(one)))
+        there.all(|one| compare.holds_of(Some(&one)))
     }
 }
 

@@ -1,5 +1,7 @@
 //! What happened to keys, for those who watch them.
 
+use std::borrow::Cow;
+
 use crate::error::Error;
 use crate::request::{KeyValue, Wanted};
 use crate::store::{Change, Revision, Store};
@@ -76,8 +78,8 @@ impl Store {
     }
 
     fn events_of_key(&self, watched: &Watched, from: i64) -> (Vec<(Revision, Event)>, i64) {
-        let changes = self.keys.get(&*watched.wanted.key).map_or(&[][..], Vec::as_slice);
-        let changes = &changes[changes.partition_point(|change| change.main < from)..];
+        let history = self.keys.get(&*watched.wanted.key);
+        let changes = history.map_or(&[][..], |all| &all.changes[all.through(from - 1)..]);
         let all = changes.iter().filter_map(|at| Some((*at, self.changes.get(*at)?)));
         self.take(watched, all, self.revision + 1)
     }
@@ -94,7 +96,7 @@ impl Store {
     fn take<'a>(
         &'a self,
         watched: &Watched,
-        changes: impl Iterator<Item = (Revision, &'a Change)>,
+        changes: impl Iterator<Item = (Revision, Cow<'a, Change>)>,
         end: i64,
     ) -> (Vec<(Revision, Event)>, i64) {
         let (mut all, mut bytes, mut last) = (Vec::new(), 0, 0);
@@ -113,7 +115,7 @@ impl Store {
             let previous = if watched.previous { self.before(&change.key, at) } else { None };
             let length = |value: &Option<KeyValue>| value.as_ref().map_or(0, |one| one.value.len());
             bytes += change.key.len() + length(&change.value) + length(&previous);
-            let (key, value) = (change.key.clone(), change.value.clone());
+            let Change { key, value } = change.into_owned();
             all.push((at, Event { key, revision: at.main, value, previous }));
         }
         (all, end)
@@ -121,6 +123,6 @@ impl Store {
 
     /// What was there before the revision of a change; `None` too if that is compacted.
     fn before(&self, key: &Bytes, at: Revision) -> Option<KeyValue> {
-        self.at(self.keys.get(key)?, at.main - 1).cloned()
+        self.at(self.keys.get(key)?, at.main - 1).map(Cow::into_owned)
     }
 }

@@ -24,7 +24,7 @@ impl Store {
             return Err(Error::Future);
         }
         let until = if revision == 0 { self.revision } else { revision };
-        let kept = self.keys.values().filter_map(|changes| self.kept(changes, until));
+        let kept = self.keys.values().filter_map(|history| self.kept(history, until));
         let kept: BTreeSet<Revision> = kept.collect();
         let mut hash = crc32c::crc32c(b"key");
         let mut bytes = Vec::new();
@@ -32,7 +32,7 @@ impl Store {
             let is_old = at.main <= self.compacted && !kept.is_empty() && !kept.contains(&at);
             if at.main <= until && !is_old {
                 bytes.clear();
-                put_change(&mut bytes, at, change);
+                put_change(&mut bytes, at, &change);
                 hash = crc32c::crc32c_append(hash, &bytes);
             }
         }
@@ -53,7 +53,7 @@ impl Store {
             }
             last = at.main;
             bytes.clear();
-            put_change(&mut bytes, at, change);
+            put_change(&mut bytes, at, &change);
             hash = crc32c::crc32c_append(hash, &bytes);
         }
         (through, hash)

@@ -1,7 +1,9 @@
 //! A store taken apart, and put together again: what is kept of the past, change by change.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use crate::history::History;
 use crate::lease::TTL_MAX;
 use crate::request::{KeyValue, Lease};
 use crate::snapshot::REVISION_MAX;
@@ -22,30 +24,30 @@ pub struct Kept {
 
 impl Store {
     /// The changes that are kept, after one of them or from the first on, in order: `most` of them,
-    /// or all if there are fewer. Values are shared, and not copied.
+    /// or all if there are fewer.
     pub fn kept_after(&self, after: Option<Revision>, most: usize) -> Vec<Kept> {
         let first = Revision { main: 0, sub: 0 };
         let from = after.map_or(first, |at| Revision { sub: at.sub + 1, ..at });
         let all = self.changes.from(from).take(most);
-        let kept = |(at, change): (Revision, &Change)| {
-            let Change { key, value } = change.clone();
+        let kept = |(at, change): (Revision, Cow<'_, Change>)| {
+            let Change { key, value } = change.into_owned();
             Kept { at, key, value }
         };
         all.map(kept).collect()
     }
 
     /// Puts the next change in its place.
-    pub(crate) fn keep(&mut self, at: Revision, change: Change) {
+    pub(crate) fn keep(&mut self, at: Revision, Change { key, value }: Change) {
+        let (key, history) = History::of(&mut self.keys, key);
+        let change = history.add(at, key, value);
         self.bytes += change.bytes();
-        self.keys.entry(change.key.clone()).or_default().push(at);
         self.changes.push(at, change);
     }
 
     /// Notes which keys live by which lease now.
     pub(crate) fn attach_all(&mut self) {
-        for (key, changes) in &self.keys {
-            let now = self.at(changes, self.revision).map_or(0, |now| now.lease);
-            if let Some(lease) = self.leases.get_mut(&now) {
+        for (key, history) in &self.keys {
+            if let Some(lease) = self.leases.get_mut(&history.lease()) {
                 lease.keys.insert(key.clone());
             }
         }
@@ -85,9 +87,6 @@ impl Builder {
             && at.main.unsigned_abs() <= REVISION_MAX
             && !key.is_empty()
             && value.as_ref().is_none_or(fits);
-        // One copy of a key for everything that names it.
-        let key = self.store.keys.get_key_value(&key).map_or(key, |(known, _)| known.clone());
-        let value = value.map(|there| KeyValue { key: key.clone(), ..there });
         right.then(|| self.store.keep(at, Change { key, value }))
     }
 

@@ -7,9 +7,10 @@
 use std::collections::BTreeSet;
 
 use crate::error::Error;
-use crate::request::{Delete, KeyValue, Lease, Wanted};
-use crate::store::{Revision, Store};
+use crate::request::{Delete, Lease, Wanted};
+use crate::store::Store;
 use crate::users::SESSION_TTL;
+use crate::value::Bytes;
 
 /// The longest time that a lease can be granted for, in seconds.
 pub const TTL_MAX: i64 = 9_000_000_000;
@@ -96,26 +97,13 @@ impl Store {
         }
     }
 
-    /// Notes which keys live by which lease after a request, whose changes are from `begun` on.
-    pub(crate) fn attach(&mut self, begun: Revision) {
-        if self.leases.is_empty() {
-            return;
+    /// Moves a key from one lease to another; 0 stands for none.
+    pub(crate) fn attach(&mut self, key: Bytes, before: i64, now: i64) {
+        if let Some(lease) = self.leases.get_mut(&before) {
+            lease.keys.remove(&key);
         }
-        for (at, change) in self.changes.from(begun) {
-            let changes = self.keys.get(&change.key).map_or(&[][..], Vec::as_slice);
-            let before = changes.partition_point(|change| *change < at).checked_sub(1);
-            let before = before.and_then(|before| self.changes.get(changes[before]));
-            let of = |value: &Option<KeyValue>| value.as_ref().map_or(0, |one| one.lease);
-            let (before, now) = (before.map_or(0, |change| of(&change.value)), of(&change.value));
-            if before == now {
-                continue;
-            }
-            if let Some(lease) = self.leases.get_mut(&before) {
-                lease.keys.remove(&change.key);
-            }
-            if let Some(lease) = self.leases.get_mut(&now) {
-                lease.keys.insert(change.key.clone());
-            }
+        if let Some(lease) = self.leases.get_mut(&now) {
+            lease.keys.insert(key);
         }
     }
 }

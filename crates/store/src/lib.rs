@@ -7,6 +7,8 @@
 //!
 //! Source: etcd's `rpc.proto` and `kv.proto`, and what 3.4.23 answers where these leave it open.
 
+mod archive;
+mod change;
 mod changes;
 mod check;
 mod command;
@@ -15,6 +17,7 @@ mod compare;
 mod error;
 mod event;
 mod hash;
+mod history;
 mod kept;
 mod lease;
 mod lessor;
@@ -31,6 +34,8 @@ mod users;
 mod value;
 mod wire;
 
+pub use archive::Archive;
+pub use changes::RECENT_BYTES;
 pub use check::OPERATIONS_MAX;
 pub use command::{Command, DEPTH_MAX};
 pub use error::Error;

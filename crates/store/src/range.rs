@@ -1,5 +1,6 @@
 //! Reading.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 
 use crate::error::Error;
@@ -17,8 +18,9 @@ impl Store {
         if revision < self.compacted {
             return Err(Error::Compacted);
         }
-        let wanted = self.wanted(&range.wanted);
-        let mut there = wanted.filter_map(|(_, changes)| self.at(changes, revision));
+        let wanted = self.wanted(&range.wanted).map(|(_, history)| history);
+        // Keys are counted without a look into the archive.
+        let mut there = wanted.filter(|history| self.kept(history, revision).is_some());
         let mut done = Ranged { revision: now, ..Ranged::default() };
         if range.count_only {
             done.count = there.count() as i64;
@@ -28,7 +30,8 @@ impl Store {
         let limit = usize::try_from(range.limit).ok().filter(|limit| *limit > 0);
         let read = limit.filter(|_| range.order == Order::None && !range.picks());
         let most = read.map_or(usize::MAX, |limit| limit.saturating_add(1));
-        let mut found: Vec<KeyValue> = there.by_ref().take(most).cloned().collect();
+        let found = there.by_ref().take(most).filter_map(|history| self.at(history, revision));
+        let mut found: Vec<KeyValue> = found.map(Cow::into_owned).collect();
         done.count = (found.len() + there.count()) as i64;
         found.retain(|one| range.picked(one));
         range.sort(&mut found);

@@ -32,7 +32,7 @@ pub struct Lease {
 
 /// Which keys are wanted: one, or all from it on up to another that is not wanted any more. An end
 /// of one zero byte stands for no end.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Wanted {
     /// The first key.
     pub key: Vec<u8>,
@@ -269,7 +269,7 @@ impl Wanted {
     }
 
     /// True if it is no more than a key.
-    pub(crate) fn is_one(&self) -> bool {
+    pub fn is_one(&self) -> bool {
         self.end.is_empty()
     }
 

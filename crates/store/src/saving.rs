@@ -1,12 +1,12 @@
 //! A store as bytes, part by part, while it goes on.
 
 use crate::changes::Changes;
-use crate::snapshot::{Form, change_bytes, put_change};
+use crate::snapshot::Form;
 use crate::store::{Revision, Store};
 use crate::wire::{number_bytes, put_number};
 
 /// The number of parts whose changes are measured at once.
-const MEASURED: usize = 8;
+const MEASURED: usize = 64;
 /// After how many bytes a part of the saved store ends.
 const BYTES: usize = 256 << 10;
 
@@ -21,8 +21,8 @@ pub struct Saving {
     changes: Changes,
     /// The number of parts that are measured, the revision of the last change there, and the bytes.
     measured: (usize, i64, usize),
-    /// The place of the next change that is to be written, by part, and the revision before it.
-    next: (usize, usize),
+    /// The number of the next part that is to be written, and the revision before it.
+    next: usize,
     before: i64,
     checksum: u32,
     state: State,
@@ -55,7 +55,7 @@ impl Store {
             tail,
             changes: self.changes.clone(),
             measured,
-            next: (0, 0),
+            next: 0,
             before: 0,
             checksum: 0,
             state: State::Unbegun,
@@ -71,10 +71,10 @@ impl Saving {
             let Some(part) = self.changes.part(*parts) else {
                 return Some(BEGIN + *bytes + CHECKSUM);
             };
-            for (at, change) in part {
+            for (at, size) in part.sizes() {
                 let numbers =
                     number_bytes((at.main - *before) as u64) + number_bytes(at.sub as u64);
-                *bytes += numbers + change_bytes(change);
+                *bytes += numbers + size;
                 *before = at.main;
             }
             *parts += 1;
@@ -96,20 +96,18 @@ impl Saving {
             }
         }
         while out.len() - from < BYTES {
-            let Some(part) = self.changes.part(self.next.0) else {
+            let Some(part) = self.changes.part(self.next) else {
                 self.state = State::Ended;
                 out.extend(&self.tail);
                 break;
             };
-            let Some((Revision { main, sub }, change)) = part.get(self.next.1) else {
-                self.next = (self.next.0 + 1, 0);
-                continue;
-            };
-            put_number(out, (main - self.before) as u64);
-            put_number(out, *sub as u64);
-            put_change(out, change);
-            self.before = *main;
-            self.next.1 += 1;
+            for (Revision { main, sub }, change) in part.from(0) {
+                put_number(out, (main - self.before) as u64);
+                put_number(out, sub as u64);
+                change.write(out);
+                self.before = main;
+            }
+            self.next += 1;
         }
         self.checksum = crc32c::crc32c_append(self.checksum, &out[from..]);
         if self.state == State::Ended {
@@ -121,7 +119,7 @@ impl Saving {
     /// Appends all of it, whatever was written before.
     pub fn write_all(&self, out: &mut Vec<u8>) {
         let mut all =
-            Self { next: (0, 0), before: 0, checksum: 0, state: State::Unbegun, ..self.clone() };
+            Self { next: 0, before: 0, checksum: 0, state: State::Unbegun, ..self.clone() };
         let bytes = loop {
             if let Some(bytes) = all.measure() {
                 break bytes;

@@ -1,16 +1,13 @@
 //! The whole store as bytes, with all that is kept of the past.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::lease::TTL_MAX;
 use crate::members::Members;
-use crate::request::{KeyValue, Lease, Quota};
+use crate::request::{Lease, Quota};
 use crate::store::{Change, Revision, Store};
 use crate::users::Users;
-use crate::value::Bytes;
-use crate::wire::{
-    Damaged, Reader, Written, number_bytes, put_bytes, put_number, put_signed, zigzag,
-};
+use crate::wire::{Damaged, Reader, Written, put_bytes, put_number};
 
 /// The part of a store that is written.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -93,21 +90,28 @@ impl Store {
     /// # Errors
     /// If these are not the bytes of a store, from the first to the last.
     pub fn load(bytes: &[u8]) -> Result<Self, Damaged> {
+        Self::default().load_like(bytes)
+    }
+
+    /// The store that was saved, with the archive of this one.
+    ///
+    /// # Errors
+    /// As [`Store::load`].
+    pub fn load_like(&self, bytes: &[u8]) -> Result<Self, Damaged> {
         let (form, inner) = whole(bytes)?;
         let mut from = Reader::new(inner);
-        let revision = number(&mut from, REVISION_MAX)?;
-        let compacted = number(&mut from, revision as u64 + 1)? - 1;
-        let mut store = Self { revision, compacted, ..Self::default() };
+        let revision = from.at_most(REVISION_MAX)?;
+        let compacted = from.at_most(revision as u64 + 1)? - 1;
+        let mut store = Self { revision, compacted, ..self.emptied() };
         let mut before = Revision { main: 0, sub: 0 };
         for _ in 0..from.many()? {
-            let main = before.main + number(&mut from, (revision - before.main) as u64)?;
-            let at = Revision { main, sub: number(&mut from, REVISION_MAX)? };
+            let main = before.main + from.at_most((revision - before.main) as u64)?;
+            let at = Revision { main, sub: from.at_most(REVISION_MAX)? };
             // The first may be numbered 0, but no request has the revision 0.
             if at <= before || main == 0 {
                 return from.wrong();
             }
-            let change = read_change(&mut from, main, &store.keys)?;
-            store.keep(at, change);
+            store.keep(at, Change::read(&mut from, main)?);
             before = at;
         }
         if form >= Form::Leases {
@@ -117,7 +121,7 @@ impl Store {
             store.read_all(&mut from)?;
         }
         if form >= Form::Version {
-            store.version = number(&mut from, u16::MAX.into())? as u16;
+            store.version = from.at_most(u16::MAX.into())? as u16;
         }
         // Whoever has less is written in an earlier form.
         if form != store.form() {
@@ -180,14 +184,14 @@ impl Store {
         self.lessor = from.number()?;
         for _ in 0..from.many()? {
             let last = self.leases.last_key_value().map_or(0, |(id, _)| *id);
-            let (id, ttl) = (number(from, i64::MAX as u64)?, number(from, TTL_MAX as u64)?);
+            let (id, ttl) = (from.at_most(i64::MAX as u64)?, from.at_most(TTL_MAX as u64)?);
             if id <= last {
                 return from.wrong();
             }
             self.leases.insert(id, Lease { ttl, keys: BTreeSet::new() });
         }
         for _ in 0..from.many()? {
-            let (sub, key) = (number(from, REVISION_MAX)?, from.bytes()?);
+            let (sub, key) = (from.at_most(REVISION_MAX)?, from.bytes()?);
             if key.is_empty() || self.removed.last().is_some_and(|(last, _)| *last >= sub) {
                 return from.wrong();
             }
@@ -217,57 +221,4 @@ fn whole(bytes: &[u8]) -> Result<(Form, &[u8]), Damaged> {
         return Err(Damaged::Checksum);
     }
     Ok((form, inner))
-}
-
-fn number(from: &mut Reader<'_>, most: u64) -> Result<i64, Damaged> {
-    match from.number()? {
-        number if number <= most => Ok(number as i64),
-        _ => from.wrong(),
-    }
-}
-
-/// The number of bytes that [`put_change`] writes.
-pub(crate) fn change_bytes(change: &Change) -> usize {
-    let bytes = |bytes: &[u8]| number_bytes(bytes.len() as u64) + bytes.len();
-    let value = change.value.as_ref().map_or(1, |there| {
-        let numbers = number_bytes(there.version as u64) + number_bytes(there.created as u64);
-        numbers + number_bytes(zigzag(there.lease)) + bytes(&there.value)
-    });
-    bytes(&change.key) + value
-}
-
-/// Without what is said already: the key of the value is that of the change, and it was changed at
-/// the revision of the change.
-pub(crate) fn put_change(out: &mut Vec<u8>, change: &Change) {
-    put_bytes(out, &change.key);
-    let Some(there) = &change.value else { return out.push(0) };
-    put_number(out, there.version as u64);
-    put_number(out, there.created as u64);
-    put_signed(out, there.lease);
-    put_bytes(out, &there.value);
-}
-
-/// A removed key has the version 0.
-fn read_change(
-    from: &mut Reader<'_>,
-    main: i64,
-    keys: &BTreeMap<Bytes, Vec<Revision>>,
-) -> Result<Change, Damaged> {
-    // One copy of a key for everything that names it.
-    let key = from.bytes()?;
-    let key: Bytes = keys.get_key_value(key).map_or_else(|| key.into(), |(known, _)| known.clone());
-    if key.is_empty() {
-        return from.wrong();
-    }
-    let version = number(from, main as u64)?;
-    if version == 0 {
-        return Ok(Change { key, value: None });
-    }
-    let created = number(from, main as u64)?;
-    if created == 0 {
-        return from.wrong();
-    }
-    let (lease, value) = (from.signed()?, from.bytes()?.into());
-    let there = KeyValue { key: key.clone(), created, modified: main, version, value, lease };
-    Ok(Change { key, value: Some(there) })
 }

@@ -5,22 +5,14 @@
 
 use std::collections::BTreeSet;
 
+use crate::change::CHANGE_BYTES;
 use crate::command::Command;
 use crate::error::Error;
 use crate::request::{Operation, Put, Quota, Txn};
-use crate::store::{Change, Store};
+use crate::store::Store;
 
-/// What a change takes besides its key and its value, and what a lease takes.
-const CHANGE_BYTES: u64 = 64;
+/// What a lease counts as, in bytes.
 const LEASE_BYTES: u64 = 64;
-
-impl Change {
-    /// The number of bytes that it counts as.
-    pub(crate) fn bytes(&self) -> u64 {
-        let value = self.value.as_ref().map_or(0, |there| there.value.len());
-        CHANGE_BYTES + (self.key.len() + value) as u64
-    }
-}
 
 impl Store {
     /// The number of bytes that it counts as.
@@ -61,10 +53,7 @@ impl Store {
     }
 
     fn growth_of_put(&self, put: &Put) -> u64 {
-        let there = || {
-            let now = self.keys.get(&*put.key).and_then(|all| self.at(all, self.revision));
-            now.map_or(0, |now| now.value.len())
-        };
+        let there = || self.now(&put.key).map_or(0, |now| now.value.len());
         let value = if put.ignore_value { there() } else { put.value.len() };
         CHANGE_BYTES + (put.key.len() + value) as u64
     }

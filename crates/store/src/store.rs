@@ -1,10 +1,14 @@
 //! The store: what was at every revision.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
+use std::sync::Arc;
 
+use crate::archive::Archive;
 use crate::changes::Changes;
 use crate::error::Error;
+use crate::history::History;
 use crate::members::Members;
 use crate::request::{
     Delete, Deleted, KeyValue, Lease, Put, PutDone, Quota, Range, Ranged, Wanted,
@@ -12,8 +16,8 @@ use crate::request::{
 use crate::users::Users;
 use crate::value::Bytes;
 
-pub(crate) use crate::changes::Change;
-pub use crate::changes::Revision;
+pub(crate) use crate::change::Change;
+pub use crate::change::Revision;
 
 /// The revision of a store in which nothing was written.
 const FIRST: i64 = 1;
@@ -25,8 +29,7 @@ pub struct Store {
     /// Up to which revision it is compacted; -1 if it never was.
     pub(crate) compacted: i64,
     pub(crate) changes: Changes,
-    /// The changes of each key, from the first that is kept.
-    pub(crate) keys: BTreeMap<Bytes, Vec<Revision>>,
+    pub(crate) keys: BTreeMap<Bytes, History>,
     /// The keys that were removed at the revision of the last compaction, with their numbers
     /// within it: whoever watches from there on is told.
     pub(crate) removed: Vec<(i64, Bytes)>,
@@ -68,9 +71,22 @@ impl Default for Store {
 pub(crate) struct Step<'a> {
     pub(crate) store: &'a mut Store,
     changed: i64,
+    /// The keys whose leases change when the request ends: from which lease to which.
+    moved: Vec<(Bytes, i64, i64)>,
 }
 
 impl Store {
+    /// An empty store that keeps its past in an archive. In memory stay the value of each key,
+    /// about 50 bytes for each change, and the newest changes, which count as `recent_bytes`.
+    pub fn with_archive(archive: Arc<dyn Archive>, recent_bytes: u64) -> Self {
+        Self { changes: Changes::new(Some(archive), recent_bytes), ..Self::default() }
+    }
+
+    /// An empty store with the archive of this one.
+    pub fn emptied(&self) -> Self {
+        Self { changes: self.changes.emptied(), ..Self::default() }
+    }
+
     /// The revision of the last request that changed anything; 1 if none did.
     pub fn revision(&self) -> i64 {
         self.revision
@@ -93,11 +109,7 @@ impl Store {
 
     /// The number of keys that there are now.
     pub fn len(&self) -> usize {
-        let now = |changes: &&Vec<Revision>| {
-            let last = changes.last().and_then(|last| self.changes.get(*last));
-            last.is_some_and(|change| change.value.is_some())
-        };
-        self.keys.values().filter(now).count()
+        self.keys.values().filter(|history| history.now.is_some()).count()
     }
 
     /// True if there is none.
@@ -146,21 +158,28 @@ impl Store {
     }
 
     pub(crate) fn step(&mut self) -> Step<'_> {
-        Step { store: self, changed: 0 }
+        Step { store: self, changed: 0, moved: Vec::new() }
     }
 
-    /// What is there at a revision.
-    pub(crate) fn at(&self, changes: &[Revision], revision: i64) -> Option<&KeyValue> {
-        let before = changes.partition_point(|change| change.main <= revision);
-        let last = changes[..before].last()?;
-        self.changes.get(*last)?.value.as_ref()
+    /// The value of a key after the last change.
+    pub(crate) fn now(&self, key: &[u8]) -> Option<&KeyValue> {
+        self.keys.get(key)?.now.as_ref()
+    }
+
+    /// The value of a key at a revision.
+    pub(crate) fn at<'a>(&self, history: &'a History, revision: i64) -> Option<Cow<'a, KeyValue>> {
+        let (before, after) = history.changes.split_at(history.through(revision));
+        if after.is_empty() {
+            return history.now.as_ref().map(Cow::Borrowed);
+        }
+        self.changes.get(*before.last()?)?.into_owned().value.map(Cow::Owned)
     }
 
     /// The keys that are wanted, with all their changes.
     pub(crate) fn wanted<'a>(
         &'a self,
         wanted: &'a Wanted,
-    ) -> Box<dyn Iterator<Item = (&'a Bytes, &'a Vec<Revision>)> + 'a> {
+    ) -> Box<dyn Iterator<Item = (&'a Bytes, &'a History)> + 'a> {
         if wanted.is_one() {
             return Box::new(self.keys.get_key_value(&*wanted.key).into_iter());
         }
@@ -182,15 +201,30 @@ impl Step<'_> {
     }
 
     pub(crate) fn end(self) {
-        let begun = Revision { main: self.store.revision + 1, sub: 0 };
         self.store.revision = self.revision();
-        self.store.attach(begun);
+        for (key, before, now) in self.moved {
+            self.store.attach(key, before, now);
+        }
     }
 
-    fn change(&mut self, key: Bytes, value: Option<KeyValue>) {
-        let revision = Revision { main: self.store.revision + 1, sub: self.changed };
+    /// Changes a key to what `make` makes of it and its value, and returns the value before.
+    fn change(
+        &mut self,
+        key: Bytes,
+        make: impl FnOnce(&Bytes, Option<&KeyValue>) -> Option<KeyValue>,
+    ) -> Option<KeyValue> {
+        let at = Revision { main: self.store.revision + 1, sub: self.changed };
         self.changed += 1;
-        self.store.keep(revision, Change { key, value });
+        let (key, history) = History::of(&mut self.store.keys, key);
+        let (lease, before) = (history.lease(), history.now.take());
+        let value = make(&key, before.as_ref());
+        let change = history.add(at, key, value);
+        if history.lease() != lease {
+            self.moved.push((change.key.clone(), lease, history.lease()));
+        }
+        self.store.bytes += change.bytes();
+        self.store.changes.push(at, change);
+        before
     }
 
     /// Everything is as it was before the request.
@@ -198,47 +232,38 @@ impl Step<'_> {
         let begun = Revision { main: self.store.revision + 1, sub: 0 };
         for change in self.store.changes.cut(begun) {
             self.store.bytes -= change.bytes();
-            if let Some(changes) = self.store.keys.get_mut(&change.key) {
-                changes.retain(|at| *at < begun);
-                if changes.is_empty() {
-                    self.store.keys.remove(&change.key);
-                }
+            let Some(history) = self.store.keys.get_mut(&change.key) else { continue };
+            history.changes.truncate(history.through(self.store.revision));
+            match history.changes.last().and_then(|last| self.store.changes.get(*last)) {
+                Some(last) => history.now.clone_from(&last.value),
+                None => drop(self.store.keys.remove(&change.key)),
             }
         }
     }
 
     /// Fails if what is to be kept is not there.
     pub(crate) fn put(&mut self, put: &Put) -> Result<PutDone, Error> {
-        let there = self.store.keys.get_key_value(&*put.key);
-        let before = there.and_then(|(_, changes)| self.store.at(changes, self.revision()));
-        if (put.ignore_value || put.ignore_lease) && before.is_none() {
-            return Err(Error::KeyNotFound);
-        }
-        // One copy of a key for everything that names it.
-        let key: Bytes = there.map_or_else(|| put.key.as_slice().into(), |(key, _)| key.clone());
-        let kept = |ignore: bool| before.filter(|_| ignore);
-        let value = kept(put.ignore_value).map(|kept| kept.value.clone());
+        self.store.check_kept(put)?;
         let revision = self.store.revision + 1;
-        let new = KeyValue {
-            key: key.clone(),
-            created: before.map_or(revision, |before| before.created),
-            modified: revision,
-            version: before.map_or(1, |before| before.version + 1),
-            value: value.unwrap_or_else(|| put.value.clone()),
-            lease: kept(put.ignore_lease).map_or(put.lease, |kept| kept.lease),
-        };
-        let previous = before.filter(|_| put.previous).cloned();
-        self.change(key, Some(new));
-        Ok(PutDone { revision, previous })
+        let before = self.change(put.key.as_slice().into(), |key, before| {
+            let kept = |ignore: bool| before.filter(|_| ignore);
+            Some(KeyValue {
+                key: key.clone(),
+                created: before.map_or(revision, |before| before.created),
+                modified: revision,
+                version: before.map_or(1, |before| before.version + 1),
+                value: kept(put.ignore_value).map_or(&put.value, |kept| &kept.value).clone(),
+                lease: kept(put.ignore_lease).map_or(put.lease, |kept| kept.lease),
+            })
+        });
+        Ok(PutDone { revision, previous: before.filter(|_| put.previous) })
     }
 
     pub(crate) fn delete(&mut self, delete: &Delete) -> Deleted {
-        let now = self.revision();
         let there = self.store.wanted(&delete.wanted);
-        let there = there.filter_map(|(_, changes)| self.store.at(changes, now));
-        let removed: Vec<KeyValue> = there.cloned().collect();
+        let removed: Vec<KeyValue> = there.filter_map(|(_, history)| history.now.clone()).collect();
         for gone in &removed {
-            self.change(gone.key.clone(), None);
+            self.change(gone.key.clone(), |_, _| None);
         }
         Deleted {
             revision: self.revision(),

@@ -101,6 +101,14 @@ impl<'a> Reader<'a> {
         Err(Damaged::Byte(self.at.saturating_sub(1)))
     }
 
+    /// A number that is no larger than `most`, which is below 2^63.
+    pub(crate) fn at_most(&mut self, most: u64) -> Result<i64, Damaged> {
+        match self.number()? {
+            number if number <= most => Ok(number as i64),
+            _ => self.wrong(),
+        }
+    }
+
     pub(crate) fn byte(&mut self) -> Result<u8, Damaged> {
         let byte = *self.bytes.get(self.at).ok_or(Damaged::Short)?;
         self.at += 1;

@@ -3,6 +3,7 @@
 #![allow(clippy::print_stderr)]
 
 mod answers;
+mod archived;
 mod damage;
 mod draw;
 mod events;
