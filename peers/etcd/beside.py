@@ -4,7 +4,7 @@
     cargo build --release -p quorate
     cargo build --release -p quorate-service --examples
     peers/etcd/beside.py [--seconds S] [--repeats R] [--clients 1,16,64,256] [--connections own,4]
-                         [--ops put,get,get-serializable,watch,keep-alive]
+                         [--ops put,get,get-serializable,watch,put-watched,keep-alive]
                          [--systems etcd,quorate,alone]
                          [--keys N] [--value-bytes B] [--puts N] [--folder DIR] [--json FILE]
                          [--target DIR] [--set KEY=VALUE ...]

@@ -94,8 +94,12 @@ pub trait Log: Deceit<Problem = ReplicatedLog<Item>> {
         pulse: Pulse,
         settings: &[(String, String)],
     ) -> Result<(Vec<(String, String)>, u64), String> {
-        in_ticks(pulse, Self::IN_BEATS, settings)
+        let own = Self::DEFAULTS.iter().map(|(key, value)| ((*key).into(), (*value).into()));
+        in_ticks(pulse, Self::IN_BEATS, &own.chain(settings.iter().cloned()).collect::<Vec<_>>())
     }
+
+    /// The parameters that only this protocol has, as a store needs them.
+    const DEFAULTS: &[(&str, &str)] = &[];
 
     /// True if it is told in beats how long to wait for a leader, and not in ticks.
     const IN_BEATS: bool;
@@ -158,6 +162,8 @@ fn in_ticks(
 }
 
 impl Log for Raft<Item> {
+    /// The log is in memory, and shares the bytes of its commands with the store's past.
+    const DEFAULTS: &[(&str, &str)] = &[("trim", "8192")];
     const IN_BEATS: bool = true;
     const READS: bool = true;
     const CHANGES: bool = true;

@@ -74,8 +74,9 @@ pub trait Application<P: Protocol>: 'static {
 
     /// True if the state that was kept last has to take the place of the log at once: if it came
     /// from another process, so that the log does not have what made it. If not, it may be written
-    /// while the log goes on.
-    fn replaces_log(&self) -> bool {
+    /// while the log goes on. `is_due` says whether it is to be written at all.
+    fn replaces_log(&self, is_due: bool) -> bool {
+        let _ = is_due;
         true
     }
 

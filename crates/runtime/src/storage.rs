@@ -77,6 +77,22 @@ pub struct Storage<D> {
     logs: Arc<Logs>,
     /// The data that go with the application's state into a checkpoint that is being written.
     planned: Option<Planned>,
+    /// The bytes of the last state, and of the records since.
+    state_bytes: usize,
+    grown: usize,
+    /// The least number of bytes of records that a state takes the place of.
+    grown_min: usize,
+}
+
+impl<D> Storage<D> {
+    fn new(log: Option<(Wal<D>, Owner)>, logs: Arc<Logs>) -> Self {
+        Self { log, logs, planned: None, state_bytes: 0, grown: 0, grown_min: 0 }
+    }
+
+    /// Has no state written before the records since the last one have so many bytes.
+    pub fn keep_records(&mut self, bytes: usize) {
+        self.grown_min = bytes;
+    }
 }
 
 impl<D: Disk> Storage<D> {
@@ -152,6 +168,7 @@ impl<D: Disk> Storage<D> {
         }
         wal.commit()?;
         self.logs.set_own(wal.batches());
+        self.grown += records.len();
         records.clear();
         Ok(())
     }
@@ -175,6 +192,7 @@ impl<D: Disk> Storage<D> {
         let mut all: Vec<&[&[u8]]> = vec![&whole, &news];
         all.extend(mark.as_ref().map(|mark| &mark[..]));
         wal.begin_anew(&all)?;
+        (self.grown, self.state_bytes) = (0, state.len());
         self.logs.set_own(wal.batches());
         Ok(())
     }
@@ -231,7 +249,9 @@ impl<P: Protocol, D: Disk> Unopened<P, D> {
     pub fn open(self, settings: Settings) -> Result<Found<P, D>, Damage> {
         let Self { log, owner, logs, survived } = self;
         let opened = log.open(settings).map_err(Damage::Log)?;
-        let mut storage = Storage { log: Some((opened.wal, owner)), logs, planned: None };
+        let mut storage = Storage::new(Some((opened.wal, owner)), logs);
+        storage.state_bytes = survived.state.len();
+        storage.grown = opened.records.iter().skip(1).map(|record| record.len()).sum();
         if opened.records.is_empty() {
             storage.begin(&survived.stable).map_err(Damage::Log)?;
         }
@@ -272,7 +292,7 @@ impl<P: Protocol, D> Found<P, D> {
     /// The empty log of a process among `n` that stores nothing.
     pub fn nothing(config: &P::Config, me: Process, n: u16) -> Self {
         let logs = Arc::new(Logs::new(me, n, 0));
-        let storage = Storage { log: None, logs, planned: None };
+        let storage = Storage::new(None, logs);
         let Survived { stable, state, told } = Survived::<P>::blank(config);
         Self { storage, stable, state, torn: false, told }
     }

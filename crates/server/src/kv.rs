@@ -29,7 +29,7 @@ use self::forwarded::{Forwarded, Forwarding};
 use self::leases::Leases;
 pub use self::others::Founders;
 use self::roster::Roster;
-use self::sealed::{CHECKPOINTS, Kept, read};
+use self::sealed::{CHECKPOINTS, Kept};
 use self::seen::called;
 use self::waiting::{Held, Reader, Waiting, Write};
 use crate::shared::Shared;
@@ -418,7 +418,7 @@ impl<L: Log> Application<L> for Kv<L> {
         if state.is_empty() {
             return true;
         }
-        let Some((_, applied, kept)) = read(state) else { return false };
+        let Some((_, applied, kept)) = self.read(state) else { return false };
         self.begin_with(applied, kept);
         true
     }
@@ -441,8 +441,8 @@ impl<L: Log> Application<L> for Kv<L> {
     }
 
     /// Programs that take part in older versions cannot read a log that went on.
-    fn replaces_log(&self) -> bool {
-        self.taken_over || self.shared.store().version() < CHECKPOINTS
+    fn replaces_log(&self, is_due: bool) -> bool {
+        self.taken_over || is_due && self.shared.store().version() < CHECKPOINTS
     }
 
     fn needs_snapshot(&self, message: &L::Message) -> bool {
@@ -454,7 +454,7 @@ impl<L: Log> Application<L> for Kv<L> {
     }
 
     fn open(&mut self, message: &L::Message, state: Bytes) -> bool {
-        let Some((index, applied, state)) = read(&state) else { return false };
+        let Some((index, applied, state)) = self.read(&state) else { return false };
         if L::carries(message) != Some((index, applied)) {
             return false;
         }

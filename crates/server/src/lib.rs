@@ -2,6 +2,7 @@
 //! the replicated store that a protocol with a log drives.
 
 mod admission;
+mod archive;
 mod certs;
 mod changes;
 mod config;

@@ -26,6 +26,9 @@ use crate::shared::Shared;
 /// After how many commits the log is measured: that asks the file system.
 const MEASURED: u64 = 64;
 
+/// The number of bytes that a log has at least before a state takes its place.
+const LOG_BYTES: usize = 32 << 20;
+
 /// The links as the owner's messages go over them.
 struct Wire(Arc<quorate_wire::Links>);
 
@@ -75,10 +78,15 @@ pub(crate) fn own<L: Log>(
         };
         let _ = ready.send(Ok(read.logs().clone()));
         let Ok(links) = may_go.recv() else { return Ok(Stopped::Asked) };
-        let found = read.open(quorate_wal::Settings::default()).map_err(|damage| match damage {
-            Damage::Log(error) => Failure::Disk(error),
-            other => failed(other),
-        })?;
+        let mut found =
+            read.open(quorate_wal::Settings::default()).map_err(|damage| match damage {
+                Damage::Log(error) => Failure::Disk(error),
+                other => failed(other),
+            })?;
+        // Whoever says how often the state is to be stored gets that.
+        if !settings.parameters.iter().any(|(key, _)| key == "snapshot") {
+            found.storage.keep_records(LOG_BYTES);
+        }
         let kv = Kv::<L>::new(place.me, place.group.n, shared.clone(), token(&settings)?);
         let member = member_id(settings.cluster, settings.me);
         let kv = kv.limited(Quota { bytes: settings.quota_bytes, member });

@@ -10,12 +10,14 @@ use quorate_kernel::Process;
 use quorate_log::{Log, Pulse, STORES, StoreVisitor, visit_store};
 use quorate_runtime::{Event, ProcessSetup, Recording, Stopped};
 use quorate_service::{Listener, Member, Replica};
+use quorate_store::{RECENT_BYTES, Store};
 use quorate_wire::protocol::hello::Refusal;
 use quorate_wire::{Arrival, Delivery};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{sleep, timeout};
 
 use crate::admission::{admitted, refused};
+use crate::archive::ArchiveFile;
 use crate::certs::certificates;
 use crate::data;
 use crate::gatekeeper::Gatekeeper;
@@ -165,7 +167,8 @@ pub fn serve_store<L: Log>(
         return Err(Failure::NoLog(settings.data.clone(), settings.me));
     }
     let (events, heard) = mpsc::channel(EVENTS);
-    let shared = Arc::new(Shared::default());
+    let archive = Arc::new(ArchiveFile::new(settings.data.clone()));
+    let shared = Arc::new(Shared::of(Store::with_archive(archive, RECENT_BYTES)));
     let place = ProcessSetup { me: Process(settings.me), group: settings.group, config };
     let (ends, stopped) = oneshot::channel();
     let (owner, logs) = own::<L>(settings, place, (recording, shared.clone()), (heard, ends))?;
@@ -197,12 +200,8 @@ pub fn serve_store<L: Log>(
         Some(files) => Listener::tls(listener, certificates(files)?),
     };
     let replica = Arc::new(handle.clone());
-    let clients = tokio::spawn(async move {
-        let shutdown = async { drop(stops.await) };
-        if let Err(error) = quorate_service::serve(replica, vec![listener], shutdown).await {
-            tracing::error!(%error, "clients are not answered any more");
-        }
-    });
+    let shutdown = async { drop(stops.await) };
+    let clients = tokio::spawn(quorate_service::serve(replica, vec![listener], shutdown));
     let (owner, data) = (owner.thread, settings.data.clone());
     Ok(Keeper { handle, owner, stopped, clients, stop_clients, links, admission, forgot, data })
 }

@@ -76,6 +76,11 @@ impl Drop for Pending<'_> {
 }
 
 impl Shared {
+    /// What a node shares whose store begins as this one.
+    pub fn of(store: Store) -> Self {
+        Self { store: RwLock::new(store), ..Self::default() }
+    }
+
     /// The store, to be read. A writer that panicked has ended the process.
     pub fn store(&self) -> RwLockReadGuard<'_, Store> {
         self.store.read().unwrap_or_else(PoisonError::into_inner)

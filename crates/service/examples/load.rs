@@ -4,7 +4,7 @@
 //! ```text
 //! load [--endpoints URL,URL,...] [--clients N] [--connections-per-node K|own]
 //!      [--seconds S | --operations N] [--value-bytes B] [--keys N]
-//!      [--op put|get|get-serializable|watch|keep-alive] [--filled] [--json]
+//!      [--op put|get|get-serializable|watch|put-watched|keep-alive] [--filled] [--json]
 //! ```
 //!
 //! Clients and connections are spread evenly over the endpoints. `own` is a connection for each
@@ -15,6 +15,7 @@
 //! With `watch`, every client watches one key, each with a stream of its own. The key is put again
 //! as soon as all have seen it; an operation is an event that a client was told of. With
 //! `keep-alive`, there are as many leases as keys, and an operation is the renewal of one.
+//! `put-watched` is `put` while 1,000 streams watch other keys, half of them a prefix.
 #![allow(clippy::print_stderr, clippy::print_stdout)]
 
 use std::cell::{Cell, RefCell};
@@ -30,7 +31,7 @@ use quorate_service::proto::etcdserverpb::watch_client::WatchClient;
 use quorate_service::proto::etcdserverpb::watch_request::RequestUnion;
 use quorate_service::proto::etcdserverpb::{
     LeaseGrantRequest, LeaseKeepAliveRequest, PutRequest, RangeRequest, WatchCreateRequest,
-    WatchRequest,
+    WatchRequest, WatchResponse,
 };
 use serde_json::json;
 use tokio::sync::{Notify, mpsc};
@@ -38,7 +39,7 @@ use tokio::task::{JoinSet, LocalSet};
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::{Channel, Endpoint};
-use tonic::{Code, Status};
+use tonic::{Code, Status, Streaming};
 
 /// How long a client waits after an error, so that a server that is down is not all that it sees.
 const PAUSE: Duration = Duration::from_millis(10);
@@ -46,18 +47,28 @@ const PAUSE: Duration = Duration::from_millis(10);
 /// How many write at once what will be read.
 const FILLERS: usize = 64;
 
+/// The number of streams that watch other keys in `put-watched`.
+const IDLE_WATCHES: usize = 1_000;
+
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Op {
     Put,
     Get,
     GetSerializable,
     Watch,
+    PutWatched,
     KeepAlive,
 }
 
 impl Op {
-    const ALL: [Self; 5] =
-        [Self::Put, Self::Get, Self::GetSerializable, Self::Watch, Self::KeepAlive];
+    const ALL: [Self; 6] = [
+        Self::Put,
+        Self::Get,
+        Self::GetSerializable,
+        Self::Watch,
+        Self::PutWatched,
+        Self::KeepAlive,
+    ];
 
     fn word(self) -> &'static str {
         match self {
@@ -65,6 +76,7 @@ impl Op {
             Self::Get => "get",
             Self::GetSerializable => "get-serializable",
             Self::Watch => "watch",
+            Self::PutWatched => "put-watched",
             Self::KeepAlive => "keep-alive",
         }
     }
@@ -137,7 +149,7 @@ fn plan() -> Result<Plan, String> {
         value: vec![b'x'; after(&words, "--value-bytes", 256)?],
         keys,
         op: Op::ALL.into_iter().find(|one| one.word() == op).ok_or_else(|| {
-            format!("{op} is no operation: put, get, get-serializable, watch or keep-alive")
+            format!("{op} is no operation: there are {}", Op::ALL.map(Op::word).join(", "))
         })?,
         filled: words.iter().any(|word| word == "--filled"),
         json: words.iter().any(|word| word == "--json"),
@@ -190,13 +202,36 @@ async fn put(client: &mut KvClient<Channel>, plan: &Plan, number: u64) -> Result
 }
 
 async fn operate(client: &mut KvClient<Channel>, plan: &Plan, number: u64) -> Result<(), Status> {
-    if plan.op == Op::Put {
+    if matches!(plan.op, Op::Put | Op::PutWatched) {
         return put(client, plan, number).await;
     }
     let serializable = plan.op == Op::GetSerializable;
     let range = RangeRequest { key: key(number), serializable, ..RangeRequest::default() };
     let read = client.range(range).await?.into_inner();
     if read.count == 1 { Ok(()) } else { Err(Status::not_found("a key that was put is not there")) }
+}
+
+/// Opens a stream with one watch.
+async fn watching(
+    channel: Channel,
+    create: WatchCreateRequest,
+) -> Result<Streaming<WatchResponse>, Status> {
+    let create = WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) };
+    // The stream of requests stays open.
+    let asks = tokio_stream::once(create).chain(tokio_stream::pending());
+    Ok(WatchClient::new(channel).watch(asks).await?.into_inner())
+}
+
+/// Opens streams that watch keys which nobody writes.
+async fn idle_watches(all: &[Channel]) -> Result<Vec<Streaming<WatchResponse>>, Status> {
+    let mut streams = Vec::new();
+    for (number, channel) in (0..IDLE_WATCHES).zip(all.iter().cycle()) {
+        let key = format!("idle/{number}/").into();
+        let range_end = if number % 2 == 0 { format!("idle/{number}0").into() } else { Vec::new() };
+        let create = WatchCreateRequest { key, range_end, ..WatchCreateRequest::default() };
+        streams.push(watching(channel.clone(), create).await?);
+    }
+    Ok(streams)
 }
 
 /// Watches the first key, and counts down `waited` with each event of it. `put_at` is when it was
@@ -209,10 +244,7 @@ async fn watch(
     seen: Rc<RefCell<Seen>>,
 ) -> Result<(), Status> {
     let create = WatchCreateRequest { key: key(0), ..WatchCreateRequest::default() };
-    let create = WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) };
-    // The stream of requests stays open.
-    let asks = tokio_stream::once(create).chain(tokio_stream::pending());
-    let mut answers = WatchClient::new(channel).watch(asks).await?.into_inner();
+    let mut answers = watching(channel, create).await?;
     while let Some(answer) = answers.message().await? {
         if !answer.created {
             seen.borrow_mut().took.push(put_at.get().elapsed());
@@ -388,6 +420,8 @@ async fn run() -> Result<(), String> {
         print(&plan, seen);
         return Ok(());
     }
+    let watched = if plan.op == Op::PutWatched { &all[..] } else { &[] };
+    let _streams = idle_watches(watched).await.map_err(|status| status.message().to_owned())?;
     let started = Instant::now();
     let end = started + Duration::from_secs_f64(plan.seconds);
     let begun = Rc::new(Cell::new(0));

@@ -1,6 +1,6 @@
 //! Connections of clients: as they come, or with TLS.
 
-use std::io::{self, IoSlice};
+use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -13,12 +13,7 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::server::TlsStream;
-use tokio_stream::wrappers::ReceiverStream;
-use tokio_stream::{Stream, StreamExt};
-use tonic::transport::server::{Connected, TcpIncoming};
 use x509_parser::prelude::{FromDer, X509Certificate};
-
-use crate::authority::Lenient;
 
 /// How long a client may take until it has shown who it is, and the number of those that may be at
 /// it at once.
@@ -49,70 +44,53 @@ impl Listener {
         Self { tcp, certificates: Some(certificates) }
     }
 
-    /// The connections of clients.
-    pub(crate) fn connections(
-        self,
-    ) -> Pin<Box<dyn Stream<Item = io::Result<Lenient<Connection>>> + Send>> {
-        let Some(certificates) = self.certificates else {
-            let incoming = TcpIncoming::from(self.tcp).with_nodelay(Some(true));
-            return Box::pin(
-                incoming.map(|stream| stream.map(|tcp| Lenient::new(Connection::Plain(tcp)))),
-            );
-        };
-        let (to, connections) = mpsc::channel(1);
-        tokio::spawn(accept(self.tcp, certificates, to));
-        Box::pin(ReceiverStream::new(connections).map(|tls| Ok(Lenient::new(tls))))
-    }
-}
-
-/// Accepts connections with TLS until nobody wants them any more. One that is slow holds up no
-/// other.
-async fn accept(tcp: TcpListener, certificates: Certificates, to: mpsc::Sender<Connection>) {
-    let turns = Arc::new(Semaphore::new(HANDSHAKES));
-    loop {
-        let Ok(turn) = Arc::clone(&turns).acquire_owned().await else { return };
-        let accepted = tokio::select! {
-            accepted = tcp.accept() => accepted,
-            () = to.closed() => return,
-        };
-        let Ok((stream, _)) = accepted else {
-            sleep(AGAIN).await;
-            continue;
-        };
-        let (acceptor, to) = (TlsAcceptor::from(certificates()), to.clone());
-        tokio::spawn(async move {
-            let _turn = turn;
+    /// Accepts connections and passes them on, for ever. A slow handshake holds up no other.
+    pub(crate) async fn accept(self, to: mpsc::Sender<Connection>) {
+        let turns = Arc::new(Semaphore::new(HANDSHAKES));
+        while let Ok(turn) = Arc::clone(&turns).acquire_owned().await {
+            let Ok((stream, _)) = self.tcp.accept().await else {
+                sleep(AGAIN).await;
+                continue;
+            };
             let _ = stream.set_nodelay(true);
-            match timeout(HANDSHAKE, acceptor.accept(stream)).await {
-                Ok(Ok(tls)) => drop(to.send(Connection::tls(tls)).await),
-                Ok(Err(error)) => tracing::debug!(%error, "a client has not come in"),
-                Err(_) => tracing::debug!("a client has not come in: it took too long"),
-            }
-        });
+            let Some(certificates) = &self.certificates else {
+                let _ = to.send(Connection::Plain(stream)).await;
+                continue;
+            };
+            let (acceptor, to) = (TlsAcceptor::from(certificates()), to.clone());
+            tokio::spawn(async move {
+                let _turn = turn;
+                match timeout(HANDSHAKE, acceptor.accept(stream)).await {
+                    Ok(Ok(tls)) => drop(to.send(Connection::Tls(Box::new(tls))).await),
+                    Ok(Err(error)) => tracing::debug!(%error, "a client has not come in"),
+                    Err(_) => tracing::debug!("a client has not come in: it took too long"),
+                }
+            });
+        }
     }
 }
 
-/// The user by whose certificate a connection was made, if there is one.
+/// The user by whose certificate a connection was made.
 #[derive(Clone, Debug)]
-pub(crate) struct Peer(pub(crate) Option<Arc<str>>);
+pub(crate) struct Peer(pub(crate) Arc<str>);
 
 /// A connection of a client.
 pub(crate) enum Connection {
     Plain(TcpStream),
-    Tls(Box<TlsStream<TcpStream>>, Peer),
+    Tls(Box<TlsStream<TcpStream>>),
 }
 
 impl Connection {
-    fn tls(stream: TlsStream<TcpStream>) -> Self {
-        let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let peer = Peer(shown.and_then(|certificate| common_name(certificate)));
-        Self::Tls(Box::new(stream), peer)
+    /// The user whose certificate the client has shown, if there is one.
+    pub(crate) fn peer(&self) -> Option<Peer> {
+        let Self::Tls(stream) = self else { return None };
+        common_name(stream.get_ref().1.peer_certificates()?.first()?).map(Peer)
     }
 
     fn stream(&mut self) -> Pin<&mut dyn Both> {
         match self {
             Self::Plain(stream) => Pin::new(stream),
-            Self::Tls(stream, _) => Pin::new(&mut **stream),
+            Self::Tls(stream) => Pin::new(&mut **stream),
         }
     }
 }
@@ -128,17 +106,6 @@ fn common_name(certificate: &[u8]) -> Option<Arc<str>> {
 trait Both: AsyncRead + AsyncWrite + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Unpin> Both for T {}
-
-impl Connected for Connection {
-    type ConnectInfo = Peer;
-
-    fn connect_info(&self) -> Peer {
-        match self {
-            Self::Plain(_) => Peer(None),
-            Self::Tls(_, peer) => peer.clone(),
-        }
-    }
-}
 
 impl AsyncRead for Connection {
     fn poll_read(
@@ -157,21 +124,6 @@ impl AsyncWrite for Connection {
         buf: &[u8],
     ) -> Poll<io::Result<usize>> {
         self.stream().poll_write(cx, buf)
-    }
-
-    fn poll_write_vectored(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        bufs: &[IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        self.stream().poll_write_vectored(cx, bufs)
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        match self {
-            Self::Plain(stream) => stream.is_write_vectored(),
-            Self::Tls(stream, _) => stream.is_write_vectored(),
-        }
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {

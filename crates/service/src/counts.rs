@@ -1,7 +1,6 @@
 //! Calls and their bytes, counted under the names that etcd has for them, so that its dashboards
 //! and rules work.
 
-use std::collections::HashMap;
 use std::fmt::Write;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -9,16 +8,17 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::task::{Context, Poll};
 use std::time::Instant;
 
-use axum::body::Body;
-use axum::extract::{Request, State};
-use axum::middleware::Next;
-use axum::response::Response;
+use axum::http::{HeaderMap, HeaderName, Response};
 use bytes::Bytes;
 use http_body::{Frame, SizeHint};
+use prost_reflect::MethodDescriptor;
+use tonic::body::Body;
 use tonic::{Code, Status};
 
 use crate::histogram::Histogram;
-use crate::json::methods;
+
+/// The header, or trailer, with the code of an answer.
+const CODE: HeaderName = HeaderName::from_static("grpc-status");
 
 /// The names of the codes of gRPC as Go writes them, from 0 on.
 const CODES: [&str; 17] = [
@@ -45,8 +45,6 @@ const CODES: [&str; 17] = [
 #[derive(Debug)]
 pub(crate) struct Counts {
     methods: Vec<Method>,
-    /// The position of each method in the list, by the path of its calls.
-    places: HashMap<String, usize>,
     received_bytes: AtomicU64,
     sent_bytes: AtomicU64,
 }
@@ -54,6 +52,7 @@ pub(crate) struct Counts {
 /// The calls of a method.
 #[derive(Debug)]
 struct Method {
+    path: String,
     labels: String,
     is_unary: bool,
     begun: AtomicU64,
@@ -62,9 +61,9 @@ struct Method {
 }
 
 impl Counts {
-    pub(crate) fn new() -> Self {
-        let (mut all, mut places) = (Vec::new(), HashMap::new());
-        for method in methods() {
+    pub(crate) fn new(methods: impl Iterator<Item = MethodDescriptor>) -> Self {
+        let mut all = Vec::new();
+        for method in methods {
             let (service, name) = (method.parent_service().full_name().to_owned(), method.name());
             let kind = match (method.is_client_streaming(), method.is_server_streaming()) {
                 (false, false) => "unary",
@@ -72,8 +71,8 @@ impl Counts {
                 (false, true) => "server_stream",
                 (true, true) => "bidi_stream",
             };
-            places.insert(format!("/{service}/{name}"), all.len());
             all.push(Method {
+                path: format!("/{service}/{name}"),
                 labels: format!(
                     "grpc_method=\"{name}\",grpc_service=\"{service}\",grpc_type=\"{kind}\""
                 ),
@@ -84,7 +83,18 @@ impl Counts {
             });
         }
         let (received_bytes, sent_bytes) = Default::default();
-        Self { methods: all, places, received_bytes, sent_bytes }
+        Self { methods: all, received_bytes, sent_bytes }
+    }
+
+    /// The paths of all methods.
+    pub(crate) fn paths(&self) -> impl Iterator<Item = &str> {
+        self.methods.iter().map(|method| method.path.as_str())
+    }
+
+    /// Counts a call of a method, by its position among the paths.
+    pub(crate) fn begin(self: &Arc<Self>, place: usize) -> Call {
+        self.methods[place].begun.fetch_add(1, Relaxed);
+        Call { counts: Arc::clone(self), place, began: Instant::now(), code: Code::Cancelled }
     }
 
     /// The counts for Prometheus. A method has a line for each code: who asks how often something
@@ -119,32 +129,32 @@ impl Counts {
     }
 }
 
-/// Passes a request on, and counts it if it is a call of the interface.
-pub(crate) async fn count(
-    State(counts): State<Arc<Counts>>,
-    request: Request,
-    next: Next,
-) -> Response {
-    let Some(&place) = counts.places.get(request.uri().path()) else {
-        return next.run(request).await;
-    };
-    counts.methods[place].begun.fetch_add(1, Relaxed);
-    let request = request.map(|body| Body::new(Asked { body, counts: Arc::clone(&counts) }));
-    let mut call = Call { counts, place, began: Instant::now(), code: Code::Cancelled };
-    let response = next.run(request).await;
-    if let Some(status) = Status::from_header_map(response.headers()) {
-        call.code = status.code();
-    }
-    response.map(|body| Body::new(Answered { body, call }))
-}
-
 /// A call that is answered. When it is dropped it has ended: with `Canceled`, if nobody read all of
 /// the answer.
-struct Call {
+pub(crate) struct Call {
     counts: Arc<Counts>,
     place: usize,
     began: Instant,
     code: Code,
+}
+
+impl Call {
+    /// Counts the bytes of its request.
+    pub(crate) fn asked<B>(&self, body: B) -> Asked<B> {
+        Asked { body, counts: Arc::clone(&self.counts) }
+    }
+
+    /// Counts the bytes and the code of its answer.
+    pub(crate) fn answered(mut self, response: Response<Body>) -> Response<Answered> {
+        self.note_code(response.headers());
+        response.map(|body| Answered { body, call: self })
+    }
+
+    fn note_code(&mut self, headers: &HeaderMap) {
+        if let Some(code) = headers.get(CODE) {
+            self.code = Code::from_bytes(code.as_bytes());
+        }
+    }
 }
 
 impl Drop for Call {
@@ -160,30 +170,30 @@ impl Drop for Call {
 }
 
 /// The body of a request.
-struct Asked {
-    body: Body,
+pub(crate) struct Asked<B> {
+    body: B,
     counts: Arc<Counts>,
 }
 
 /// The body of an answer; its last frame has the code with which the call ended.
-struct Answered {
+pub(crate) struct Answered {
     body: Body,
     call: Call,
 }
 
-type Polled = Poll<Option<Result<Frame<Bytes>, axum::Error>>>;
+type Polled<E> = Poll<Option<Result<Frame<Bytes>, E>>>;
 
 /// The number of bytes in what came of a body.
-fn bytes(polled: &Polled) -> u64 {
+fn bytes<E>(polled: &Polled<E>) -> u64 {
     let Poll::Ready(Some(Ok(frame))) = polled else { return 0 };
     frame.data_ref().map_or(0, |data| data.len() as u64)
 }
 
-impl http_body::Body for Asked {
+impl<B: http_body::Body<Data = Bytes> + Unpin> http_body::Body for Asked<B> {
     type Data = Bytes;
-    type Error = axum::Error;
+    type Error = B::Error;
 
-    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Polled {
+    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Polled<B::Error> {
         let polled = Pin::new(&mut self.body).poll_frame(context);
         self.counts.received_bytes.fetch_add(bytes(&polled), Relaxed);
         polled
@@ -200,15 +210,15 @@ impl http_body::Body for Asked {
 
 impl http_body::Body for Answered {
     type Data = Bytes;
-    type Error = axum::Error;
+    type Error = Status;
 
-    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Polled {
+    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Polled<Status> {
         let polled = Pin::new(&mut self.body).poll_frame(context);
         self.call.counts.sent_bytes.fetch_add(bytes(&polled), Relaxed);
         if let Poll::Ready(Some(Ok(frame))) = &polled
-            && let Some(status) = frame.trailers_ref().and_then(Status::from_header_map)
+            && let Some(trailers) = frame.trailers_ref()
         {
-            self.call.code = status.code();
+            self.call.note_code(trailers);
         }
         polled
     }

@@ -10,6 +10,7 @@ use crate::login::{Passwords, Sessions};
 use crate::proto::etcdserverpb::ResponseHeader;
 use crate::refused;
 use crate::replica::{Replica, Unavailable};
+use crate::watch_index::Index;
 
 /// True if somebody wants to hear at once that there is no leader.
 pub(crate) fn wants_leader(metadata: &MetadataMap) -> bool {
@@ -23,6 +24,7 @@ pub(crate) struct Gate<R> {
     pub(crate) stopped: watch::Receiver<bool>,
     pub(crate) passwords: Arc<Passwords>,
     pub(crate) sessions: Arc<Sessions>,
+    pub(crate) watches: Arc<Index>,
 }
 
 impl<R> Clone for Gate<R> {
@@ -32,13 +34,15 @@ impl<R> Clone for Gate<R> {
             stopped: self.stopped.clone(),
             passwords: Arc::clone(&self.passwords),
             sessions: Arc::clone(&self.sessions),
+            watches: Arc::clone(&self.watches),
         }
     }
 }
 
 impl<R: Replica> Gate<R> {
     pub(crate) fn new(replica: Arc<R>, stopped: watch::Receiver<bool>) -> Self {
-        Self { replica, stopped, passwords: Arc::default(), sessions: Arc::default() }
+        let (passwords, sessions, watches) = Default::default();
+        Self { replica, stopped, passwords, sessions, watches }
     }
 
     /// True if a request is taken. A learner takes only what it can answer by itself; whoever says

@@ -6,19 +6,14 @@
 
 mod rules;
 
-use std::convert::Infallible;
-use std::task::{Context, Poll};
-
-use axum::http::{Extensions, HeaderMap, Request, Response};
+use axum::http::{Extensions, HeaderMap, Request};
 use quorate_store::{Caller, UserError, Users};
 use tonic::Status;
 use tonic::body::Body;
-use tonic::codegen::{BoxFuture, Service};
-use tonic::server::NamedService;
 
+pub(crate) use self::rules::{Rule, rule};
 use crate::connection::Peer;
 use crate::gate::Gate;
-use crate::guard::rules::Rule;
 use crate::refused;
 use crate::replica::Replica;
 
@@ -28,78 +23,6 @@ const TOKENS: [&str; 2] = ["token", "authorization"];
 /// The sender of a request, as the guard has found out.
 pub(crate) fn caller(extensions: &Extensions) -> Caller {
     extensions.get().cloned().unwrap_or_default()
-}
-
-/// A service behind the guard.
-pub(crate) struct Guarded<S, R> {
-    service: S,
-    gate: Gate<R>,
-}
-
-impl<S: Clone, R> Clone for Guarded<S, R> {
-    fn clone(&self) -> Self {
-        Self { service: self.service.clone(), gate: self.gate.clone() }
-    }
-}
-
-impl<S: NamedService, R> NamedService for Guarded<S, R> {
-    const NAME: &'static str = S::NAME;
-}
-
-impl<S, R> Guarded<S, R> {
-    pub(crate) fn new(service: S, gate: Gate<R>) -> Self {
-        Self { service, gate }
-    }
-}
-
-impl<S, R> Service<Request<Body>> for Guarded<S, R>
-where
-    S: Service<
-            Request<Body>,
-            Response = Response<Body>,
-            Error = Infallible,
-            Future = BoxFuture<Response<Body>, Infallible>,
-        > + Clone
-        + Send
-        + 'static,
-    R: Replica,
-{
-    type Response = Response<Body>;
-    type Error = Infallible;
-    type Future = BoxFuture<Response<Body>, Infallible>;
-
-    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
-        self.service.poll_ready(cx)
-    }
-
-    fn call(&mut self, mut request: Request<Body>) -> Self::Future {
-        let rule = rules::rule(request.uri().path());
-        if rule == Rule::Anybody {
-            return self.service.call(request);
-        }
-        let caller = self.gate.caller(request.headers(), request.extensions());
-        if caller != Caller::Stranger && self.gate.admits(rule, &caller).is_ok() {
-            admit(&mut request, caller);
-            return self.service.call(request);
-        }
-        let (gate, mut service) = (self.gate.clone(), self.service.clone());
-        Box::pin(async move {
-            match gate.admitted(rule, request.headers(), request.extensions()).await {
-                Ok(caller) => {
-                    admit(&mut request, caller);
-                    service.call(request).await
-                }
-                Err(status) => Ok(status.into_http()),
-            }
-        })
-    }
-}
-
-/// Whoever is not named is nobody.
-fn admit(request: &mut Request<Body>, caller: Caller) {
-    if caller != Caller::Nobody {
-        request.extensions_mut().insert(caller);
-    }
 }
 
 impl Rule {
@@ -113,6 +36,31 @@ impl Rule {
 }
 
 impl<R: Replica> Gate<R> {
+    /// Lets a request pass, and notes in it who has sent it.
+    ///
+    /// # Errors
+    /// If its sender may not ask for this.
+    pub(crate) async fn admit(
+        &self,
+        rule: Rule,
+        request: &mut Request<Body>,
+    ) -> Result<(), Status> {
+        if rule == Rule::Anybody {
+            return Ok(());
+        }
+        let (headers, extensions) = (request.headers(), request.extensions());
+        let mut caller = self.caller(headers, extensions);
+        if caller == Caller::Stranger || self.admits(rule, &caller).is_err() {
+            // On the heap, since few requests come here.
+            caller = Box::pin(self.admitted(rule, headers, extensions)).await?;
+        }
+        // Whoever is not named is nobody.
+        if caller != Caller::Nobody {
+            request.extensions_mut().insert(caller);
+        }
+        Ok(())
+    }
+
     /// The sender of a request, as far as is known here: whoever has the token that it has, or else
     /// the user of the certificate by which the connection was made.
     fn caller(&self, headers: &HeaderMap, extensions: &Extensions) -> Caller {
@@ -120,8 +68,8 @@ impl<R: Replica> Gate<R> {
         match token {
             Some(token) => self.sessions.caller(&self.replica, token.as_bytes()),
             None => match extensions.get() {
-                Some(Peer(Some(name))) => Caller::User { name: name.clone(), since: None },
-                _ => Caller::Nobody,
+                Some(Peer(name)) => Caller::User { name: name.clone(), since: None },
+                None => Caller::Nobody,
             },
         }
     }

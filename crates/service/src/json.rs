@@ -6,6 +6,8 @@
 mod calls;
 mod messages;
 
+use std::sync::Arc;
+
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{Path, State};
@@ -16,28 +18,29 @@ use bytes::Bytes;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status};
-use tower::ServiceExt;
 
+use crate::calls::Calls;
 use crate::connection::Peer;
-pub(crate) use crate::json::calls::methods;
 use crate::json::calls::{Call, call};
 use crate::json::messages::{Frames, Objects};
+use crate::refused::missing;
+use crate::replica::Replica;
 
 /// Headers of a request that begin so are metadata of the call.
 const METADATA: &str = "grpc-metadata-";
 
-/// Answers requests in JSON by the services of a router.
-pub(crate) fn router(services: Router) -> Router {
+/// Answers requests in JSON by the calls of gRPC.
+pub(crate) fn router<R: Replica>(services: Arc<Calls<R>>) -> Router {
     // The second is the older name of the first.
     let paths = ["/v3/{*path}", "/v3beta/{*path}"];
     paths
         .into_iter()
-        .fold(Router::new(), |all, path| all.route(path, any(asked)))
+        .fold(Router::new(), |all, path| all.route(path, any(asked::<R>)))
         .with_state(services)
 }
 
-async fn asked(
-    State(services): State<Router>,
+async fn asked<R: Replica>(
+    State(services): State<Arc<Calls<R>>>,
     Path(path): Path<String>,
     request: Request<Body>,
 ) -> Response {
@@ -49,7 +52,7 @@ async fn asked(
         Method::OPTIONS => return allowed(StatusCode::OK.into_response()),
         _ => return (StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n").into_response(),
     }
-    allowed(answer(services, call, request).await.unwrap_or_else(|status| refused(&status)))
+    allowed(answer(&services, call, request).await.unwrap_or_else(|status| refused(&status)))
 }
 
 /// Lets pages of other sites ask too, as etcd does. A browser sends no certificate for them, and a
@@ -67,7 +70,11 @@ fn allowed(mut response: Response) -> Response {
 }
 
 /// Sends a call to the services, and gives what they answer.
-async fn answer(services: Router, call: Call, request: Request<Body>) -> Result<Response, Status> {
+async fn answer<R: Replica>(
+    services: &Calls<R>,
+    call: Call,
+    request: Request<Body>,
+) -> Result<Response, Status> {
     let (parts, body) = request.into_parts();
     let sent = if call.asks_many { many(&call, body).await? } else { one(&call, body).await? };
     let mut asked = Request::post(call.path()).body(sent).map_err(broken)?;
@@ -75,11 +82,12 @@ async fn answer(services: Router, call: Call, request: Request<Body>) -> Result<
     if let Some(peer) = parts.extensions.get::<Peer>() {
         asked.extensions_mut().insert(peer.clone());
     }
-    let Ok(services) = services.oneshot(asked).await;
+    let method = services.method(asked.uri().path()).ok_or_else(|| missing(asked.uri().path()))?;
+    let services = services.call(method, asked).await;
     if let Some(status) = Status::from_header_map(services.headers()) {
         return if status.code() == Code::Ok { Ok(json(Body::empty())) } else { Err(status) };
     }
-    let mut frames = Frames::new(services.into_body());
+    let mut frames = Frames::new(Body::new(services.into_body()));
     let first = match frames.next().await {
         Some(first) => call.write(&first?)?,
         None => return frames.status().map(|()| json(Body::empty())),

@@ -8,6 +8,8 @@
 mod alarms;
 mod answers;
 mod authority;
+mod batched;
+mod calls;
 mod client;
 mod cluster;
 mod connection;
@@ -33,6 +35,7 @@ mod serve;
 mod snapshot;
 mod users;
 mod watch;
+mod watch_index;
 
 pub use client::connect;
 pub use connection::{Certificates, Listener};

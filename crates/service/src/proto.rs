@@ -5,6 +5,25 @@
 //! and compares; with `UPDATE_GOLDEN=1` it writes them.
 #![allow(missing_docs, unreachable_pub, clippy::all)]
 
+use std::sync::OnceLock;
+
+use prost_reflect::{DescriptorPool, MethodDescriptor};
+
+/// The texts of the interface, as the compiler of protobuf has read them.
+static TEXTS: &[u8] = include_bytes!("generated/interface.bin");
+
+/// All services with their messages; `None` never, since a test reads them.
+pub(crate) fn pool() -> Option<&'static DescriptorPool> {
+    static POOL: OnceLock<Option<DescriptorPool>> = OnceLock::new();
+    POOL.get_or_init(|| DescriptorPool::decode(TEXTS).ok()).as_ref()
+}
+
+/// Every method of the interface.
+pub(crate) fn methods() -> impl Iterator<Item = MethodDescriptor> {
+    let services = pool().into_iter().flat_map(DescriptorPool::services);
+    services.flat_map(|service| service.methods().collect::<Vec<_>>())
+}
+
 /// What is asked and answered.
 pub mod etcdserverpb {
     include!("generated/etcdserverpb.rs");

@@ -1,30 +1,30 @@
 //! The server.
 
-use std::future::Future;
-use std::io;
+use std::convert::Infallible;
+use std::future::{Future, poll_fn};
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 
-use axum::middleware;
-use tokio::sync::watch;
+use axum::Router;
+use axum::http::{Request, Response};
+use http_body_util::Either;
+use hyper::body::Incoming;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioExecutor, TokioIo};
+use hyper_util::server::conn::auto::Builder;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
-use tonic::service::Routes;
-use tonic::transport::Server;
+use tower::ServiceExt;
 
-use crate::connection::Listener;
-use crate::counts::{self, Counts};
+use crate::authority::Lenient;
+use crate::batched::Batched;
+use crate::calls::Calls;
+use crate::connection::{Connection, Listener};
+use crate::counts::Answered;
 use crate::gate::Gate;
-use crate::guard::Guarded;
-use crate::proto::etcdserverpb::auth_server::AuthServer;
-use crate::proto::etcdserverpb::cluster_server::ClusterServer;
-use crate::proto::etcdserverpb::kv_server::KvServer;
-use crate::proto::etcdserverpb::lease_server::LeaseServer;
-use crate::proto::etcdserverpb::maintenance_server::MaintenanceServer;
-use crate::proto::etcdserverpb::watch_server::WatchServer;
-use crate::proto::health::health_server::HealthServer;
-use crate::proto::v3electionpb::election_server::ElectionServer;
-use crate::proto::v3lockpb::lock_server::LockServer;
 use crate::replica::Replica;
-use crate::{REQUEST_MAX, http, json};
+use crate::{http, json};
 
 /// The number of requests of one connection are worked on at once; the others wait.
 const STREAMS: u32 = 4096;
@@ -34,72 +34,97 @@ const STREAMS: u32 = 4096;
 const WINDOW: u32 = 1 << 20;
 const CONNECTION_WINDOW: u32 = 16 << 20;
 
-/// What a message may have beyond the largest request, as etcd has it.
-const OVERHEAD: usize = 512 << 10;
+/// All that is answered: the calls of gRPC, and what is asked over plain HTTP.
+struct Server<R> {
+    calls: Arc<Calls<R>>,
+    plain: Router,
+}
 
 /// Answers clients on all listeners until `shutdown`, and then what was asked before it. HTTP/1 and
 /// gRPC are told apart by themselves. To be called in a runtime of tokio with time and network.
-///
-/// # Errors
-/// If a connection cannot be accepted any more.
 pub async fn serve<R: Replica>(
     replica: Arc<R>,
     listeners: Vec<Listener>,
     shutdown: impl Future<Output = ()> + Send + 'static,
-) -> io::Result<()> {
+) {
     let (stop, stopped) = watch::channel(false);
-    let routes = routes(Gate::new(replica, stopped.clone()));
-    let mut servers = JoinSet::new();
+    let calls = Arc::new(Calls::new(Gate::new(replica, stopped)));
+    let plain = http::router(calls.gate.clone(), calls.counts.clone());
+    let plain = plain.merge(json::router(calls.clone())).fallback(http::missing);
+    let server = Arc::new(Server { calls, plain });
+    let (accepted, mut connections) = mpsc::channel(1);
+    let (mut ports, mut open, mut shutdown) = (JoinSet::new(), JoinSet::new(), pin!(shutdown));
     for listener in listeners {
-        let mut stopped = stopped.clone();
-        let until = async move {
-            // An error says that nobody is left who could say so.
-            let _ = stopped.wait_for(|stopped| *stopped).await;
-        };
-        let server = server().add_routes(routes.clone());
-        servers.spawn(server.serve_with_incoming_shutdown(listener.connections(), until));
+        ports.spawn(listener.accept(accepted.clone()));
     }
-    // Ends with this function, if nobody shuts down before.
-    let mut waits = JoinSet::new();
-    waits.spawn(async move {
-        shutdown.await;
-        stop.send_replace(true);
-    });
-    let mut ended = Ok(());
-    while let Some(server) = servers.join_next().await {
-        ended = ended
-            .and(server.map_err(io::Error::other).and_then(|done| done.map_err(io::Error::other)));
-        if ended.is_err() {
-            servers.abort_all();
+    loop {
+        tokio::select! {
+            Some(connection) = connections.recv() => {
+                open.spawn(Arc::clone(&server).converse(connection));
+            }
+            Some(_) = open.join_next() => {}
+            () = &mut shutdown => break,
         }
     }
-    ended
+    ports.shutdown().await;
+    stop.send_replace(true);
+    while open.join_next().await.is_some() {}
 }
 
-fn server() -> Server {
-    Server::builder()
-        .accept_http1(true)
-        .max_concurrent_streams(Some(STREAMS))
-        .initial_stream_window_size(Some(WINDOW))
-        .initial_connection_window_size(Some(CONNECTION_WINDOW))
-}
+impl<R: Replica> Server<R> {
+    /// Answers the requests of one connection until it is closed, or the server ends.
+    async fn converse(self: Arc<Self>, connection: Connection) {
+        let peer = connection.peer();
+        let service = service_fn(|mut request: Request<Incoming>| {
+            if let Some(peer) = &peer {
+                request.extensions_mut().insert(peer.clone());
+            }
+            Arc::clone(&self).answer(request)
+        });
+        let mut builder = Builder::new(TokioExecutor::new());
+        builder
+            .http2()
+            .auto_date_header(false)
+            .max_concurrent_streams(STREAMS)
+            .initial_stream_window_size(WINDOW)
+            .initial_connection_window_size(CONNECTION_WINDOW);
+        let stream = Batched::new(Lenient::new(connection));
+        let mut conversation = pin!(async {
+            let mut open = pin!(builder.serve_connection(TokioIo::new(stream.clone()), service));
+            // Whether it ends well or not, the client is gone.
+            tokio::select! {
+                biased;
+                _ = open.as_mut() => return,
+                () = self.calls.gate.ends() => open.as_mut().graceful_shutdown(),
+            }
+            let _ = open.await;
+        });
+        let (mut has_waited, mut has_ended) = (false, false);
+        poll_fn(|cx| {
+            // The first call that answers wakes the connection, and tokio runs that next. It lets
+            // the other calls go first, so that their answers leave together.
+            has_waited = !has_waited;
+            if has_waited {
+                cx.waker().wake_by_ref();
+                return Poll::Pending;
+            }
+            has_ended = has_ended || conversation.as_mut().poll(cx).is_ready();
+            match stream.poll_send(cx) {
+                Poll::Ready(sent) if has_ended || sent.is_err() => Poll::Ready(()),
+                _ => Poll::Pending,
+            }
+        })
+        .await;
+    }
 
-fn routes<R: Replica>(gate: Gate<R>) -> Routes {
-    let most = REQUEST_MAX + OVERHEAD;
-    let kv = KvServer::new(gate.clone()).max_decoding_message_size(most);
-    let of = |gate: &Gate<R>| gate.clone();
-    let grpc = Routes::new(Guarded::new(kv, of(&gate)))
-        .add_service(Guarded::new(WatchServer::new(of(&gate)), of(&gate)))
-        .add_service(Guarded::new(LeaseServer::new(of(&gate)), of(&gate)))
-        .add_service(Guarded::new(LockServer::new(of(&gate)), of(&gate)))
-        .add_service(Guarded::new(ElectionServer::new(of(&gate)), of(&gate)))
-        .add_service(Guarded::new(ClusterServer::new(of(&gate)), of(&gate)))
-        .add_service(Guarded::new(MaintenanceServer::new(of(&gate)), of(&gate)))
-        .add_service(Guarded::new(AuthServer::new(of(&gate)), of(&gate)))
-        .add_service(Guarded::new(HealthServer::new(of(&gate)), of(&gate)));
-    let counts = Arc::new(Counts::new());
-    let counted = middleware::from_fn_with_state(Arc::clone(&counts), counts::count);
-    let grpc = grpc.into_axum_router().layer(counted);
-    let json = json::router(grpc.clone());
-    Routes::from(grpc.merge(json).merge(http::router(gate, counts)).fallback(http::missing))
+    async fn answer(
+        self: Arc<Self>,
+        request: Request<Incoming>,
+    ) -> Result<Response<Either<Answered, axum::body::Body>>, Infallible> {
+        Ok(match self.calls.method(request.uri().path()) {
+            Some(method) => self.calls.call(method, request).await.map(Either::Left),
+            // On the heap, or each call of gRPC would carry room for it.
+            None => Box::pin(self.plain.clone().oneshot(request)).await?.map(Either::Right),
+        })
+    }
 }

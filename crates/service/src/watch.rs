@@ -2,8 +2,6 @@
 
 mod stream;
 
-use tokio::sync::mpsc;
-use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::gate::{Gate, wants_leader};
@@ -14,12 +12,9 @@ use crate::refused;
 use crate::replica::{Replica, Unavailable};
 use crate::watch::stream::Watches;
 
-/// The number of answers that may wait for somebody who reads slowly.
-const WAITING: usize = 16;
-
 #[tonic::async_trait]
 impl<R: Replica> Watch for Gate<R> {
-    type WatchStream = ReceiverStream<Result<pb::WatchResponse, Status>>;
+    type WatchStream = Watches<R>;
 
     async fn watch(
         &self,
@@ -30,10 +25,7 @@ impl<R: Replica> Watch for Gate<R> {
         if self.replica.status().waits {
             return Err(refused::unavailable(Unavailable::NoLeader));
         }
-        let (to, answers) = mpsc::channel(WAITING);
         let asks = (caller(request.extensions()), wants_leader(request.metadata()));
-        let watches = Watches::new(self.clone(), to, asks);
-        tokio::spawn(watches.run(request.into_inner()));
-        Ok(Response::new(ReceiverStream::new(answers)))
+        Ok(Response::new(Watches::new(self.clone(), request.into_inner(), asks)))
     }
 }

@@ -5,6 +5,9 @@
 //! the records that say what was dropped are not written: after a crash the log is longer than it
 //! was, and the protocol drops the same once more.
 //!
+//! A state is written only once the log has grown by as many bytes as the last state had. So states
+//! take at most about twice the bytes of the records, however often the protocol drops.
+//!
 //! A state that came from another process is written at once, with all that survives: the log here
 //! does not have what made it.
 
@@ -74,14 +77,15 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
         let told = self.recording.as_mut().map(Recording::flush);
         if self.checkpoints.has_drops() {
             // A trace has all records, so the log has them too.
-            let replaces = self.recording.is_some() || self.application.replaces_log();
+            let is_due = self.storage.has_outgrown_state();
+            let replaces = self.recording.is_some() || self.application.replaces_log(is_due);
             self.checkpoints.replaces |= replaces;
             if self.checkpoints.replaces {
                 return self.begin_anew(told);
             }
             self.checkpoints.leave_out(&mut self.records);
             self.checkpoints.next = self.application.take_sealed();
-            self.checkpoints.is_due = self.checkpoints.next.is_some();
+            self.checkpoints.is_due = is_due && self.checkpoints.next.is_some();
         }
         if !self.records.is_empty() {
             self.storage.append(&mut self.records, told)?;

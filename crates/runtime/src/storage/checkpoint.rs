@@ -28,6 +28,11 @@ pub(crate) enum Progress {
 }
 
 impl<D: Disk> Storage<D> {
+    /// True if the records since the last state have at least as many bytes as that.
+    pub(crate) fn has_outgrown_state(&self) -> bool {
+        self.grown >= self.state_bytes.max(self.grown_min)
+    }
+
     /// Plans a checkpoint that is to stand for all records so far.
     ///
     /// # Errors
@@ -35,6 +40,7 @@ impl<D: Disk> Storage<D> {
     pub(crate) fn plan_checkpoint<P: Protocol>(&mut self, stable: &P::Stable) -> Result<(), Error> {
         let (wal, _) = self.log.as_mut().ok_or(Error::Broken)?;
         wal.plan_checkpoint()?;
+        self.grown = 0;
         let mut protocol = Vec::new();
         encode(stable, &mut protocol, None);
         let logs = [&[LOGS], &self.logs.known()[..]].concat();
@@ -49,7 +55,7 @@ impl<D: Disk> Storage<D> {
     pub(crate) fn write_checkpoint(&mut self, state: &mut dyn Sealed) -> Result<Progress, Error> {
         match self.write_part(state) {
             Err(Error::Full { .. } | Error::TooLong { .. }) => {
-                self.planned = None;
+                (self.planned, self.state_bytes) = (None, 0);
                 Ok(Progress::GivenUp)
             }
             progress => progress,
@@ -61,6 +67,7 @@ impl<D: Disk> Storage<D> {
         let Some(planned) = &mut self.planned else { return Ok(Progress::GivenUp) };
         if !planned.begun {
             let Some(bytes) = state.measure() else { return Ok(Progress::Goes) };
+            self.state_bytes = bytes;
             let head = head(owner, bytes);
             let whole = head.len() + bytes + planned.protocol.len();
             wal.begin_checkpoint(whole, &planned.logs)?;

@@ -12,14 +12,6 @@ pub(super) const CHECKPOINTS: u16 = 2;
 /// how many commands that was.
 const PREFACE_BYTES: usize = 16;
 
-/// A state that was kept: the index that it is named by, how many commands are in it, and the
-/// store.
-pub(crate) fn read(state: &[u8]) -> Option<(u64, u64, Store)> {
-    let (preface, rest) = state.split_at_checked(PREFACE_BYTES)?;
-    let (index, applied) = pair(preface)?;
-    Some((index, applied, Store::load(rest).ok()?))
-}
-
 /// A store as it was when it was kept, with its head.
 #[derive(Debug)]
 pub(crate) struct Kept {
@@ -55,6 +47,15 @@ impl Sealed for Kept {
 }
 
 impl<L: Log> Kv<L> {
+    /// A state that was kept: the index that it is named by, how many commands are in it, and the
+    /// store.
+    pub(super) fn read(&self, state: &[u8]) -> Option<(u64, u64, Store)> {
+        let (preface, rest) = state.split_at_checked(PREFACE_BYTES)?;
+        let (index, applied) = pair(preface)?;
+        let empty = self.shared.store().emptied();
+        Some((index, applied, empty.load_like(rest).ok()?))
+    }
+
     /// One more is applied: the state may be kept.
     pub(super) fn passed(&mut self) {
         if self.keep.is_some_and(|(when, _)| when == self.applied) {
@@ -77,7 +78,8 @@ impl<L: Log> Kv<L> {
     /// The process begins anew, as a new member with an empty log.
     pub(super) fn empty(&mut self) {
         self.taken_over = true;
-        self.begin_with(0, Store::default());
+        let empty = self.shared.store().emptied();
+        self.begin_with(0, empty);
         self.passed();
     }
 

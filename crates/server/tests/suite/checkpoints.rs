@@ -137,3 +137,21 @@ fn a_crash_while_a_state_is_written_loses_nothing() {
         }
     }
 }
+
+/// The protocol drops its log 15 times, and the state grows all the time. A leader's log has each
+/// command twice, so the state is written when it has grown by half: after 1, 2, 3, 5, 8 and 12
+/// drops. A crash after drops that were not written loses nothing.
+#[test]
+fn a_state_is_written_once_the_log_is_as_large() {
+    let (mut machine, mut written) = (ready(1), 1);
+    while machine.asked < 16 * ENTRIES - ENTRIES / 2 {
+        let was_saving = machine.node.is_saving();
+        assert!(machine.put(), "the disk works");
+        written += u32::from(!was_saving && machine.node.is_saving());
+    }
+    assert_eq!(written, 6);
+    let (disk, answered) = (machine.disk.clone(), machine.answered);
+    drop(machine);
+    disk.crash();
+    assert!(Machine::start(&disk, 2).shared.store().len() as u64 + 1 >= answered);
+}

@@ -2,7 +2,7 @@
 
 /// The rule of a call.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Rule {
+pub(crate) enum Rule {
     /// Anybody: it tells nothing of what is stored, and a client needs it before it logs in.
     Anybody,
     /// Any user.
@@ -17,7 +17,7 @@ pub(super) enum Rule {
 
 /// The rule of a call, by its path. One that is not here needs the role root; a test looks that
 /// every call is.
-pub(super) fn rule(path: &str) -> Rule {
+pub(crate) fn rule(path: &str) -> Rule {
     known(path).unwrap_or(Rule::Root)
 }
 

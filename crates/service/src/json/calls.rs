@@ -1,16 +1,11 @@
 //! Which path is which call, and its messages as JSON.
 
-use std::sync::OnceLock;
-
 use bytes::{BufMut, Bytes, BytesMut};
 use prost::Message;
-use prost_reflect::{
-    DescriptorPool, DeserializeOptions, DynamicMessage, MethodDescriptor, SerializeOptions,
-};
+use prost_reflect::{DeserializeOptions, DynamicMessage, MethodDescriptor, SerializeOptions};
 use tonic::Status;
 
-/// The texts of the interface, as the compiler of protobuf has read them.
-static TEXTS: &[u8] = include_bytes!("../generated/interface.bin");
+use crate::proto::pool;
 
 /// Where each call is asked for, after the version; some have an older place too.
 const PATHS: &[(&str, &str, &str)] = &[
@@ -74,18 +69,6 @@ pub(super) struct Call {
     /// True if a client sends many messages, and if it gets many.
     pub(super) asks_many: bool,
     pub(super) answers_many: bool,
-}
-
-/// All services with their messages; `None` never, since a test reads them.
-fn pool() -> Option<&'static DescriptorPool> {
-    static POOL: OnceLock<Option<DescriptorPool>> = OnceLock::new();
-    POOL.get_or_init(|| DescriptorPool::decode(TEXTS).ok()).as_ref()
-}
-
-/// Every method of the interface.
-pub(crate) fn methods() -> impl Iterator<Item = MethodDescriptor> {
-    let services = pool().into_iter().flat_map(DescriptorPool::services);
-    services.flat_map(|service| service.methods().collect::<Vec<_>>())
 }
 
 /// The call that is asked for at a path.

@@ -1,17 +1,19 @@
-//! The watches of one stream, in a task of their own.
+//! The watches of one stream.
 //!
-//! Each watch knows the next revision that it has to tell. Whenever the store has more, the events
-//! from there on are read and told. So one that begins in the past, one that reads slowly and one
-//! that has told everything are the same.
+//! Each watch knows the next revision that it has to tell. Whenever the index says that its keys
+//! have changed, the events from there on are read and told. So one that begins in the past, one
+//! that reads slowly and one that has told everything are the same. Nothing is read before the
+//! client can take it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use prost::Message;
-use quorate_store::{Caller, Error, Events, Wanted, Watched};
-use tokio::sync::mpsc::Sender;
-use tokio::time::{Instant, MissedTickBehavior, interval};
-use tokio_stream::StreamExt;
+use quorate_store::{Caller, Error, Events, Store, Wanted, Watched};
+use tokio::time::Instant;
+use tokio_stream::Stream;
 use tonic::{Status, Streaming};
 
 use crate::gate::Gate;
@@ -20,11 +22,10 @@ use crate::proto::etcdserverpb::watch_create_request::FilterType;
 use crate::proto::etcdserverpb::watch_request::RequestUnion;
 use crate::proto::mvccpb;
 use crate::replica::{Replica, Unavailable};
+use crate::watch_index::{Changed, Subscription};
 use crate::{REQUEST_MAX, answers, refused};
 
-/// How often it is looked whether there is a leader, and how long there may be none for somebody
-/// who wants one.
-const LOOK: Duration = Duration::from_secs(1);
+/// How long there may be no leader for somebody who wants one.
 const LEADERLESS: Duration = Duration::from_secs(3);
 /// After how long without an event a watch says how far everything is told, if that is wanted.
 const PROGRESS: Duration = Duration::from_secs(600);
@@ -35,11 +36,12 @@ const NO_WATCH: i64 = -1;
 /// What does not fit into an answer with the first events, if that may be apart; those stay.
 fn rest(events: &mut Vec<mvccpb::Event>, may_be_apart: bool) -> Option<Vec<mvccpb::Event>> {
     let mut bytes = 0;
+    let events = Some(events).filter(|_| may_be_apart)?;
     let fits = events.iter().position(|event| {
         bytes += event.encoded_len();
         bytes > REQUEST_MAX
     });
-    let rest = events.split_off(fits.filter(|_| may_be_apart)?.max(1));
+    let rest = events.split_off(fits?.max(1));
     (!rest.is_empty()).then_some(rest)
 }
 
@@ -49,114 +51,135 @@ fn denied(error: Error) -> String {
     format!("rpc error: code = {:?} desc = {}", status.code(), status.message())
 }
 
-/// Nobody reads any more.
-struct Gone;
-
 /// A watch.
 struct Watch {
     watched: Watched,
     /// The first revision that is not told.
     next: i64,
+    /// The revision after which the index notes its changes.
+    indexed: i64,
+    /// True if it waits in [`Watches::due`].
+    is_due: bool,
     fragment: bool,
     progress: bool,
     /// When something was told last.
     told: Instant,
 }
 
-/// All watches of a stream.
-pub(super) struct Watches<R> {
+impl Watch {
+    /// Passes over the revisions in which its keys did not change, so that it does not matter if
+    /// those are compacted. That is known only if it has told all that was before the index knew.
+    fn skip_unchanged(&mut self, id: i64, changed: &Changed) {
+        if self.next > self.indexed {
+            let first = changed.first.get(&id).copied().unwrap_or(changed.through + 1);
+            self.next = self.next.max(first);
+        }
+        self.indexed = changed.through;
+    }
+
+    /// True if it has nothing to tell of a store as it is.
+    fn is_current(&self, store: &Store) -> bool {
+        let is_nothing = |read: Events| read.events.is_empty() && read.next > store.revision();
+        self.next > store.revision() || store.events(&self.watched, self.next).is_ok_and(is_nothing)
+    }
+}
+
+/// All watches of a stream, as the stream of their answers.
+pub(crate) struct Watches<R> {
     gate: Gate<R>,
     caller: Caller,
-    to: Sender<Result<pb::WatchResponse, Status>>,
+    /// `None` once the client has asked for everything; it still reads.
+    requests: Option<Streaming<pb::WatchRequest>>,
+    answers: VecDeque<pb::WatchResponse>,
     all: BTreeMap<i64, Watch>,
+    subscription: Subscription,
+    /// The watches that may have something to tell, in turn.
+    due: VecDeque<i64>,
     /// The next number that is given to a watch.
     number: i64,
     /// How often it was asked how far everything is told, and not answered.
     asked: usize,
+    /// The last tick of the index that was seen.
+    ticks: u64,
     /// Since when there is no leader, if somebody wants one.
     wants_leader: bool,
     leaderless: Option<Instant>,
+    /// True once it has given the reason for its end.
+    has_ended: bool,
+}
+
+impl<R: Replica> Stream for Watches<R> {
+    type Item = Result<pb::WatchResponse, Status>;
+
+    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        let this = &mut *self;
+        if this.has_ended {
+            return Poll::Ready(None);
+        }
+        while this.answers.is_empty()
+            && let Some(requests) = &mut this.requests
+            && let Poll::Ready(request) = Pin::new(requests).poll_next(cx)
+        {
+            match request {
+                Some(Ok(request)) => this.take(request),
+                Some(Err(_)) => return Poll::Ready(None),
+                None => this.requests = None,
+            }
+        }
+        if this.answers.is_empty() {
+            let changed = this.subscription.take(cx.waker());
+            if let Err(why) = this.note(&changed) {
+                this.has_ended = true;
+                return Poll::Ready(Some(Err(refused::unavailable(why))));
+            }
+            this.advance();
+        }
+        let Some(answer) = this.answers.pop_front() else {
+            if !this.due.is_empty() {
+                // A watch reads much of the past that is not for it: others have a turn.
+                cx.waker().wake_by_ref();
+            }
+            return Poll::Pending;
+        };
+        Poll::Ready(Some(Ok(answer)))
+    }
 }
 
 impl<R: Replica> Watches<R> {
     pub(super) fn new(
         gate: Gate<R>,
-        to: Sender<Result<pb::WatchResponse, Status>>,
+        requests: Streaming<pb::WatchRequest>,
         (caller, wants_leader): (Caller, bool),
     ) -> Self {
-        let (all, leaderless) = (BTreeMap::new(), None);
-        Self { gate, caller, to, all, number: 0, asked: 0, wants_leader, leaderless }
-    }
-
-    /// Tells what happens until nobody reads any more, or the server ends. Somebody who has asked
-    /// for everything still reads.
-    pub(super) async fn run(mut self, mut requests: Streaming<pb::WatchRequest>) {
-        let gate = self.gate.clone();
-        let ended = tokio::select! {
-            ended = self.tell(&mut requests) => ended,
-            () = gate.ends() => Ok(Err(refused::unavailable(Unavailable::Stopped))),
-        };
-        if let Ok(Err(why)) = ended {
-            let _ = self.to.try_send(Err(why));
+        Self {
+            subscription: gate.watches.subscribe(&gate.replica, &gate.stopped),
+            gate,
+            caller,
+            requests: Some(requests),
+            answers: VecDeque::new(),
+            all: BTreeMap::new(),
+            due: VecDeque::new(),
+            number: 0,
+            asked: 0,
+            ticks: 0,
+            wants_leader,
+            leaderless: None,
+            has_ended: false,
         }
     }
 
-    async fn tell(
-        &mut self,
-        requests: &mut Streaming<pb::WatchRequest>,
-    ) -> Result<Result<(), Status>, Gone> {
-        let mut revisions = self.gate.replica.revisions();
-        let mut looks = interval(LOOK);
-        looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (to, mut asks) = (self.to.clone(), true);
-        loop {
-            revisions.mark_unchanged();
-            let behind = self.advance().await?;
-            tokio::select! {
-                biased;
-                request = requests.next(), if asks => match request {
-                    Some(Ok(request)) => self.take(request).await?,
-                    Some(Err(_)) => return Err(Gone),
-                    None => asks = false,
-                },
-                () = std::future::ready(()), if behind => {}
-                changed = revisions.changed() => if changed.is_err() {
-                    return Ok(Err(refused::unavailable(Unavailable::Stopped)));
-                },
-                () = to.closed() => return Err(Gone),
-                _ = looks.tick() => {
-                    if self.lacks_leader() {
-                        return Ok(Err(refused::unavailable(Unavailable::NoLeader)));
-                    }
-                    self.notify().await?;
-                }
-            }
-        }
-    }
-
-    async fn take(&mut self, request: pb::WatchRequest) -> Result<(), Gone> {
+    fn take(&mut self, request: pb::WatchRequest) {
         match request.request_union {
-            Some(RequestUnion::CreateRequest(request)) => self.create(request).await,
+            Some(RequestUnion::CreateRequest(request)) => self.create(request),
             Some(RequestUnion::CancelRequest(request)) => {
-                // One that there is not is not answered.
-                let Some(_) = self.all.remove(&request.watch_id) else { return Ok(()) };
-                self.say(pb::WatchResponse {
-                    header: self.header(),
-                    watch_id: request.watch_id,
-                    canceled: true,
-                    ..pb::WatchResponse::default()
-                })
-                .await
+                self.cancel(request.watch_id, self.header(), pb::WatchResponse::default());
             }
-            Some(RequestUnion::ProgressRequest(_)) => {
-                self.asked += 1;
-                Ok(())
-            }
-            None => Ok(()),
+            Some(RequestUnion::ProgressRequest(_)) => self.asked += 1,
+            None => {}
         }
     }
 
-    async fn create(&mut self, asked: pb::WatchCreateRequest) -> Result<(), Gone> {
+    fn create(&mut self, asked: pb::WatchCreateRequest) {
         // A key alone that is empty stands for the first that there can be.
         let key = if asked.key.is_empty() { vec![0] } else { asked.key };
         let wanted = Wanted { key, end: asked.range_end };
@@ -180,23 +203,35 @@ impl<R: Replica> Watches<R> {
             let (no_puts, no_deletes) = (has(FilterType::Noput), has(FilterType::Nodelete));
             let now = header.as_ref().map_or(0, |header| header.revision);
             let watch = Watch {
+                indexed: self.subscription.add(watch_id, &wanted),
                 watched: Watched { wanted, no_puts, no_deletes, previous: asked.prev_kv },
                 next: if asked.start_revision == 0 { now + 1 } else { asked.start_revision },
                 fragment: asked.fragment,
                 progress: asked.progress_notify,
                 told: Instant::now(),
+                is_due: true,
             };
             self.all.insert(watch_id, watch);
+            self.due.push_back(watch_id);
         }
-        self.say(pb::WatchResponse {
+        self.answers.push_back(pb::WatchResponse {
             header,
             watch_id,
             created: true,
             canceled: refused,
             cancel_reason: why,
             ..pb::WatchResponse::default()
-        })
-        .await
+        });
+    }
+
+    /// Ends a watch, with the reason that an answer has. One that there is not is not answered.
+    fn cancel(&mut self, id: i64, header: Option<pb::ResponseHeader>, why: pb::WatchResponse) {
+        let Some(watch) = self.all.remove(&id) else { return };
+        self.subscription.remove(id);
+        if watch.is_due {
+            self.due.retain(|due| *due != id);
+        }
+        self.answers.push_back(pb::WatchResponse { header, watch_id: id, canceled: true, ..why });
     }
 
     fn free_number(&mut self) -> i64 {
@@ -207,104 +242,98 @@ impl<R: Replica> Watches<R> {
         self.number - 1
     }
 
-    /// Tells each watch some of what it has not told; true if there is more.
-    async fn advance(&mut self) -> Result<bool, Gone> {
-        let (replica, mut behind) = (self.gate.replica.clone(), false);
-        let through = replica.read(|store| store.revision());
-        let late = self.all.iter().filter(|(_, watch)| watch.next <= through);
-        let late: Vec<i64> = late.map(|(id, _)| *id).collect();
-        for id in late {
-            let Some(watch) = self.all.get_mut(&id) else { continue };
-            let (events, revision, compacted) = replica.read(|store| {
-                let compacted = store.compacted().unwrap_or(-1);
-                let may = store.users().allow_read(&self.caller, &watch.watched.wanted);
-                let events = may
-                    .map_err(Error::from)
-                    .and_then(|()| store.events(&watch.watched, watch.next));
-                (events, store.revision(), compacted)
-            });
-            match events {
-                Ok(Events { events, next }) => {
-                    behind |= next <= revision;
-                    watch.next = next;
-                    if !events.is_empty() {
-                        watch.told = Instant::now();
-                        let fragment = watch.fragment;
-                        let events = events.into_iter().map(answers::event).collect();
-                        self.say_events(id, revision, events, fragment).await?;
-                    }
-                }
-                Err(Error::Compacted) => {
-                    self.all.remove(&id);
-                    let header = self.gate.header(0);
-                    self.say(pb::WatchResponse {
-                        header,
-                        watch_id: id,
-                        canceled: true,
-                        compact_revision: compacted,
-                        ..pb::WatchResponse::default()
-                    })
-                    .await?;
-                }
-                // It may not be told any more.
-                Err(error) => {
-                    self.all.remove(&id);
-                    self.say(pb::WatchResponse {
-                        header: self.gate.header(revision),
-                        watch_id: id,
-                        canceled: true,
-                        cancel_reason: denied(error),
-                        ..pb::WatchResponse::default()
-                    })
-                    .await?;
-                }
-            }
+    /// Notes the watches that are due: those whose keys have changed, and once a second all.
+    ///
+    /// # Errors
+    /// If the stream is to end.
+    fn note(&mut self, changed: &Changed) -> Result<(), Unavailable> {
+        if changed.is_stopped {
+            return Err(Unavailable::Stopped);
         }
-        if !behind && self.asked > 0 {
-            self.say_progress(NO_WATCH, through).await?;
-            self.asked -= 1;
-            behind = self.asked > 0;
+        let is_tick = std::mem::replace(&mut self.ticks, changed.ticks) != changed.ticks;
+        if is_tick && self.lacks_leader() {
+            return Err(Unavailable::NoLeader);
         }
-        Ok(behind)
-    }
-
-    /// Events, in parts if they are long and the client can put them together.
-    async fn say_events(
-        &mut self,
-        watch_id: i64,
-        revision: i64,
-        mut events: Vec<mvccpb::Event>,
-        fragment: bool,
-    ) -> Result<(), Gone> {
-        let header = self.gate.header(revision);
-        while let Some(rest) = rest(&mut events, fragment) {
-            let events = std::mem::replace(&mut events, rest);
-            let part = pb::WatchResponse { header, watch_id, events, ..Default::default() };
-            self.say(pb::WatchResponse { fragment: true, ..part }).await?;
+        let looks_at_all = is_tick || self.asked > 0 && self.due.is_empty();
+        let due = &mut self.due;
+        let mut note = |id: i64, watch: &mut Watch| {
+            watch.skip_unchanged(id, changed);
+            due.extend((!std::mem::replace(&mut watch.is_due, true)).then_some(id));
+        };
+        if looks_at_all {
+            self.all.iter_mut().for_each(|(id, watch)| note(*id, watch));
+            return Ok(());
         }
-        self.say(pb::WatchResponse { header, watch_id, events, ..Default::default() }).await
-    }
-
-    /// Everything through a revision is told.
-    async fn say_progress(&self, watch_id: i64, through: i64) -> Result<(), Gone> {
-        let header = self.gate.header(through);
-        self.say(pb::WatchResponse { header, watch_id, ..Default::default() }).await
-    }
-
-    /// Watches that want it, and have told nothing for long, say how far everything is told.
-    async fn notify(&mut self) -> Result<(), Gone> {
-        let mut due = Vec::new();
-        for (id, watch) in &mut self.all {
-            if watch.progress && watch.told.elapsed() >= PROGRESS {
-                watch.told = Instant::now();
-                due.push((*id, watch.next - 1));
-            }
-        }
-        let now = self.gate.replica.read(|store| store.revision());
-        for (id, through) in due {
-            self.say_progress(id, through.min(now)).await?;
+        for id in changed.first.keys() {
+            self.all.get_mut(id).into_iter().for_each(|watch| note(*id, watch));
         }
         Ok(())
+    }
+
+    /// Lets the watches that are due have a turn, until one has something to tell.
+    fn advance(&mut self) {
+        for _ in 0..self.due.len() {
+            self.due.pop_front().into_iter().for_each(|id| self.tell(id));
+            if !self.answers.is_empty() {
+                break;
+            }
+        }
+        if self.due.is_empty() && self.asked > 0 {
+            self.say_progress();
+        }
+    }
+
+    /// Tells some of what a watch has not told.
+    fn tell(&mut self, id: i64) {
+        let Some(watch) = self.all.get_mut(&id) else { return };
+        let (events, revision, compacted) = self.gate.replica.read(|store| {
+            let may = store.users().allow_read(&self.caller, &watch.watched.wanted);
+            let events =
+                may.map_err(Error::from).and_then(|()| store.events(&watch.watched, watch.next));
+            (events, store.revision(), store.compacted().unwrap_or(-1))
+        });
+        let none = pb::WatchResponse::default();
+        watch.is_due = false;
+        let Events { events, next } = match events {
+            Ok(events) => events,
+            Err(Error::Compacted) => {
+                let why = pb::WatchResponse { compact_revision: compacted, ..none };
+                return self.cancel(id, self.gate.header(0), why);
+            }
+            // It may not be told any more.
+            Err(error) => {
+                let why = pb::WatchResponse { cancel_reason: denied(error), ..none };
+                return self.cancel(id, self.gate.header(revision), why);
+            }
+        };
+        (watch.next, watch.is_due) = (next, next <= revision);
+        self.due.extend(watch.is_due.then_some(id));
+        let is_silent = || watch.progress && watch.told.elapsed() >= PROGRESS;
+        if events.is_empty() && (watch.is_due || !is_silent()) {
+            return;
+        }
+        // Without events it says how far everything is told.
+        watch.told = Instant::now();
+        let answer = pb::WatchResponse { header: self.gate.header(revision), watch_id: id, ..none };
+        let mut events = events.into_iter().map(answers::event).collect();
+        while let Some(rest) = rest(&mut events, watch.fragment) {
+            let events = std::mem::replace(&mut events, rest);
+            self.answers.push_back(pb::WatchResponse { events, fragment: true, ..answer.clone() });
+        }
+        self.answers.push_back(pb::WatchResponse { events, ..answer });
+    }
+
+    /// Says that everything through the store's revision is told, if it is. If not, the index wakes
+    /// the stream, and it is tried again.
+    fn say_progress(&mut self) {
+        let through = self.gate.replica.read(|store| {
+            self.all.values().all(|watch| watch.is_current(store)).then(|| store.revision())
+        });
+        if let Some(through) = through {
+            let (header, watch_id) = (self.gate.header(through), NO_WATCH);
+            self.answers.push_back(pb::WatchResponse { header, watch_id, ..Default::default() });
+            self.asked -= 1;
+        }
     }
 
     fn lacks_leader(&mut self) -> bool {
@@ -315,9 +344,5 @@ impl<R: Replica> Watches<R> {
 
     fn header(&self) -> Option<pb::ResponseHeader> {
         self.gate.header(self.gate.replica.read(|store| store.revision()))
-    }
-
-    async fn say(&self, answer: pb::WatchResponse) -> Result<(), Gone> {
-        self.to.send(Ok(answer)).await.map_err(|_| Gone)
     }
 }

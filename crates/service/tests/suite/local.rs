@@ -180,7 +180,7 @@ pub(crate) struct Running {
     pub(crate) url: String,
     local: Arc<Local>,
     stop: oneshot::Sender<()>,
-    server: JoinHandle<std::io::Result<()>>,
+    server: JoinHandle<()>,
 }
 
 impl Running {
@@ -219,6 +219,6 @@ impl Running {
     /// Ends it, and sees that it ends well.
     pub(crate) async fn stop(self) {
         self.stop.send(()).expect("it runs");
-        self.server.await.expect("it does not panic").expect("it served");
+        self.server.await.expect("it does not panic");
     }
 }

@@ -27,7 +27,7 @@ async fn it_answers_wherever_it_listens() {
         assert_eq!(client.revision().await, 1);
     }
     drop(stop);
-    server.await.expect("it does not panic").expect("it served");
+    server.await.expect("it does not panic");
     for url in &urls {
         assert!(Server::connect(url).await.is_err(), "{url} still answers");
     }

@@ -195,3 +195,27 @@ async fn whoever_wants_a_leader_hears_that_there_is_none() {
     assert_eq!((refused.code(), refused.message()), (Code::Unavailable, "etcdserver: no leader"));
     running.stop().await;
 }
+
+/// A watch is not looked at while other keys change. It must not miss anything by that, nor be
+/// ended because those changes are compacted.
+#[tokio::test]
+async fn a_watch_outlives_the_compaction_of_other_keys() {
+    let running = Running::start(Trouble::default()).await;
+    let mut client = Client::connect(&running.url).await;
+    let range = WatchCreateRequest { range_end: "p".into(), ..one("n") };
+    for create in [one("m"), range, one("busy")] {
+        client.watch(create).await;
+    }
+    for (watch_id, key) in [(0, "m"), (1, "n"), (1, "oz"), (0, "m")] {
+        for other in ["l", "ma", "p"] {
+            client.put(other, "x").await;
+        }
+        let revision = client.put("busy", "x").await;
+        assert_eq!(client.told(2, revision).await, [("busy".into(), revision)]);
+        let compacted = client.keys.compact(CompactionRequest { revision, physical: false }).await;
+        compacted.expect("it is there");
+        let revision = client.put(key, "y").await;
+        assert_eq!(client.told(watch_id, revision).await, [(key.into(), revision)]);
+    }
+    running.stop().await;
+}

@@ -177,8 +177,8 @@ impl<L: Stormy> Application<L> for Watched<L> {
         self.inner.take_sealed()
     }
 
-    fn replaces_log(&self) -> bool {
-        self.inner.replaces_log()
+    fn replaces_log(&self, is_due: bool) -> bool {
+        self.inner.replaces_log(is_due)
     }
 
     fn needs_snapshot(&self, message: &L::Message) -> bool {

@@ -96,7 +96,10 @@ impl<L: Stormy> World<L> {
         let five = chance.choose(3) == 0 || open;
         let group = if five { Group { n: 5, f: 2 } } else { Group { n: 3, f: 1 } };
         let snapshot = 5 + chance.choose(16);
-        let settings = [("snapshot".into(), snapshot.to_string())];
+        let mut settings = vec![("snapshot".into(), snapshot.to_string())];
+        // Each number that a store sets by default becomes small enough to take effect.
+        settings
+            .extend(L::DEFAULTS.iter().map(|(key, _)| ((*key).into(), (seed % 3 * 4).to_string())));
         let pulse = Pulse { beat: BEAT, election: ELECTION };
         let config = match open {
             true => L::configure_open("", (group, FOUNDERS), pulse, &settings)?,
