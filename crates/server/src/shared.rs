@@ -76,7 +76,7 @@ impl Drop for Pending<'_> {
 }
 
 impl Shared {
-    /// What a node shares whose store begins as this one.
+    /// The shared state of a node that begins with this store.
     pub fn of(store: Store) -> Self {
         Self { store: RwLock::new(store), ..Self::default() }
     }

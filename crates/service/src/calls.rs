@@ -27,7 +27,7 @@ use crate::proto::v3electionpb::election_server::ElectionServer;
 use crate::proto::v3lockpb::lock_server::LockServer;
 use crate::replica::Replica;
 
-/// What a message may have beyond the largest request, as etcd has it.
+/// The bytes that a message may have beyond the largest request, as etcd has it.
 const OVERHEAD: usize = 512 << 10;
 
 type Answer = BoxFuture<Response<Body>, Infallible>;

@@ -14,7 +14,7 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use crate::replica::Replica;
 
-/// How often all streams are woken, for what depends on time.
+/// The interval at which all streams are woken, to check for a leader and to report progress.
 const TICK: Duration = Duration::from_secs(1);
 
 /// A watch: the number of its stream, and its own number there.
@@ -49,7 +49,7 @@ impl Stream {
     }
 }
 
-/// What has changed for the watches of a stream since it last asked.
+/// The changes for the watches of a stream since it last asked.
 pub(crate) struct Changed {
     /// The revision through which this is known.
     pub(crate) through: i64,

@@ -25,7 +25,7 @@ use crate::replica::{Replica, Unavailable};
 use crate::watch_index::{Changed, Subscription};
 use crate::{REQUEST_MAX, answers, refused};
 
-/// How long there may be no leader for somebody who wants one.
+/// The time without a leader after which a stream that wants one ends.
 const LEADERLESS: Duration = Duration::from_secs(3);
 /// After how long without an event a watch says how far everything is told, if that is wanted.
 const PROGRESS: Duration = Duration::from_secs(600);
