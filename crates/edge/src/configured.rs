@@ -30,6 +30,9 @@ pub trait Configured: Send + Sync {
     /// See [`Hosted::begins_together`].
     fn begins_together(&self) -> bool;
 
+    /// See [`Hosted::per_sender`].
+    fn per_sender(&self) -> &'static [&'static str];
+
     /// True if its processes store anything that survives a crash.
     fn stores(&self) -> bool;
 }
@@ -89,6 +92,10 @@ impl<P: Hosted> Configured for Of<P> {
 
     fn begins_together(&self) -> bool {
         P::begins_together(&self.config)
+    }
+
+    fn per_sender(&self) -> &'static [&'static str] {
+        P::per_sender(&self.config)
     }
 
     fn stores(&self) -> bool {

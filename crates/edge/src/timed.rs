@@ -66,6 +66,10 @@ impl Configured for Timed {
         true
     }
 
+    fn per_sender(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn stores(&self) -> bool {
         false
     }

@@ -104,6 +104,14 @@ pub trait Deceit: Protocol {
         let _ = (liar, to, honest);
         Vocabulary::none()
     }
+
+    /// The process whose multicast a message belongs to, if the protocol has such instances.
+    ///
+    /// A search of one sender's multicasts leaves out the lies about those of the others.
+    fn origin(&self, message: &Self::Message) -> Option<Process> {
+        let _ = message;
+        None
+    }
 }
 
 /// Makes the word of one reading.

@@ -17,6 +17,21 @@ use crate::one_shot::breach;
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Multicast;
 
+impl Multicast {
+    /// The requirements that hold of a run if they hold of each sender's multicasts alone: all but
+    /// causal and total order.
+    pub const PER_SENDER: &'static [&'static str] = &[
+        "validity",
+        "no-duplication",
+        "integrity",
+        "agreement",
+        "uniform-agreement",
+        "totality",
+        "consistency",
+        "fifo",
+    ];
+}
+
 /// A message handed out: whose multicast it is, its number among the sender's, and what it says.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Delivery {

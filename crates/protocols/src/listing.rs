@@ -224,6 +224,15 @@ pub trait Hosted: Listed + Deceit {
         Self::TIMING == Timing::Synchronous || Self::round_ticks(config).is_some()
     }
 
+    /// The requirements that a search may check for one sender at a time (decision 0040).
+    ///
+    /// Name them only if senders are independent: each step reads and changes what belongs to one
+    /// sender's requests, and sends only messages about these.
+    fn per_sender(config: &Self::Config) -> &'static [&'static str] {
+        let _ = config;
+        &[]
+    }
+
     /// A request, for people.
     fn show_request(input: &InputOf<Self>, name: &dyn Fn(Value) -> String) -> String {
         named(&marked(input), name)

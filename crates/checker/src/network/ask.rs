@@ -1,6 +1,6 @@
 //! From a protocol that is set up for runs to the question about all of them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use quorate_kernel::any::{AnyDatum, AnyProtocol};
@@ -49,6 +49,37 @@ pub struct Orders {
     pub keep: Option<Keep>,
     /// The hosts that search together; breadth first only.
     pub hosts: Option<Arc<Hosts>>,
+}
+
+/// The inputs of a part of a question, and the process whose multicasts traitors lie about in it.
+type Part = (Vec<Option<Value>>, Option<Process>);
+
+impl Orders {
+    /// True if the question is searched in parts, one sender at a time.
+    pub fn is_split(&self) -> bool {
+        let splits = |inputs: &Vec<Option<Value>>| {
+            self.faulty.iter().any(|(traitors, _)| self.parts(inputs, traitors).len() > 1)
+        };
+        self.inputs.iter().any(splits)
+    }
+
+    /// The parts of a question: one for each sender if they are independent, or else the whole.
+    ///
+    /// Traitors also lie about a process without an input, so that it has a part too.
+    fn parts(&self, inputs: &[Option<Value>], traitors: &ProcessSet) -> Vec<Part> {
+        let lies = !traitors.is_empty() && self.scope.copies == 0;
+        let has_part = |sender: &usize| lies || inputs[*sender].is_some();
+        let senders: Vec<usize> = (0..inputs.len()).filter(has_part).collect();
+        if !(self.scope.per_sender && self.scope.collapse) || senders.is_empty() {
+            return vec![(inputs.to_vec(), None)];
+        }
+        let part = |sender: usize| {
+            let mut own = vec![None; inputs.len()];
+            own[sender] = inputs[sender];
+            (own, lies.then_some(Process(sender as u16)))
+        };
+        senders.into_iter().map(part).collect()
+    }
 }
 
 /// What came of a search, and the broken runs as plans.
@@ -189,7 +220,7 @@ pub fn ask(
     let plan = |broken: &super::Broken| {
         let beginning = &inquiry.beginnings[broken.run.beginning];
         let opening = &openings[broken.run.beginning];
-        let mut plan = instance.calm(opening.inputs);
+        let mut plan = instance.calm(&opening.inputs);
         let list = |set: &ProcessSet| set.iter().collect::<Vec<Process>>();
         let (traitors, doomed) = (list(&beginning.traitors), list(&beginning.doomed));
         let twins = (orders.scope.copies > 0).then_some(&opening.twins[..]);
@@ -212,9 +243,10 @@ pub fn export(
     name: &dyn Fn(Value) -> String,
     take: &mut dyn FnMut(&[TestStep]),
 ) -> Cover {
-    let mut inquiry = inquiry(instance, orders, &openings(instance.group, orders));
     // An implementation may treat names differently, and must ignore old messages too.
-    inquiry.scope = Scope { symmetry: false, collapse: false, ..inquiry.scope };
+    let scope = Scope { symmetry: false, collapse: false, ..orders.scope.clone() };
+    let orders = Orders { scope, ..orders.clone() };
+    let inquiry = inquiry(instance, &orders, &openings(instance.group, &orders));
     cover(&inquiry, goal, progress, name, take)
 }
 
@@ -223,15 +255,17 @@ pub fn waver(instance: &AnyInstance<'_>, orders: &Orders, steps: usize) -> Optio
     let openings = openings(instance.group, orders);
     let inquiry = inquiry(instance, orders, &openings);
     let undecided = keep_undecided(&inquiry, steps)?;
-    let mut plan = instance.calm(openings[undecided.run.beginning].inputs);
+    let mut plan = instance.calm(&openings[undecided.run.beginning].inputs);
     undecided.run.schedule((&[], None, &[]), (false, false), &mut plan);
     Some(Wavering { undecided, plan })
 }
 
 /// What a run begins with, before the protocol is asked what that means.
 struct Opening<'o> {
-    inputs: &'o [Option<Value>],
+    inputs: Vec<Option<Value>>,
     faulty: &'o (ProcessSet, ProcessSet),
+    /// See [`Beginning::origin`].
+    origin: Option<Process>,
     /// Further copies of traitors, in the order of their seats.
     twins: Vec<Twin>,
 }
@@ -240,8 +274,17 @@ struct Opening<'o> {
 fn openings(group: Group, orders: &Orders) -> Vec<Opening<'_>> {
     let further = usize::from(orders.scope.copies.saturating_sub(1));
     let mut all = Vec::new();
-    for inputs in &orders.inputs {
-        for faulty in &orders.faulty {
+    let mut known = BTreeSet::new();
+    let pairs = orders
+        .inputs
+        .iter()
+        .flat_map(|inputs| (0..orders.faulty.len()).map(move |at| (inputs, at)));
+    for (inputs, at) in pairs {
+        let faulty = &orders.faulty[at];
+        for (inputs, origin) in orders.parts(inputs, &faulty.0) {
+            if !known.insert((inputs.clone(), origin, at)) {
+                continue;
+            }
             let copies = faulty.0.iter().filter(|who| who.index() < group.size());
             let names: Vec<Process> =
                 copies.flat_map(|who| std::iter::repeat_n(who, further)).collect();
@@ -258,7 +301,8 @@ fn openings(group: Group, orders: &Orders) -> Vec<Opening<'_>> {
                 };
                 choices.into_iter().flat_map(with).collect()
             });
-            all.extend(choices.into_iter().map(|twins| Opening { inputs, faulty, twins }));
+            let opening = |twins| Opening { inputs: inputs.clone(), faulty, origin, twins };
+            all.extend(choices.into_iter().map(opening));
         }
     }
     all
@@ -288,6 +332,7 @@ fn inquiry<'t>(
     let begin = |opening: &Opening<'_>| Beginning {
         traitors: opening.faulty.0.clone(),
         doomed: opening.faulty.1.clone(),
+        origin: opening.origin,
         requests: requests(instance, opening),
     };
     let beginnings = openings.iter().map(begin).collect();
@@ -310,7 +355,7 @@ fn inquiry<'t>(
 
 /// What each process is asked in a beginning, and then each further copy of a traitor.
 fn requests(instance: &AnyInstance<'_>, opening: &Opening<'_>) -> Vec<Agenda<AnyDatum>> {
-    let made = instance.asks(opening.inputs, &opening.twins);
+    let made = instance.asks(&opening.inputs, &opening.twins);
     let mut by_process: BTreeMap<Process, Vec<(u64, u32, AnyDatum)>> = BTreeMap::new();
     for ((at, process, input), number) in made.into_iter().zip(0..) {
         by_process.entry(process).or_default().push((at, number, input));

@@ -77,6 +77,7 @@ fn without_types<P: Deceit, T>(
     let begin = |beginning: &Beginning<InputOf<P>>| Beginning {
         traitors: beginning.traitors.clone(),
         doomed: beginning.doomed.clone(),
+        origin: beginning.origin,
         requests: beginning
             .requests
             .iter()

@@ -62,7 +62,12 @@ fn a_second_message_overtakes_only_where_links_keep_no_order() {
             group: Group { n: 3, f: 0 },
             config: &(),
             scope: Scope { fifo, ..Scope::of(Links::Reliable) },
-            beginnings: vec![Beginning { traitors, doomed, requests: vec![(0, Vec::new()); 3] }],
+            beginnings: vec![Beginning {
+                traitors,
+                doomed,
+                origin: None,
+                requests: vec![(0, Vec::new()); 3],
+            }],
             requirements: named(&["agreement"]),
             budget: Default::default(),
             wide: false,

@@ -93,6 +93,7 @@ pub(crate) fn inquiry(n: u16, traitors: &[u16], copies: u8) -> Inquiry<'static, 
         beginnings: vec![Beginning {
             traitors: traitors.iter().map(|p| Process(*p)).collect(),
             doomed: ProcessSet::new(),
+            origin: None,
             requests,
         }],
         requirements: crate::models::named(&["agreement", "irrevocability"]),

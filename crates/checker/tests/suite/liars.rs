@@ -18,6 +18,7 @@ fn one_round(values: [u16; 3], symmetry: bool, threads: usize) -> Explored {
         beginnings: vec![Beginning {
             traitors: ProcessSet::from_iter([Process(3)]),
             doomed: ProcessSet::new(),
+            origin: None,
             requests: values.iter().chain(&[0]).map(asks).collect(),
         }],
         requirements: named(&["agreement", "integrity", "weak-integrity", "irrevocability"]),

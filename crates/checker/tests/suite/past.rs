@@ -78,6 +78,7 @@ fn searched(changes_its_mind: &bool, collapse: bool) -> Findings {
         beginnings: vec![Beginning {
             traitors: ProcessSet::new(),
             doomed: ProcessSet::new(),
+            origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: named(&["irrevocability"]),

@@ -102,6 +102,7 @@ fn messages_that_are_past_stay_past_after_a_stop() {
             beginnings: vec![Beginning {
                 traitors,
                 doomed: ProcessSet::new(),
+                origin: None,
                 requests: [0, 1, 1].iter().map(asks).collect(),
             }],
             requirements: named(&["agreement"]),

@@ -101,6 +101,7 @@ pub(crate) fn inquiry<'c>(config: &'c Config, traitors: &[u16]) -> Inquiry<'c, S
         beginnings: vec![Beginning {
             traitors: traitors.iter().map(|p| Process(*p)).collect(),
             doomed: ProcessSet::new(),
+            origin: None,
             requests,
         }],
         requirements: crate::models::named(&["agreement"]),

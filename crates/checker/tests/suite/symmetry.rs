@@ -102,6 +102,7 @@ fn broadcast(traitors: &[&[u16]]) -> (u64, u64) {
     let begin = |set: &&[u16]| Beginning {
         traitors: set.iter().map(|p| Process(*p)).collect::<ProcessSet>(),
         doomed: ProcessSet::new(),
+        origin: None,
         requests: vec![(1, vec![(0, Value(1))]), (0, Vec::new()), (0, Vec::new()), (0, Vec::new())],
     };
     let names = ["integrity", "no-duplication", "consistency", "totality"];

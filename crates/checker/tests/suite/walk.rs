@@ -87,6 +87,7 @@ pub(crate) fn inquiry<'a>(edges: &'a &'static [Edge], fairness: Fairness) -> Inq
         beginnings: vec![Beginning {
             traitors: ProcessSet::new(),
             doomed: ProcessSet::new(),
+            origin: None,
             requests: vec![(0, Vec::new())],
         }],
         requirements: crate::models::named(&["termination"]),

@@ -30,6 +30,9 @@ const AFTER_VIOLATION: Duration = Duration::from_secs(5);
 const ENDLESS: Duration = Duration::from_secs(60);
 /// The number of beginnings that there are at most.
 const BEGINNINGS_MAX: usize = 1 << 16;
+/// The note on a question that is searched in parts.
+const PER_SENDER: &str = "The multicasts of different senders do not affect each other, so each \
+    sender was searched alone. --no-reduction searches them together.";
 
 impl NetworkRunner<'_> {
     /// Searches every run.
@@ -81,6 +84,7 @@ impl NetworkRunner<'_> {
         report.notes.extend(notes(found, orders.order, given.is_narrow));
         report.notes.extend(liars::note(&orders.scope));
         report.notes.extend(interchangeable(&found.symmetry, self.experiment));
+        report.notes.extend(orders.is_split().then(|| PER_SENDER.into()));
         if given.bounds.savings {
             report.notes.extend(self.savings(&orders, found, seconds));
         }
@@ -228,6 +232,7 @@ impl NetworkRunner<'_> {
             vec![(traitors, ProcessSet::new())]
         };
         scope.collapse = !bounds.no_reduction;
+        scope.per_sender = self.is_per_sender(given);
         scope.pace = bounds.pace.or(scope.pace).filter(|_| scope.calm && group.n <= PACED_MAX);
         let strong = bounds.fairness == FairnessWord::Strong;
         scope.fairness = Some(Fairness { strong, chance: !bounds.any_lots });
@@ -247,6 +252,18 @@ impl NetworkRunner<'_> {
             keep: None,
             hosts: None,
         })
+    }
+
+    /// True if the question can be asked for one sender at a time (decision 0040).
+    fn is_per_sender(&self, given: &Given<'_>) -> bool {
+        let names = self.place.per_sender();
+        // A flipped bit can move a message to another sender.
+        self.experiment.flips == 0
+            && self.experiment.invariants.is_empty()
+            && self.timed.asked.is_empty()
+            && given.bounds.undecided.or(given.bounds.odds).is_none()
+            && !names.is_empty()
+            && self.demands.iter().all(|demand| names.contains(&demand.name))
     }
 
     /// True if all timers go off when the time of all messages is over: then a search can tell what

@@ -312,6 +312,11 @@ impl<'e> ProtocolRunner<'e> {
         self.experiment.card.counts_losses
     }
 
+    /// The requirements that may be checked for one sender at a time.
+    pub(crate) fn per_sender(&self) -> &'static [&'static str] {
+        self.protocol.per_sender()
+    }
+
     /// True if a requirement asks when somebody crashed.
     pub(crate) fn watches_crashes(&self) -> bool {
         self.experiment.card.watches_crashes

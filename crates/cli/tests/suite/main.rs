@@ -32,6 +32,7 @@ mod readable;
 mod replays;
 mod reports;
 mod scenarios;
+mod senders;
 mod sweeps;
 mod traced;
 mod upgrades;

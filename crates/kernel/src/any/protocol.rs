@@ -80,4 +80,8 @@ impl Deceit for AnyProtocol {
     ) -> Vocabulary<'a, AnyMessage> {
         liar.state.0.words(liar, to, honest)
     }
+
+    fn origin(&self, message: &AnyMessage) -> Option<Process> {
+        self.0.origin_of(message)
+    }
 }

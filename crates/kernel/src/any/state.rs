@@ -24,6 +24,7 @@ pub trait StateRole: Datum + Bits + Fields {
     fn message(&mut self, from: Process, message: AnyMessage, cx: &mut Context<'_, AnyProtocol>);
     fn timer(&mut self, timer: AnyDatum, cx: &mut Context<'_, AnyProtocol>);
     fn ignores(&self, from: Process, message: &AnyMessage) -> bool;
+    fn origin_of(&self, message: &AnyMessage) -> Option<Process>;
     fn words<'a>(
         &'a self,
         liar: Turncoat<'a, AnyProtocol>,
@@ -55,6 +56,10 @@ impl<P: Deceit> StateRole for P {
 
     fn ignores(&self, from: Process, message: &AnyMessage) -> bool {
         self.is_past(from, message.get())
+    }
+
+    fn origin_of(&self, message: &AnyMessage) -> Option<Process> {
+        self.origin(message.get())
     }
 
     fn words<'a>(

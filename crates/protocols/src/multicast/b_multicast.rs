@@ -150,6 +150,10 @@ impl Hosted for BMulticast {
         config.requests(inputs)
     }
 
+    fn per_sender(_: &Config) -> &'static [&'static str] {
+        Multicast::PER_SENDER
+    }
+
     fn calm_ticks(group: Group, config: &Config) -> u64 {
         config.calm(group, 2)
     }

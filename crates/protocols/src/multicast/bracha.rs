@@ -24,7 +24,7 @@ use quorate_kernel::{
 use quorate_problems::Multicast;
 
 use super::letter::{Config as Common, Id, Letter};
-use crate::listing::{Bound, Claim, Cost, Hosted, Listed, Request, Search};
+use crate::listing::{Bound, Claim, Cost, Hosted, Listed, Request};
 use crate::setup::{Parameter, Setup};
 
 rules! {
@@ -55,8 +55,7 @@ pub struct Config {
     pub common: Common,
     /// True if no threshold is above the n-f messages that always come.
     pub capped: bool,
-    /// Whose messages traitors speak of out of turn; anybody's if not said. Messages do not mix,
-    /// so that what can become of each can be looked at alone.
+    /// The sender whose messages traitors speak of out of turn; every sender if not said.
     pub about: Option<Process>,
 }
 
@@ -317,6 +316,10 @@ impl Deceit for Bracha {
             Message::of(kind, Letter { id, payload: Value(reading[1] as u16) })
         })
     }
+
+    fn origin(&self, message: &Message) -> Option<Process> {
+        Some(message.letter().id.sender)
+    }
 }
 
 const THRESHOLDS: Parameter = Parameter {
@@ -337,11 +340,9 @@ impl Listed for Bracha {
         traitor is ready for one and not for the other. Set thresholds=capped to wait for n-f \
         messages at most: then agreement is lost at n = 3f by a traitor that sends and echoes two \
         messages; inside n > 3f it changes nothing. What a traitor multicasts may be delivered by \
-        nobody. --set about=0 makes traitors speak out of turn of the messages of p0 \
-        only: messages do not mix, so that a search can look at each alone.";
+        nobody. With --set about=0, traitors speak out of turn of the messages of p0 only.";
     const TIMING: Timing = Timing::Asynchronous;
     const FAULTS: Faults = Faults::Byzantine;
-    const SEARCH: Search = Search { inputs: "1,-", settings: &[("about", "0")], ..Search::WHOLE };
     const BOUND: Bound = Bound::THIRD;
     const ROUNDS: &'static str = "3 delays";
     const MESSAGES: &'static str = "(n-1)(2n+1) for each multicast";
@@ -385,6 +386,11 @@ impl Hosted for Bracha {
 
     fn requests(_: &Setup<'_>, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
         config.common.requests(inputs)
+    }
+
+    fn per_sender(config: &Config) -> &'static [&'static str] {
+        // With `about`, the user has chosen a part already.
+        if config.about.is_some() { &[] } else { Multicast::PER_SENDER }
     }
 
     fn calm_ticks(group: Group, config: &Config) -> u64 {

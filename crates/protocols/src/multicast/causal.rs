@@ -202,4 +202,4 @@ impl Listed for Causal {
     }
 }
 
-hosts_flood!(Causal);
+hosts_flood!(Causal, &[]);

@@ -113,7 +113,7 @@ impl Listed for Fifo {
         first; for that see causal. Set each=2 or more to see it at work.";
     const TIMING: Timing = Timing::Asynchronous;
     const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search { inputs: "0,1,-", settings: &[("each", "2")], ..Search::WHOLE };
+    const SEARCH: Search = Search { settings: &[("each", "2")], ..Search::WHOLE };
     const BOUND: Bound = Bound::ANY;
     const ROUNDS: &'static str = "1 delay; f+1 at worst";
     const MESSAGES: &'static str = "n(n-1) for each multicast";
@@ -136,4 +136,4 @@ impl Listed for Fifo {
     }
 }
 
-hosts_flood!(Fifo);
+hosts_flood!(Fifo, Multicast::PER_SENDER);

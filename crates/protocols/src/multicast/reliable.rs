@@ -163,7 +163,7 @@ impl Listed for Reliable {
 
 /// Hosts a protocol that floods its messages: all such protocols are set, asked and counted alike.
 macro_rules! hosts_flood {
-    ($protocol:ty) => {
+    ($protocol:ty, $per_sender:expr) => {
         impl Hosted for $protocol {
             fn configure(setup: &Setup<'_>) -> Result<Config, String> {
                 setup.only_or(Self::PARAMETERS, Config::NUMBERS)?;
@@ -178,6 +178,10 @@ macro_rules! hosts_flood {
                 config.requests(inputs)
             }
 
+            fn per_sender(_: &Config) -> &'static [&'static str] {
+                $per_sender
+            }
+
             fn calm_ticks(group: Group, config: &Config) -> u64 {
                 config.calm(group, u64::from(group.f) + 2)
             }
@@ -190,7 +194,7 @@ macro_rules! hosts_flood {
 }
 pub(super) use hosts_flood;
 
-hosts_flood!(Reliable);
+hosts_flood!(Reliable, Multicast::PER_SENDER);
 
 /// The sender's copies and everybody's relays; all have it after the first of these.
 pub(super) fn flood_cost(group: Group) -> Cost {

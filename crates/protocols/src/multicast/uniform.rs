@@ -24,7 +24,7 @@ use quorate_problems::Multicast;
 use super::letter::{Config, Id, Letter, send_others};
 use super::reliable::flood_cost;
 use crate::ballot::majority;
-use crate::listing::{Bound, Claim, Cost, Example, Hosted, Listed, Request, Search};
+use crate::listing::{Bound, Claim, Cost, Example, Hosted, Listed, Request};
 use crate::setup::Setup;
 
 rules! {
@@ -138,7 +138,6 @@ impl Listed for Uniform {
         only failed processes passed on may be delivered or not.";
     const TIMING: Timing = Timing::Asynchronous;
     const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search { inputs: "0,1,-", ..Search::WHOLE };
     const BOUND: Bound = Bound::HALF;
     const ROUNDS: &'static str = "2 delays";
     const MESSAGES: &'static str = "n(n-1) for each multicast";
@@ -182,6 +181,10 @@ impl Hosted for Uniform {
 
     fn requests(_: &Setup<'_>, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
         config.requests(inputs)
+    }
+
+    fn per_sender(_: &Config) -> &'static [&'static str] {
+        Multicast::PER_SENDER
     }
 
     fn calm_ticks(group: Group, config: &Config) -> u64 {

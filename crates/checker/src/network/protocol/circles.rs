@@ -7,8 +7,6 @@
 //! as they are. These come to an end too, unless what one of them sends leads back to it. A timer
 //! that is set again when it goes off, and changes nothing else, is a circle of its own.
 
-use rustc_hash::FxHashMap;
-
 use crate::network::model::transition::Transition;
 
 /// The steps that are not counted, as edges.
@@ -39,27 +37,22 @@ impl Circles {
 /// True if a graph has a circle: whatever is left once all nodes are taken away, again and again,
 /// that no edge leads to (Kahn 1962).
 fn has_circle(edges: &[(u32, u32)]) -> bool {
-    let mut into: FxHashMap<u32, u32> = FxHashMap::default();
-    let mut out: FxHashMap<u32, Vec<u32>> = FxHashMap::default();
-    for (from, to) in edges {
-        into.entry(*from).or_default();
-        *into.entry(*to).or_default() += 1;
-        out.entry(*from).or_default().push(*to);
-    }
-    let mut free: Vec<u32> = into.iter().filter(|(_, n)| **n == 0).map(|(node, _)| *node).collect();
-    let mut taken = 0;
+    let mut edges = edges.to_vec();
+    edges.sort_unstable();
+    let nodes = edges.iter().map(|(from, to)| *from.max(to) + 1).max().unwrap_or(0);
+    let mut into = vec![0u32; nodes as usize];
+    edges.iter().for_each(|(_, to)| into[*to as usize] += 1);
+    let mut free: Vec<u32> = (0..nodes).filter(|node| into[*node as usize] == 0).collect();
     while let Some(node) = free.pop() {
-        taken += 1;
-        for to in out.get(&node).into_iter().flatten() {
-            if let Some(left) = into.get_mut(to) {
-                *left -= 1;
-                if *left == 0 {
-                    free.push(*to);
-                }
+        let out = &edges[edges.partition_point(|(from, _)| *from < node)..];
+        for (_, to) in out.iter().take_while(|(from, _)| *from == node) {
+            into[*to as usize] -= 1;
+            if into[*to as usize] == 0 {
+                free.push(*to);
             }
         }
     }
-    taken < into.len()
+    into.iter().any(|left| *left > 0)
 }
 
 #[cfg(test)]

@@ -46,6 +46,12 @@ impl<P: Deceit> Interner<'_, P> {
 
     /// Compares the images of some landings with others.
     fn compare(&mut self, landings: &[Transition], others: &[Transition], swap: usize) {
+        if let ([one], [other]) = (landings, others) {
+            if self.plain(one, Some(swap)) != self.plain(other, None) {
+                self.mirrors.refuse(swap);
+            }
+            return;
+        }
         let mut images: Vec<_> = landings.iter().map(|one| self.plain(one, Some(swap))).collect();
         let mut others: Vec<_> = others.iter().map(|one| self.plain(one, None)).collect();
         images.sort_unstable();

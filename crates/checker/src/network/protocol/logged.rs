@@ -360,6 +360,7 @@ mod tests {
             beginnings: vec![Beginning {
                 traitors: [Process(2)].into_iter().collect(),
                 doomed: ProcessSet::new(),
+                origin: None,
                 requests: vec![(1, vec![(0, Value(0))]), (0, Vec::new()), (0, Vec::new())],
             }],
             requirements: Vec::new(),

@@ -41,7 +41,11 @@ pub(crate) struct Mirrors {
     known: Vec<(Thing, u32)>,
     /// The landings of the steps that are being compared.
     pub(crate) landings: FxHashMap<(u32, u32), Arc<[Transition]>>,
+    /// The entries and judgments that were asked.
     asked: FxHashSet<Ask>,
+    /// By local state, the events whose steps were asked, in order. These are most of all.
+    stepped: Vec<Vec<u32>>,
+    steps: usize,
     pub(crate) pending: Vec<Ask>,
     /// Exchanges that failed in this search or an earlier one.
     refused: FxHashSet<Swap>,
@@ -91,6 +95,8 @@ impl Default for Mirrors {
             known: Vec::new(),
             landings: FxHashMap::default(),
             asked: FxHashSet::default(),
+            stepped: Vec::new(),
+            steps: 0,
             pending: Vec::new(),
             refused: FxHashSet::default(),
             lapsed: Arc::new(AtomicBool::new(false)),
@@ -146,9 +152,22 @@ impl Mirrors {
     }
 
     pub(crate) fn ask(&mut self, ask: Ask) {
-        if self.asked.insert(ask) {
+        let is_new = match ask {
+            Ask::Step { seat, event } => self.note_step(seat as usize, event),
+            _ => self.asked.insert(ask),
+        };
+        if is_new {
             self.pending.push(ask);
         }
+    }
+
+    /// Notes that a step was asked; true if it was not before.
+    fn note_step(&mut self, seat: usize, event: u32) -> bool {
+        self.stepped.resize_with(self.stepped.len().max(seat + 1), Vec::new);
+        let Err(place) = self.stepped[seat].binary_search(&event) else { return false };
+        self.stepped[seat].insert(place, event);
+        self.steps += 1;
+        true
     }
 
     /// About how many bytes it takes.
@@ -156,6 +175,7 @@ impl Mirrors {
         let images: usize = self.images.iter().map(Vec::capacity).sum();
         let places: usize = self.places.iter().map(|places| places.above.capacity()).sum();
         let asked = self.asked.capacity() * (size_of::<Ask>() + 1);
+        let asked = asked + self.stepped.capacity() * size_of::<Vec<u32>>() + self.steps * 6;
         let entries = self.entries.capacity() * 24;
         ((images + places) * 4 + asked + entries + self.known.capacity() * 16) as u64
     }
@@ -171,7 +191,7 @@ impl Mirrors {
 }
 
 /// What two beginnings must have in common to be the same question.
-type Key<I> = (ProcessSet, ProcessSet, Vec<(u16, Vec<I>)>);
+type Key<I> = (ProcessSet, ProcessSet, Vec<(u16, Vec<I>)>, Option<Process>);
 
 fn key<I: Clone>(beginning: &Beginning<I>, copies: u8) -> Key<I> {
     let requests = beginning.requests.iter().enumerate().map(|(at, (first, all))| {
@@ -181,7 +201,7 @@ fn key<I: Clone>(beginning: &Beginning<I>, copies: u8) -> Key<I> {
             false => (*first, all.iter().map(|(_, input)| input.clone()).collect()),
         }
     });
-    (beginning.traitors.clone(), beginning.doomed.clone(), requests.collect())
+    (beginning.traitors.clone(), beginning.doomed.clone(), requests.collect(), beginning.origin)
 }
 
 fn renamed<I: Renamed + Clone>(key: &Key<I>, by: &Renaming) -> Key<I> {
@@ -189,6 +209,7 @@ fn renamed<I: Renamed + Clone>(key: &Key<I>, by: &Renaming) -> Key<I> {
     new.0.rename(by);
     new.1.rename(by);
     by.by_process(&mut new.2);
+    new.3 = key.3.map(|origin| by.process(origin));
     new
 }
 

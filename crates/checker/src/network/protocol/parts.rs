@@ -29,7 +29,7 @@ impl Parts {
                     (*first, inputs.collect::<Vec<&InputOf<P>>>())
                 });
                 let doomed = beginning.doomed.contains(who);
-                let part = (who, &beginning.traitors, doomed, asked);
+                let part = (who, &beginning.traitors, beginning.origin, doomed, asked);
                 first.push(*known.entry(part).or_insert(number));
             }
         }

@@ -136,7 +136,7 @@ impl<P: Deceit> Interner<'_, P> {
     fn ways(&mut self, seat: &LocalState<P>, up: &Up<P>, event: &Event<P>) -> Vec<(Trial<P>, How)> {
         let me = self.name_of(seat);
         let named = |who| self.inquiry.named(seat.beginning, who).unwrap_or(who);
-        let mut all = Vec::new();
+        let mut all = Vec::with_capacity(1);
         let mut take = |roles: &mut Self, occurrence: Occurrence<P>, how: &How| {
             for trial in roles.trials(me, Some(up), &up.kept, occurrence) {
                 let How { lots, chance, .. } = trial.how();
@@ -188,8 +188,12 @@ impl<P: Deceit> Interner<'_, P> {
         let vocabulary = P::lies(liar, to, None);
         let mut words: Vec<(P::Message, Vec<u32>)> = Vec::new();
         let mut known: FxHashSet<P::Message> = FxHashSet::default();
+        let origin = self.inquiry.beginnings[usize::from(beginning)].origin;
+        let is_searched = |word: &P::Message| {
+            origin.is_none_or(|origin| state.origin(word).is_none_or(|its| its == origin))
+        };
         for reading in vocabulary.readings().take(WAYS_MAX) {
-            let Some(word) = vocabulary.word(&reading) else { continue };
+            let Some(word) = vocabulary.word(&reading).filter(is_searched) else { continue };
             if known.insert(word.clone()) {
                 words.push((word, reading));
             }
@@ -205,7 +209,8 @@ impl<P: Deceit> Interner<'_, P> {
         kept: &Kept<P>,
         occurrence: Occurrence<P>,
     ) -> Vec<Trial<P>> {
-        let mut all = Vec::new();
+        // Most steps go one way. Room for four, the default, takes the slow path of the allocator.
+        let mut all = Vec::with_capacity(1);
         let mut given = Some(Vec::new());
         while let Some(script) = given.filter(|_| all.len() < WAYS_MAX) {
             let trial = self.trial(me, up, kept, again(&occurrence), &script);
@@ -233,8 +238,8 @@ impl<P: Deceit> Interner<'_, P> {
         }
         let mut turns = Vec::new();
         let mut effects = Effects::<P>::default();
-        let mut queue = VecDeque::from([occurrence]);
-        while let Some(occurrence) = queue.pop_front() {
+        let (mut first, mut queue) = (Some(occurrence), VecDeque::new());
+        while let Some(occurrence) = first.take().or_else(|| queue.pop_front()) {
             let who = (me, self.inquiry.group, self.inquiry.config);
             let stable = &mut kept.stable;
             let (effects, margin) = (&mut effects, &self.margin);

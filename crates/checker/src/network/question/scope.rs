@@ -1,6 +1,6 @@
 //! What is asked about runs on a network, and within which bounds.
 
-use quorate_kernel::{Flaw, Group, InputOf, Links, ProcessSet, Protocol, Requirement};
+use quorate_kernel::{Flaw, Group, InputOf, Links, Process, ProcessSet, Protocol, Requirement};
 use quorate_world::Protection;
 
 use super::fairness::Fairness;
@@ -45,6 +45,9 @@ pub struct Scope {
     pub copies: u8,
     /// True if deliveries that only change what a process remembers are put off until they matter.
     pub collapse: bool,
+    /// True if the requests of different processes are independent, in the protocol and in the
+    /// requirements. With `collapse`, a run then has those of one process only (decision 0040).
+    pub per_sender: bool,
     /// True if states that are the same but for names count as one, where names of processes or
     /// values can be exchanged.
     pub symmetry: bool,
@@ -92,6 +95,7 @@ impl Scope {
             lies: None,
             copies: 0,
             collapse: false,
+            per_sender: false,
             symmetry: false,
             rounds: None,
             fairness: None,
@@ -114,6 +118,8 @@ pub struct Beginning<I> {
     /// Who takes no more steps from some moment on, and whose messages need not arrive: whoever
     /// crashes for good, without a step of its own for it.
     pub doomed: ProcessSet,
+    /// The process whose multicasts traitors lie about; every process if not said.
+    pub origin: Option<Process>,
     /// What each process is asked.
     pub requests: Vec<Agenda<I>>,
 }

@@ -180,6 +180,7 @@ pub(crate) fn inquiry(participants: u16) -> Inquiry<'static, Committer> {
         beginnings: vec![Beginning {
             traitors: ProcessSet::new(),
             doomed: ProcessSet::new(),
+            origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&["agreement", "irrevocability"]),

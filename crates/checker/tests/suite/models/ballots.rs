@@ -193,6 +193,7 @@ pub(crate) fn inquiry(last: &Ballot) -> Inquiry<'_, Ballots> {
         beginnings: vec![Beginning {
             traitors: ProcessSet::new(),
             doomed: ProcessSet::new(),
+            origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&["irrevocability"]),

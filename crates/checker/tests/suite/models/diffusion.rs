@@ -129,6 +129,7 @@ pub(crate) fn inquiry(processes: u16, crashes: u16) -> Inquiry<'static, Relay> {
         beginnings: vec![Beginning {
             traitors: ProcessSet::from_iter([adversary]),
             doomed: ProcessSet::new(),
+            origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&["agreement", "irrevocability"]),

@@ -145,6 +145,7 @@ pub(crate) fn inquiry(processes: u16) -> Inquiry<'static, Voter> {
         beginnings: vec![Beginning {
             traitors: ProcessSet::new(),
             doomed: ProcessSet::new(),
+            origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&["agreement"]),

@@ -146,6 +146,7 @@ pub(crate) fn inquiry(proposers: &u16) -> Inquiry<'_, Paxos> {
         beginnings: vec![Beginning {
             traitors: ProcessSet::new(),
             doomed: ProcessSet::new(),
+            origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&["agreement", "irrevocability"]),

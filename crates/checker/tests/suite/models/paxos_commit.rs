@@ -285,6 +285,7 @@ pub(crate) fn inquiry(resources: u16) -> Inquiry<'static, PaxosCommit> {
         beginnings: vec![Beginning {
             traitors: ProcessSet::new(),
             doomed: ProcessSet::new(),
+            origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&["agreement", "irrevocability"]),

@@ -251,6 +251,7 @@ pub(crate) fn inquiry<S: Server>(
         beginnings: vec![Beginning {
             traitors: ProcessSet::new(),
             doomed: ProcessSet::new(),
+            origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&["linearizability"]),

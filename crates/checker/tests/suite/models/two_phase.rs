@@ -152,6 +152,7 @@ pub(crate) fn inquiry(managers: u16) -> Inquiry<'static, TwoPhase> {
         beginnings: vec![Beginning {
             traitors: ProcessSet::new(),
             doomed: ProcessSet::new(),
+            origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&requirements),

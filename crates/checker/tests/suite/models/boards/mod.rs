@@ -209,6 +209,7 @@ pub(crate) fn inquiry(game: &Game) -> Inquiry<'_, Board> {
         beginnings: vec![Beginning {
             traitors: ProcessSet::new(),
             doomed: ProcessSet::new(),
+            origin: None,
             requests: vec![(0, Vec::new())],
         }],
         requirements: super::named(&["irrevocability"]),
