@@ -50,7 +50,8 @@ pub trait Application<P: Protocol>: 'static {
         None
     }
 
-    /// The process boots, and this is the state that was on its disk; false if it is none.
+    /// The process boots, and this is the state that was on its disk; false if it is none. It
+    /// counts as kept, for [`Application::take_sealed`].
     fn restore(&mut self, state: &[u8]) -> bool {
         state.is_empty()
     }
@@ -107,8 +108,15 @@ pub trait Sealed: fmt::Debug {
     /// Appends the next part; false if there was none left. It has to be measured before.
     fn write(&mut self, out: &mut Vec<u8>) -> bool;
 
+    /// The same state, of which nothing is written yet.
+    fn rewound(&self) -> Box<dyn Sealed>;
+
     /// Appends all of it, whatever was written before.
-    fn write_all(&self, out: &mut Vec<u8>);
+    fn write_all(&self, out: &mut Vec<u8>) {
+        let mut all = self.rewound();
+        out.reserve(std::iter::repeat_with(|| all.measure()).find_map(|bytes| bytes).unwrap_or(0));
+        while all.write(out) {}
+    }
 }
 
 /// What a trace tells of a client of an application.

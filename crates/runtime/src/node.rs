@@ -2,6 +2,7 @@
 
 mod checkpoints;
 mod outputs;
+mod transfers;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -22,6 +23,7 @@ use crate::logs::Logs;
 use crate::recording::Recording;
 use crate::storage::{Damage, Found, Storage, put};
 use checkpoints::Checkpoints;
+use transfers::Transfers;
 
 /// The size of the number of batches in the sender's log, which stands before all that nodes say.
 const BATCHES_BYTES: usize = 8;
@@ -77,6 +79,7 @@ pub struct Node<P: Protocol, A, D> {
     /// The number of times that something was dropped, and the states that stand for it.
     drops: u64,
     checkpoints: Checkpoints,
+    transfers: Transfers,
     /// True if there were any.
     stepped: bool,
     garbled: u64,
@@ -108,6 +111,7 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
         if !application.restore(&state) {
             return Err(Damage::Foreign { record: 0 });
         }
+        let checkpoints = Checkpoints::restored(application.take_sealed());
         Ok(Self {
             place,
             state: None,
@@ -125,7 +129,8 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
             home: VecDeque::new(),
             given: VecDeque::new(),
             drops: 0,
-            checkpoints: Checkpoints::default(),
+            checkpoints,
+            transfers: Transfers::default(),
             stepped: false,
             garbled: 0,
             late: 0,
@@ -398,27 +403,6 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
         self.sends.push(Said { to, bytes, with: with.then_some(self.drops) });
     }
 
-    /// Says what was kept back. A state that is on the disk is read back from there, so that it is
-    /// not held in memory for those who hardly ever need it. Where one has come after it, a message
-    /// is lost.
-    fn say(&mut self, send: &mut impl FnMut(Process, Bytes)) -> Result<(), Error> {
-        for Said { to, mut bytes, with } in std::mem::take(&mut self.sends) {
-            if let Some(which) = with {
-                if which != self.drops || !self.application.gives_state() {
-                    continue;
-                }
-                match self.checkpoints.unsaved() {
-                    Some(state) => state.write_all(&mut bytes),
-                    None => bytes.extend_from_slice(&self.storage.state()?),
-                }
-            }
-            let batches = self.storage.logs().own().batches;
-            bytes[..BATCHES_BYTES].copy_from_slice(&batches.to_le_bytes());
-            send(to, bytes.into());
-        }
-        Ok(())
-    }
-
     /// Brings all records of the steps so far to the disk, and then says what was kept back: to
     /// `send` what goes to others, to the application that it may answer; and takes the steps for
     /// what the process has said to itself, which the next commit is for.
@@ -428,7 +412,7 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
     /// [`Error::Full`] the same call can be made again.
     pub fn commit(&mut self, now: u64, mut send: impl FnMut(Process, Bytes)) -> Result<(), Error> {
         self.store()?;
-        self.say(&mut send)?;
+        self.say(now, &mut send);
         if let Some(state) = &self.state {
             self.application.on_durable(state, &self.stable);
         }
@@ -447,9 +431,9 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
         Ok(())
     }
 
-    /// True if a state is being written, of which each commit writes a part.
+    /// True if a state is being written or sent, of which each commit takes a part.
     pub fn is_saving(&self) -> bool {
-        self.checkpoints.is_saving()
+        self.checkpoints.is_saving() || !self.transfers.is_empty()
     }
 
     /// True if steps were made that the next commit is for.

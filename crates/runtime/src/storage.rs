@@ -118,10 +118,12 @@ impl<D: Disk> Storage<D> {
         let logs = Arc::new(Logs::new(owner.process, n, owner.log));
         logs.set_own(log.batches());
         let mut survived = Survived::<P>::blank(config);
-        for (at, record) in log.records().iter().enumerate() {
+        let records = log.take_records();
+        let (is_new, grown) = (records.is_empty(), records.iter().skip(1).map(Vec::len).sum());
+        for (at, record) in records.into_iter().enumerate() {
             survived.replay(record, (config, n), &logs).ok_or(Damage::Foreign { record: at })?;
         }
-        Ok(Unopened { log, owner, logs, survived })
+        Ok(Unopened { log, owner, logs, survived, is_new, grown })
     }
 
     /// Reads the log of a process among `n` and opens it, or begins one if there is none.
@@ -197,16 +199,6 @@ impl<D: Disk> Storage<D> {
         Ok(())
     }
 
-    /// The application's state that was put there last, without what came after it; nothing if
-    /// none was.
-    pub(crate) fn state(&mut self) -> Result<Vec<u8>, Error> {
-        let mut whole = self.log.as_mut().ok_or(Error::Broken)?.0.first()?;
-        let state = whole_state(&whole).map(<[u8]>::len);
-        whole.truncate(WHOLE_BYTES + state.unwrap_or(0));
-        whole.drain(..WHOLE_BYTES.min(whole.len()));
-        Ok(whole)
-    }
-
     /// The number of bytes that the log takes on the disk.
     ///
     /// # Errors
@@ -223,12 +215,15 @@ pub struct Unopened<P: Protocol, D> {
     owner: Owner,
     logs: Arc<Logs>,
     survived: Survived<P>,
+    is_new: bool,
+    /// The bytes of the records after the first.
+    grown: usize,
 }
 
 impl<P: Protocol, D: Disk> Unopened<P, D> {
     /// True if there is no log yet.
     pub fn is_new(&self) -> bool {
-        self.log.records().is_empty()
+        self.is_new
     }
 
     /// The logs of the group, as far as they are known.
@@ -247,12 +242,12 @@ impl<P: Protocol, D: Disk> Unopened<P, D> {
     /// # Errors
     /// If the disk fails.
     pub fn open(self, settings: Settings) -> Result<Found<P, D>, Damage> {
-        let Self { log, owner, logs, survived } = self;
+        let Self { log, owner, logs, survived, is_new, grown } = self;
         let opened = log.open(settings).map_err(Damage::Log)?;
         let mut storage = Storage::new(Some((opened.wal, owner)), logs);
         storage.state_bytes = survived.state.len();
-        storage.grown = opened.records.iter().skip(1).map(|record| record.len()).sum();
-        if opened.records.is_empty() {
+        storage.grown = grown;
+        if is_new {
             storage.begin(&survived.stable).map_err(Damage::Log)?;
         }
         let Survived { stable, state, told } = survived;
@@ -313,14 +308,18 @@ impl<P: Protocol> Survived<P> {
     }
 
     /// Takes a record of the log.
-    fn replay(&mut self, record: &[u8], (config, n): (&P::Config, u16), logs: &Logs) -> Option<()> {
+    fn replay(
+        &mut self,
+        record: Vec<u8>,
+        (config, n): (&P::Config, u16),
+        logs: &Logs,
+    ) -> Option<()> {
         self.told = None;
-        match record {
+        match &record[..] {
             [WHOLE, ..] => {
-                let kept = whole_state(record)?;
-                let stable = &record[WHOLE_BYTES + kept.len()..];
+                let stable = &record[WHOLE_BYTES + whole_state(&record)?.len()..];
                 self.stable = decode_for::<P, _>(config, stable, n, None).ok()?;
-                self.state = kept.into();
+                self.state = into_state(record);
             }
             [STEPS, steps @ ..] => {
                 let mut rest = steps;
@@ -383,6 +382,13 @@ pub(crate) fn put<R: Coded>(record: &R, records: &mut Vec<u8>) {
     encode(record, records, None);
     let bytes = (records.len() - before - 4) as u32;
     records[before..before + 4].copy_from_slice(&bytes.to_le_bytes());
+}
+
+/// The same as [`whole_state`] without a copy; empty if the record has none.
+fn into_state(mut record: Vec<u8>) -> Vec<u8> {
+    record.truncate(WHOLE_BYTES + whole_state(&record).map_or(0, <[u8]>::len));
+    record.drain(..WHOLE_BYTES.min(record.len()));
+    record
 }
 
 /// The application's state in a record that has everything.

@@ -36,8 +36,8 @@ pub struct Config {
     /// The shortest election timeout: 1s; at least two heartbeats.
     #[serde(default = "election")]
     pub election: String,
-    /// The largest size of the store: 2GiB; no bound, if not said. It is that of the keys and
-    /// values that are kept, the past too.
+    /// The largest size of the store: 500MiB; 2GiB at most, and if not said. It is that of the keys
+    /// and values that are kept, the past too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quota: Option<ByteSize>,
     /// The folder with the certificates that `quorate certs` made; none for a group on one machine.

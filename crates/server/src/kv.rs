@@ -418,7 +418,8 @@ impl<L: Log> Application<L> for Kv<L> {
         if state.is_empty() {
             return true;
         }
-        let Some((_, applied, kept)) = self.read(state) else { return false };
+        let Some((index, applied, kept)) = self.read(state) else { return false };
+        self.kept = Some(Kept::new(&kept, index, applied));
         self.begin_with(applied, kept);
         true
     }

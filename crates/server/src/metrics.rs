@@ -87,8 +87,8 @@ impl Counted {
     fn as_etcd(&self) -> String {
         let known = self.shared.known();
         let leader_changes = known.leadership.leaders.saturating_sub(1);
-        let (bytes, quota) = (known.bytes, self.shared.store().quota().bytes);
-        let all: [(&str, &str, u64); 11] = [
+        let (bytes, quota) = (known.bytes, self.shared.store().quota().limit());
+        let all: [(&str, &str, u64); 12] = [
             ("etcd_server_has_leader", "gauge", known.leader.is_some().into()),
             ("etcd_server_is_leader", "gauge", (known.leader == Some(self.me)).into()),
             ("etcd_server_leader_changes_seen_total", "counter", leader_changes),
@@ -96,6 +96,7 @@ impl Counted {
             ("etcd_server_proposals_applied_total", "gauge", known.commit),
             ("etcd_server_proposals_pending", "gauge", self.shared.pending.load(Relaxed)),
             ("etcd_server_proposals_failed_total", "counter", self.shared.failed.load(Relaxed)),
+            ("etcd_server_quota_backend_bytes", "gauge", quota),
             ("etcd_mvcc_db_total_size_in_bytes", "gauge", bytes),
             ("etcd_mvcc_db_total_size_in_use_in_bytes", "gauge", bytes),
             ("etcd_debugging_mvcc_keys_total", "gauge", self.shared.store().len() as u64),
@@ -103,10 +104,6 @@ impl Counted {
         ];
         let line = |(name, kind, value)| format!("# TYPE {name} {kind}\n{name} {value}\n");
         let mut text = all.map(line).concat();
-        // Rules divide by it: where there is no bound they must find nothing.
-        if quota > 0 {
-            text += &line(("etcd_server_quota_backend_bytes", "gauge", quota));
-        }
         let name = "etcd_disk_wal_fsync_duration_seconds";
         let _ = writeln!(text, "# TYPE {name} histogram");
         self.shared.syncs.write(&mut text, name, "");

@@ -89,6 +89,9 @@ pub(crate) fn own<L: Log>(
         }
         let kv = Kv::<L>::new(place.me, place.group.n, shared.clone(), token(&settings)?);
         let member = member_id(settings.cluster, settings.me);
+        if settings.quota_bytes > Quota::BYTES_MAX {
+            tracing::warn!("the quota is taken as 2 GiB: no store can be larger");
+        }
         let kv = kv.limited(Quota { bytes: settings.quota_bytes, member });
         let kv = kv.founded_by(founders(&settings));
         let fate = Fate::drawn(settings.cluster).map_err(Failure::System)?;

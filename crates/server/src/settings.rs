@@ -40,7 +40,7 @@ pub struct Settings {
     pub cut: Option<PathBuf>,
     /// The file for its part of a trace, if it writes one.
     pub trace: Option<PathBuf>,
-    /// The number of bytes that the store may have; 0 for no bound.
+    /// The number of bytes that the store may have; 0 if none is set.
     pub quota_bytes: u64,
     /// The name of the protocol.
     pub protocol: String,
@@ -97,8 +97,8 @@ impl fmt::Display for Failure {
             Self::Disk(error) => error.fmt(out),
             Self::System(error) => error.fmt(out),
             Self::NoRoom => out.write_str(
-                "ended while the log waited for room on the disk: make room before it is started \
-                 again, nothing that was answered is lost",
+                "ended while the log waited for room on the disk, or took in a large state. \
+                 Nothing that was answered is lost. If the disk is full, make room first",
             ),
             Self::Defect(part) => write!(out, "{part} stopped by an error in it"),
         }

@@ -4,7 +4,7 @@ use crate::request::KeyValue;
 use crate::value::Bytes;
 use crate::wire::{Damaged, Reader, number_bytes, put_bytes, put_number, put_signed, zigzag};
 
-/// What a change counts as besides its key and its value, in bytes.
+/// The size that a change counts as besides its key and its value, in bytes.
 pub(crate) const CHANGE_BYTES: u64 = 64;
 
 /// The moment of a change, in revisions of the store.

@@ -210,10 +210,21 @@ pub struct Txn {
 /// The largest size of a store.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Quota {
-    /// The number of bytes; 0 for no bound.
+    /// The number of bytes; 0 if none is set.
     pub bytes: u64,
     /// The member in whose name an alarm is raised: the one that set the quota.
     pub member: u64,
+}
+
+impl Quota {
+    /// The size that no store grows beyond, in bytes. It is etcd's default quota. A state goes to
+    /// the disk and to another process in one piece, and these pieces have a largest size.
+    pub const BYTES_MAX: u64 = 2 << 30;
+
+    /// The number of bytes that the store may have.
+    pub fn limit(self) -> u64 {
+        if (1..Self::BYTES_MAX).contains(&self.bytes) { self.bytes } else { Self::BYTES_MAX }
+    }
 }
 
 /// What was done.

@@ -116,10 +116,15 @@ impl Saving {
         true
     }
 
+    /// The same store, of which nothing is written yet.
+    #[must_use]
+    pub fn rewound(&self) -> Self {
+        Self { next: 0, before: 0, checksum: 0, state: State::Unbegun, ..self.clone() }
+    }
+
     /// Appends all of it, whatever was written before.
     pub fn write_all(&self, out: &mut Vec<u8>) {
-        let mut all =
-            Self { next: 0, before: 0, checksum: 0, state: State::Unbegun, ..self.clone() };
+        let mut all = self.rewound();
         let bytes = loop {
             if let Some(bytes) = all.measure() {
                 break bytes;

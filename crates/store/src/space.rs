@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::request::{Operation, Put, Quota, Txn};
 use crate::store::Store;
 
-/// What a lease counts as, in bytes.
+/// The size that a lease counts as, in bytes.
 const LEASE_BYTES: u64 = 64;
 
 impl Store {
@@ -34,9 +34,8 @@ impl Store {
     /// as there is an alarm. The first command that does not fit raises one.
     pub(crate) fn check_space(&mut self, command: &Command) -> Result<(), Error> {
         let Some(more) = self.growth(command) else { return Ok(()) };
-        let Quota { bytes, member } = self.quota;
-        if bytes > 0 && self.bytes().saturating_add(more) > bytes {
-            self.alarms.insert(member);
+        if self.bytes().saturating_add(more) > self.quota.limit() {
+            self.alarms.insert(self.quota.member);
         }
         if self.alarms.is_empty() { Ok(()) } else { Err(Error::NoSpace) }
     }
@@ -76,5 +75,22 @@ impl Store {
             return true;
         }
         self.alarms.remove(&member)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A store that grew beyond the largest state could not be saved, or sent to a new member.
+    #[test]
+    fn no_store_grows_beyond_the_largest_size() {
+        for bytes in [0, 1 << 40] {
+            let quota = Quota { bytes, member: 7 };
+            let mut store = Store { quota, bytes: Quota::BYTES_MAX - 100, ..Store::default() };
+            let put = Command::Put(Put { key: b"key".into(), ..Put::default() });
+            assert!(store.apply(&put).is_ok());
+            assert_eq!(store.apply(&put), Err(Error::NoSpace));
+        }
     }
 }

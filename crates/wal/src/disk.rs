@@ -59,6 +59,14 @@ pub trait Disk {
     /// Whatever the disk says.
     fn remove(&mut self, name: &str) -> io::Result<()>;
 
+    /// Removes files that are not needed any more. Their room may be free only a little later.
+    ///
+    /// # Errors
+    /// Whatever the disk says; then any of them may be left.
+    fn discard(&mut self, names: &[String]) -> io::Result<()> {
+        names.iter().try_for_each(|name| self.remove(name))
+    }
+
     /// Returns once what was made, renamed and removed will survive a crash.
     ///
     /// # Errors

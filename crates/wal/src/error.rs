@@ -123,7 +123,7 @@ impl fmt::Display for Error {
                  begin anew",
             ),
             Self::TooLong { bytes } => {
-                write!(f, "a record of {bytes} bytes is too long: a batch takes at most 1 GiB")
+                write!(f, "a record of {bytes} bytes is too long: a batch takes at most 3 GiB")
             }
         }
     }

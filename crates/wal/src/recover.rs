@@ -132,24 +132,6 @@ fn read_head<D: Disk>(disk: &mut D, number: u64) -> Result<Head, Error> {
     Head::read(&bytes, number, size)
 }
 
-/// The first record of a segment, which must have one.
-pub(crate) fn first<D: Disk>(disk: &mut D, segment: u64) -> Result<Vec<u8>, Error> {
-    let head = read_head(disk, segment)?;
-    let tail = Tail { head, sector: 1, batch: head.batch, chain: head.chain, last: None };
-    let bytes = read_bytes(disk, head)?;
-    let segment = Segment { head, bytes: &bytes };
-    let found = batch_at(&segment, &tail)?;
-    let (mut batch, _) = match found {
-        Some(found) => found,
-        None => return Err(segment.lacks(1, &leftovers(&segment, &tail, true)?)),
-    };
-    let length = batch.first_chunk().map(|length| 4 + u32::from_le_bytes(*length) as usize);
-    let length = length.filter(|length| *length <= batch.len());
-    batch.truncate(length.ok_or_else(|| segment.damaged(1, What::Nonsense))?);
-    batch.drain(..4);
-    Ok(batch)
-}
-
 fn read_bytes<D: Disk>(disk: &mut D, head: Head) -> Result<Vec<u8>, Error> {
     let name = segment::name(head.segment);
     let mut bytes = vec![0; head.sectors as usize * SECTOR_BYTES];
@@ -182,7 +164,7 @@ impl Segment<'_> {
 }
 
 /// Reads the batches of a segment: what is left of one that was torn, which only the last segment's
-/// may be, and the bytes of the last one that is whole.
+/// may be, and there the bytes of the last one that is whole.
 fn read_segment<D: Disk>(
     disk: &mut D,
     tail: &mut Tail,
@@ -193,9 +175,8 @@ fn read_segment<D: Disk>(
     let bytes = read_bytes(disk, head)?;
     let segment = Segment { head, bytes: &bytes };
     while let Some((batch, many)) = batch_at(&segment, tail)? {
-        read_records(&batch, records)
-            .ok_or_else(|| segment.damaged(tail.sector, What::Nonsense))?;
         tail.chain = chained(&tail.chain, &[&batch]);
+        read_records(batch, records).ok_or_else(|| segment.damaged(tail.sector, What::Nonsense))?;
         tail.last = Some(tail.sector);
         tail.batch += 1;
         tail.sector += many;
@@ -205,7 +186,7 @@ fn read_segment<D: Disk>(
     if begins && tail.last.is_none() {
         return Err(segment.lacks(1, &leftover));
     }
-    let from = tail.last.unwrap_or(tail.sector) as usize * SECTOR_BYTES;
+    let from = tail.last.filter(|_| is_last).unwrap_or(tail.sector) as usize * SECTOR_BYTES;
     Ok((leftover, bytes[from..tail.sector as usize * SECTOR_BYTES].to_vec()))
 }
 
@@ -274,13 +255,26 @@ fn leftovers(segment: &Segment<'_>, tail: &Tail, is_last: bool) -> Result<Vec<u6
     Ok(left)
 }
 
-fn read_records(mut bytes: &[u8], records: &mut Vec<Vec<u8>>) -> Option<()> {
+/// Splits a batch into its records. The first may be a whole state, and is not copied.
+fn read_records(mut batch: Vec<u8>, records: &mut Vec<Vec<u8>>) -> Option<()> {
+    if batch.is_empty() {
+        return Some(());
+    }
+    let first = split_record(&batch)?.0.len();
+    let others = batch.split_off(4 + first);
+    batch.drain(..4);
+    records.push(batch);
+    let mut bytes = &others[..];
     while !bytes.is_empty() {
-        let (length, rest) = bytes.split_first_chunk::<4>()?;
-        let length = u32::from_le_bytes(*length) as usize;
-        let (record, rest) = rest.split_at_checked(length)?;
+        let (record, rest) = split_record(bytes)?;
         records.push(record.to_vec());
         bytes = rest;
     }
     Some(())
+}
+
+/// The record that follows its length, and the bytes after it.
+fn split_record(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    let (length, rest) = bytes.split_first_chunk::<4>()?;
+    rest.split_at_checked(u32::from_le_bytes(*length) as usize)
 }

@@ -7,7 +7,7 @@ use crate::sector::{self, Found, Kind, SECTOR_BYTES, SectorId};
 const MAGIC: &[u8; 8] = b"quorate1";
 
 /// The number of sectors that a segment has at most: it is read at once.
-pub(crate) const SECTORS_MAX: u64 = 1 << 22;
+pub(crate) const SECTORS_MAX: u64 = 1 << 23;
 /// No segment and no batch has a number as high.
 const NUMBER_MAX: u64 = 1 << 62;
 

@@ -14,7 +14,7 @@ use crate::segment::{self, Begins, Chain, Head, NEW, SECTORS_MAX};
 use checkpoint::Checkpoint;
 
 /// The number of bytes that the records of a batch have at most, with their lengths.
-const BATCH_MAX: usize = 1 << 30;
+const BATCH_MAX: usize = 3 << 30;
 /// In how many parts at least a segment that begins anew, and is full, is written: more than one is
 /// never in memory besides what it is made of.
 const PARTS: u64 = 4;
@@ -22,7 +22,7 @@ const PARTS: u64 = 4;
 /// How the log uses the disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settings {
-    /// The number of bytes that a segment has, at most 2 GiB; one that has to hold a larger batch
+    /// The number of bytes that a segment has, at most 4 GiB; one that has to hold a larger batch
     /// has more.
     pub segment_bytes: u64,
 }
@@ -74,6 +74,11 @@ impl<D: Disk> Closed<D> {
     /// Its records, from the last [`Wal::begin_anew`] on.
     pub fn records(&self) -> &[Vec<u8>] {
         self.found.as_ref().map_or(&[], |found| &found.records)
+    }
+
+    /// Takes the records out, so that a reader can free each when it is done with it.
+    pub fn take_records(&mut self) -> Vec<Vec<u8>> {
+        self.found.as_mut().map(|found| std::mem::take(&mut found.records)).unwrap_or_default()
     }
 
     /// The number of batches that were ever committed to it.
@@ -187,17 +192,6 @@ impl<D: Disk> Wal<D> {
         self.records.len()
     }
 
-    /// The first record, which there must be, read back.
-    ///
-    /// # Errors
-    /// If it is damaged, or the disk fails.
-    pub fn first(&mut self) -> Result<Vec<u8>, Error> {
-        self.refuse_broken()?;
-        let oldest = self.segments.first().copied().unwrap_or(self.head.segment);
-        let first = recover::first(&mut self.disk, oldest);
-        self.trusted(first)
-    }
-
     /// The number of bytes that the segments that are needed have on the disk.
     ///
     /// # Errors
@@ -287,12 +281,9 @@ impl<D: Disk> Wal<D> {
     }
 
     fn remove(&mut self, segments: &[u64]) -> Result<(), Error> {
-        for old in segments {
-            let name = segment::name(*old);
-            let removed = self.disk.remove(&name);
-            self.trusted(removed.map_err(Error::disk("remove", &name)))?;
-        }
-        Ok(())
+        let names: Vec<String> = segments.iter().map(|old| segment::name(*old)).collect();
+        let removed = self.disk.discard(&names);
+        self.trusted(removed.map_err(Error::disk("remove", "an old segment")))
     }
 
     /// The disk, and nothing of what waits.

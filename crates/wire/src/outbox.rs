@@ -230,8 +230,11 @@ impl Outbox {
         self.measure(state);
     }
 
+    /// True if a message may wait. One that is larger than the queue need not find it empty: on a
+    /// link that is in use it would never be sent.
     fn has_room(&self, state: &State, bytes: usize) -> bool {
-        let fits = state.bytes + bytes <= self.bytes_max && state.queue.len() < self.messages_max;
+        let counted = if bytes > self.bytes_max { 0 } else { bytes };
+        let fits = state.bytes + counted <= self.bytes_max && state.queue.len() < self.messages_max;
         fits || state.queue.is_empty()
     }
 
@@ -242,5 +245,21 @@ impl Outbox {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::security::Security;
+
+    /// A state for a process that lags comes between heartbeats. It used to need an empty queue.
+    #[test]
+    fn one_message_that_is_longer_than_the_queue_waits_behind_others() {
+        let mut settings = Settings::new(0, Vec::new(), Delivery::Reliable, Security::Plain);
+        settings.queue_bytes = 100;
+        let outbox = Outbox::new(1, &settings, Arc::default());
+        let taken = [10, 1_000, 1_000, 10].map(|bytes| outbox.put(vec![0; bytes].into()).is_ok());
+        assert_eq!(taken, [true, true, false, false]);
     }
 }

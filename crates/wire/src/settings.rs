@@ -54,8 +54,8 @@ pub struct Settings {
     pub security: Security,
     /// The processes' logs, as far as they are known; none if they have none.
     pub logs: Option<Arc<dyn Logs>>,
-    /// The number of bytes that may wait for each peer. One message may be longer, if nothing else
-    /// waits.
+    /// The number of bytes that may wait for each peer. Besides, one message may wait that is
+    /// longer than that.
     pub queue_bytes: usize,
     /// The number of messages that may wait for each peer.
     pub queue_messages: usize,
@@ -86,7 +86,7 @@ impl Settings {
         }
     }
 
-    /// What is usual: 64 MiB and 65,536 messages in a queue, messages of up to 1 GiB, a sign of
+    /// The defaults: 64 MiB and 65,536 messages in a queue, messages of up to 3 GiB, a sign of
     /// life each second, 5 s of silence, 5 s to be known, 64 strangers.
     pub fn new(me: u16, peers: Vec<String>, delivery: Delivery, security: Security) -> Self {
         Self {
@@ -99,7 +99,7 @@ impl Settings {
             logs: None,
             queue_bytes: 64 << 20,
             queue_messages: 1 << 16,
-            message_max: 1 << 30,
+            message_max: 3 << 30,
             keepalive: Duration::from_secs(1),
             silence: Duration::from_secs(5),
             handshake: Duration::from_secs(5),

@@ -24,21 +24,26 @@ use crate::storage::Progress;
 /// The message if a state cannot be written; the next one is tried when it is due.
 const NO_ROOM: &str = "no room for the state: the log stays as long as it is";
 
-/// The states that are not on the disk.
+/// The state that was kept last, and its way to the disk.
 #[derive(Debug, Default)]
 pub(super) struct Checkpoints {
     /// The bytes of the records since the last commit that say that something was dropped.
     drops: Vec<Range<usize>>,
     /// The one that is being written.
     saving: Option<Box<dyn Sealed>>,
-    /// A later one, and whether it is to be written next.
-    next: Option<Box<dyn Sealed>>,
+    /// The one that was kept last, and whether it is to be written next.
+    latest: Option<Box<dyn Sealed>>,
     is_due: bool,
     /// True if the log is to be replaced at once.
     replaces: bool,
 }
 
 impl Checkpoints {
+    /// Those of a process that has restored this state from its disk.
+    pub(super) fn restored(latest: Option<Box<dyn Sealed>>) -> Self {
+        Self { latest, ..Self::default() }
+    }
+
     /// These bytes of the records say that something was dropped.
     pub(super) fn dropped_by(&mut self, bytes: Range<usize>) {
         self.drops.push(bytes);
@@ -54,9 +59,9 @@ impl Checkpoints {
         self.saving.is_some() || self.is_due
     }
 
-    /// The state that was kept last, if it is not on the disk.
-    pub(super) fn unsaved(&self) -> Option<&dyn Sealed> {
-        self.next.as_deref().or(self.saving.as_deref())
+    /// The state that was kept last.
+    pub(super) fn latest(&self) -> Option<&dyn Sealed> {
+        self.latest.as_deref()
     }
 
     /// Takes what says that something was dropped out of the records.
@@ -84,8 +89,8 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
                 return self.begin_anew(told);
             }
             self.checkpoints.leave_out(&mut self.records);
-            self.checkpoints.next = self.application.take_sealed();
-            self.checkpoints.is_due = is_due && self.checkpoints.next.is_some();
+            self.checkpoints.latest = self.application.take_sealed();
+            self.checkpoints.is_due = is_due && self.checkpoints.latest.is_some();
         }
         if !self.records.is_empty() {
             self.storage.append(&mut self.records, told)?;
@@ -97,14 +102,14 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
     fn begin_anew(&mut self, told: Option<u64>) -> Result<(), Error> {
         let checkpoints = &mut self.checkpoints;
         if let Some(state) = self.application.take_sealed() {
-            checkpoints.next = Some(state);
+            checkpoints.latest = Some(state);
         }
         let mut state = Vec::new();
-        if let Some(next) = &checkpoints.next {
-            next.write_all(&mut state);
+        if let Some(latest) = &checkpoints.latest {
+            latest.write_all(&mut state);
         }
         self.storage.begin_anew::<P>(&self.stable, &state, told)?;
-        *checkpoints = Checkpoints::default();
+        *checkpoints = Checkpoints::restored(checkpoints.latest.take());
         self.records.clear();
         Ok(())
     }
@@ -119,8 +124,7 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
                 // It is written when the next one is due; until then the log is longer.
                 Progress::GivenUp => {
                     tracing::warn!("{NO_ROOM}");
-                    let state = checkpoints.saving.take();
-                    checkpoints.next = checkpoints.next.take().or(state);
+                    checkpoints.saving = None;
                 }
             }
             return Ok(());
@@ -129,7 +133,7 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
             return Ok(());
         }
         match self.storage.plan_checkpoint::<P>(&self.stable) {
-            Ok(()) => checkpoints.saving = checkpoints.next.take(),
+            Ok(()) => checkpoints.saving = checkpoints.latest().map(Sealed::rewound),
             Err(Error::Full { .. }) => tracing::warn!("{NO_ROOM}"),
             Err(error) => return Err(error),
         }

@@ -40,9 +40,8 @@ impl Sealed for Kept {
         self.store.write(out)
     }
 
-    fn write_all(&self, out: &mut Vec<u8>) {
-        out.extend(&self.preface);
-        self.store.write_all(out);
+    fn rewound(&self) -> Box<dyn Sealed> {
+        Box::new(Self { preface: self.preface.clone(), begun: false, store: self.store.rewound() })
     }
 }
 

@@ -71,6 +71,10 @@ impl<D: Disk> Disk for Failing<D> {
         self.disk.remove(name)
     }
 
+    fn discard(&mut self, names: &[String]) -> io::Result<()> {
+        self.disk.discard(names)
+    }
+
     fn sync_names(&mut self) -> io::Result<()> {
         self.refuse()?;
         self.disk.sync_names()

@@ -46,13 +46,13 @@ fn members_come_and_go_in_storms() {
     assert!(told.iter().all(|many| *many > 0) && tally.undecided == 0, "{tally}");
 }
 
-/// Another process needs a state that its owner's disk has damaged meanwhile: it ends, and does not
-/// start again.
+/// Another process needs a state that its owner's disk has damaged meanwhile. It gets the state
+/// from the owner's store, and the owner does not start again on its damaged log.
 #[test]
-fn who_finds_its_state_damaged_ends() {
+fn a_state_that_is_damaged_in_the_log_is_not_passed_on() {
     for (protocol, seed) in [("raft", 7_002_387), ("multi-paxos", 7_000_079)] {
         let tally = storm(protocol, seed).unwrap_or_else(|wrong| panic!("{protocol}: {wrong}"));
-        assert!(tally.found > 0 && tally.refused > 0, "{protocol}: {tally}");
+        assert!(tally.installed > 0 && tally.refused > 0, "{protocol}: {tally}");
     }
 }
 

@@ -10,7 +10,7 @@ use crate::wire::Reader;
 /// The bytes of the CRC-32C after each change in an archive.
 const CHECKSUM: usize = 4;
 
-/// What stays in memory of a change that is in an archive.
+/// The part of an archived change that stays in memory.
 #[derive(Clone, Copy, Debug)]
 struct Slot {
     at: Revision,

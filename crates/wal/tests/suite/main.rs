@@ -100,13 +100,12 @@ fn a_folder_is_for_one_and_keeps_what_it_was_given() {
     wal.append(b"and more").expect("it is short");
     wal.commit().expect("there is room");
     assert_eq!(wal.disk_bytes().expect("it can be measured"), 4096);
-    assert_eq!(wal.first().expect("it is whole"), b"all of it");
     drop(wal);
     assert_eq!(open().expect("it is whole").records, [&b"all of it"[..], b"and more"]);
 }
 
-/// What was put in the place of everything, in more than one write, is read back while the log is
-/// open; and not if a bit of it has flipped.
+/// A state that replaced everything, in more than one write, is read back; and not if a bit of it
+/// has flipped.
 #[test]
 fn the_first_record_is_read_back_or_refused() {
     let at = tempfile::tempdir().expect("a folder");
@@ -114,14 +113,16 @@ fn the_first_record_is_read_back_or_refused() {
     let mut wal = Wal::open(disk, Settings { segment_bytes: 4096 }).expect("it is empty").wal;
     let state: Vec<u8> = (0..3_000_000u32).map(|at| (at % 251) as u8).collect();
     wal.begin_anew(&[&[b"all", &state], &[b"more"]]).expect("there is room");
-    assert_eq!(wal.first().expect("it is whole"), [b"all", &state[..]].concat());
+    drop(wal);
+    let read = || Wal::read(Folder::open(at.path()).expect("nobody has it"));
+    let records = read().expect("it is whole").take_records();
+    assert!(records == [[b"all", &state[..]].concat(), b"more".into()]);
     let name = at.path().join("0000000000000001.log");
     let mut bytes = std::fs::read(&name).expect("it is there");
     bytes[2_000_000] ^= 4;
     std::fs::write(&name, &bytes).expect("it can be written");
-    let found = wal.first();
+    let found = read().map(drop);
     assert!(matches!(&found, Err(Error::Damaged { sector: 3_906, .. })), "{found:?}");
-    assert!(matches!(wal.append(b"x"), Err(Error::Broken)), "it goes on after damage");
 }
 
 #[test]

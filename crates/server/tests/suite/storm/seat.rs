@@ -80,8 +80,6 @@ pub(crate) struct Seat<L: Stormy> {
     copy: Option<Memory>,
     /// The number of the log that is begun where there is none.
     number: u64,
-    /// True if the process has found that itself, and ended.
-    pub(crate) found: bool,
     /// True if it is gone for good, since its log is damaged.
     pub(crate) refused: bool,
     /// The last place at which its state was compared.
@@ -110,7 +108,6 @@ impl<L: Stormy> Seat<L> {
             forgot: false,
             copy: None,
             number: 1,
-            found: false,
             refused: false,
             compared: 0,
             founders: None,

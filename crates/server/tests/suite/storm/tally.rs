@@ -37,7 +37,6 @@ tally! {
     full: "commits for which there was no room",
     flips: "bits flipped on a disk",
     silent: "writes that a disk lost, misdirected or made light of",
-    found: "damaged states found by a process that read its own back",
     refused: "damaged logs refused",
     replaced: "disks replaced by an older copy or an empty one",
     remembered: "of these refused by what the others remembered",

@@ -285,14 +285,6 @@ impl<L: Stormy> World<L> {
                 self.failed(p);
                 return Ok(());
             }
-            // The state that another needs is read back once what comes before it is said.
-            Err(Error::Damaged { .. }) if seat.may_be_damaged => {
-                seat.found = true;
-                self.tally.found += 1;
-                sent.iter().for_each(|(to, bytes)| self.send(p, *to, bytes));
-                self.end(p, false);
-                return Ok(());
-            }
             Err(other) => return Err(format!("{p} said {} things and then: {other}", sent.len())),
         }
         let (pending, wakes) = (node.is_pending(), node.wakes_at());
@@ -368,7 +360,6 @@ impl<L: Stormy> World<L> {
             self.tally.replaced += 1;
         }
         match seat.open(place, (fate, &others), &self.truth, self.now)? {
-            Opening::Up if seat.found => Err(format!("{p} starts on what it has found damaged")),
             Opening::Up if seat.forgot => {
                 // Nobody who is up remembers: on a machine the notes beside the folder do.
                 (seat.node, seat.refused) = (None, true);
