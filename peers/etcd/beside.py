@@ -4,8 +4,8 @@
     cargo build --release -p quorate
     cargo build --release -p quorate-service --examples
     peers/etcd/beside.py [--seconds S] [--repeats R] [--clients 1,16,64,256] [--connections own,4]
-                         [--ops put,get,get-serializable,watch,put-watched,keep-alive]
-                         [--systems etcd,quorate,alone]
+                         [--ops put,get,get-serializable,watch,watch-stream,put-watched,keep-alive]
+                         [--systems etcd,quorate,alone] [--h2load]
                          [--keys N] [--value-bytes B] [--puts N] [--folder DIR] [--json FILE]
                          [--target DIR] [--set KEY=VALUE ...]
 
@@ -16,6 +16,9 @@ before it answers. `alone` is one process that answers gRPC and keeps nothing, n
 nor on a disk: the floor of the interface. Data is in a temporary folder in DIR, which is removed;
 DIR should be on the disk that is meant. All processes that it starts, it ends. --set is a
 parameter of our protocol, as `quorate up` takes it.
+
+The clients share the cores with the servers. With --h2load (Debian: nghttp2-client) they are those
+of that program, which take less CPU time. It knows put and get, of one key for each server.
 
 CPU time is user and system time of all servers, between the first and the last request of a row,
 divided by the operations answered. Memory is the most that one process held (VmHWM) after --puts
@@ -36,6 +39,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import urllib.request
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -166,18 +170,66 @@ def written(args, group):
         sys.exit(f"load has failed: {done.stderr}")
 
 
+def field(number, data):
+    """A field of protobuf that holds bytes."""
+    length, left = b"", len(data)
+    while left >= 128:
+        length, left = length + bytes([left & 127 | 128]), left >> 7
+    return bytes([number << 3 | 2]) + length + bytes([left]) + data
+
+
+def revision(group):
+    request = urllib.request.Request(f"{group.endpoints[0]}/v3/kv/range", b'{"key": "AA=="}')
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as answer:
+        return int(json.load(answer)["header"]["revision"])
+
+
+def h2load(args, group, op, clients):
+    """The figures of a row with one h2load for each server, and a connection for each client."""
+    before, servers = revision(group), len(group.endpoints)
+    with tempfile.TemporaryDirectory() as folder:
+        running = []
+        for at, endpoint in enumerate(group.endpoints):
+            message = field(1, b"load/%012d" % at)
+            message += field(2, b"x" * args.value_bytes) if op == "put" else b""
+            body, log = Path(folder, f"{at}.body"), Path(folder, f"{at}.log")
+            body.write_bytes(b"\0" + len(message).to_bytes(4, "big") + message)
+            command = [
+                *("h2load", "-c", str(len(range(at, clients, servers))), "-d", body),
+                *("-D", f"{round(args.seconds * 1000)}ms", f"--log-file={log}"),
+                *("-H", "content-type: application/grpc", "-H", "te: trailers"),
+                f"{endpoint}/etcdserverpb.KV/{'Put' if op == 'put' else 'Range'}",
+            ]
+            running.append((subprocess.Popen(command, stdout=subprocess.PIPE, text=True), log))
+        took, data = [], 0
+        for process, log in running:
+            data += int(re.search(r"\((\d+)\) data", process.communicate()[0]).group(1))
+            took += [int(line.split()[2]) / 1e3 for line in log.read_text().splitlines()]
+    took.sort()
+    # h2load counts an error of gRPC as a success. An error changes nothing, and has no value.
+    well = revision(group) - before if op == "put" else data // args.value_bytes
+    return {
+        "op": op, "clients": clients, "operations": len(took),
+        "operations_per_second": len(took) / args.seconds, "p50_ms": took[len(took) // 2],
+        "p99_ms": took[len(took) * 99 // 100], "errors": {"any": max(len(took) - well, 0)},
+    }
+
+
 def row(args, group, op, clients, connections):
     if op == "keep-alive":
         # Grants the leases, and renews none.
         load(args, group, op, clients, connections, 0)
     own = resource.getrusage(resource.RUSAGE_CHILDREN)
     cpu = group.cpu_seconds()
-    done = load(args, group, op, clients, connections, args.seconds, "--filled")
+    if args.h2load:
+        seen = h2load(args, group, op, clients)
+    else:
+        done = load(args, group, op, clients, connections, args.seconds, "--filled")
+        if done.returncode != 0:
+            sys.exit(f"load has failed: {done.stderr}")
+        seen = json.loads(done.stdout)
     cpu = group.cpu_seconds() - cpu
-    if done.returncode != 0:
-        sys.exit(f"load has failed: {done.stderr}")
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    seen = json.loads(done.stdout)
     clients_cpu = after.ru_utime + after.ru_stime - own.ru_utime - own.ru_stime
     many = max(seen["operations"], 1)
     seen["server_cpu_us"] = cpu / many * 1e6
@@ -307,7 +359,12 @@ def main():
     parser.add_argument("--target", type=Path, default=ROOT / "target" / "release")
     parser.add_argument("--set", action="append", default=[])
     parser.add_argument("--json", type=Path)
+    parser.add_argument("--h2load", action="store_true")
     args = parser.parse_args()
+    if args.h2load and (set(args.ops) - {"put", "get"} or args.connections != ["own"]):
+        parser.error("--h2load needs --connections own, and --ops put, get or both")
+    if args.h2load and not shutil.which("h2load"):
+        parser.error("h2load is not there: install it (Debian: nghttp2-client)")
     if unknown := set(args.systems) - set(SYSTEMS):
         parser.error(f"no such system: {', '.join(unknown)}; there are {', '.join(SYSTEMS)}")
     needed = [args.target / "examples" / "load"]

@@ -4,7 +4,8 @@
 //! ```text
 //! load [--endpoints URL,URL,...] [--clients N] [--connections-per-node K|own]
 //!      [--seconds S | --operations N] [--value-bytes B] [--keys N]
-//!      [--op put|get|get-serializable|watch|put-watched|keep-alive] [--filled] [--json]
+//!      [--op put|get|get-serializable|watch|watch-stream|put-watched|keep-alive]
+//!      [--filled] [--json]
 //! ```
 //!
 //! Clients and connections are spread evenly over the endpoints. `own` is a connection for each
@@ -14,6 +15,7 @@
 //!
 //! With `watch`, every client watches one key, each with a stream of its own. The key is put again
 //! as soon as all have seen it; an operation is an event that a client was told of. With
+//! `watch-stream` it is put again as soon as the put is answered, as in etcd's own benchmark. With
 //! `keep-alive`, there are as many leases as keys, and an operation is the renewal of one.
 //! `put-watched` is `put` while 1,000 streams watch other keys, half of them a prefix.
 #![allow(clippy::print_stderr, clippy::print_stdout)]
@@ -56,16 +58,18 @@ enum Op {
     Get,
     GetSerializable,
     Watch,
+    WatchStream,
     PutWatched,
     KeepAlive,
 }
 
 impl Op {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 7] = [
         Self::Put,
         Self::Get,
         Self::GetSerializable,
         Self::Watch,
+        Self::WatchStream,
         Self::PutWatched,
         Self::KeepAlive,
     ];
@@ -76,6 +80,7 @@ impl Op {
             Self::Get => "get",
             Self::GetSerializable => "get-serializable",
             Self::Watch => "watch",
+            Self::WatchStream => "watch-stream",
             Self::PutWatched => "put-watched",
             Self::KeepAlive => "keep-alive",
         }
@@ -234,59 +239,72 @@ async fn idle_watches(all: &[Channel]) -> Result<Vec<Streaming<WatchResponse>>, 
     Ok(streams)
 }
 
-/// Watches the first key, and counts down `waited` with each event of it. `put_at` is when it was
-/// put.
-async fn watch(
-    channel: Channel,
-    put_at: Rc<Cell<Instant>>,
-    waited: Rc<Cell<usize>>,
-    all_saw: Rc<Notify>,
-    seen: Rc<RefCell<Seen>>,
-) -> Result<(), Status> {
+/// The data that the writer and the watchers of one key share.
+#[derive(Default)]
+struct Audience {
+    /// The time at which each put began.
+    puts: RefCell<Vec<Instant>>,
+    /// The number of answers that watchers have not had yet.
+    waited: Cell<usize>,
+    all_saw: Notify,
+    /// The time from each put to each watcher.
+    took: RefCell<Vec<Duration>>,
+}
+
+/// Watches the first key.
+async fn watch(channel: Channel, audience: Rc<Audience>) -> Result<(), Status> {
     let create = WatchCreateRequest { key: key(0), ..WatchCreateRequest::default() };
-    let mut answers = watching(channel, create).await?;
+    let (mut answers, mut told) = (watching(channel, create).await?, 0);
     while let Some(answer) = answers.message().await? {
-        if !answer.created {
-            seen.borrow_mut().took.push(put_at.get().elapsed());
-        }
-        waited.set(waited.get() - 1);
-        if waited.get() == 0 {
-            all_saw.notify_one();
+        let (events, now, puts) = (answer.events.len(), Instant::now(), audience.puts.borrow());
+        let puts =
+            puts.get(told..told + events).ok_or(Status::internal("an event without a put"))?;
+        audience.took.borrow_mut().extend(puts.iter().map(|put| now - *put));
+        told += events;
+        audience.waited.set(audience.waited.get() - events - usize::from(answer.created));
+        if audience.waited.get() == 0 {
+            audience.all_saw.notify_waiters();
         }
     }
     Err(Status::unavailable("a watch has ended"))
 }
 
-/// Puts a key that all clients watch, again and again.
-async fn watched(all: Vec<Channel>, plan: &Plan) -> Result<Seen, String> {
-    let (seen, all_saw) = (Rc::new(RefCell::new(Seen::default())), Rc::new(Notify::new()));
-    let put_at = Rc::new(Cell::new(Instant::now()));
-    let waited = Rc::new(Cell::new(all.len()));
+/// Waits until all watchers have seen all that there is.
+async fn catch_up(
+    audience: &Audience,
+    watchers: &mut JoinSet<Result<(), Status>>,
+) -> Result<(), Status> {
+    tokio::select! {
+        () = audience.all_saw.notified(), if audience.waited.get() > 0 => Ok(()),
+        Some(ended) = watchers.join_next(), if audience.waited.get() > 0 => {
+            ended.map_err(|error| Status::internal(error.to_string()))?
+        }
+        else => Ok(()),
+    }
+}
+
+/// Puts a key that all clients watch, again and again. The time ends when all have seen all.
+async fn watched(all: Vec<Channel>, plan: &mut Plan) -> Result<Seen, Status> {
+    let audience = Rc::new(Audience { waited: Cell::new(all.len()), ..Audience::default() });
     let mut writer = KvClient::new(all[0].clone());
     let mut watchers = JoinSet::new();
     for channel in all {
-        let (put_at, waited) = (put_at.clone(), waited.clone());
-        watchers.spawn_local(watch(channel, put_at, waited, all_saw.clone(), seen.clone()));
+        watchers.spawn_local(watch(channel, audience.clone()));
     }
-    let wrong = |status: Status| format!("{:?}: {}", status.code(), status.message());
-    all_saw.notified().await;
-    let end = Instant::now() + Duration::from_secs_f64(plan.seconds);
-    while Instant::now() < end {
-        waited.set(watchers.len());
-        put_at.set(Instant::now());
-        put(&mut writer, plan, 0).await.map_err(wrong)?;
-        tokio::select! {
-            () = all_saw.notified() => {}
-            Some(ended) = watchers.join_next() => {
-                ended.map_err(|error| error.to_string())?.map_err(wrong)?;
-            }
-        }
-        if Instant::now() <= end {
-            let mut seen = seen.borrow_mut();
-            seen.in_time = seen.took.len();
+    catch_up(&audience, &mut watchers).await?;
+    let started = Instant::now();
+    while started.elapsed().as_secs_f64() < plan.seconds {
+        audience.waited.set(audience.waited.get() + watchers.len());
+        audience.puts.borrow_mut().push(Instant::now());
+        put(&mut writer, plan, 0).await?;
+        if plan.op == Op::Watch {
+            catch_up(&audience, &mut watchers).await?;
         }
     }
-    Ok(seen.take())
+    catch_up(&audience, &mut watchers).await?;
+    plan.seconds = started.elapsed().as_secs_f64();
+    let took = audience.took.take();
+    Ok(Seen { in_time: took.len(), took, ..Seen::default() })
 }
 
 /// Grants a client's leases, and renews them one after the other until the time is over.
@@ -415,8 +433,8 @@ async fn run() -> Result<(), String> {
     if matches!(plan.op, Op::Get | Op::GetSerializable) && !plan.filled {
         fill(&all, &plan).await?;
     }
-    if plan.op == Op::Watch {
-        let seen = watched(all, &plan).await?;
+    if matches!(plan.op, Op::Watch | Op::WatchStream) {
+        let seen = watched(all, &mut plan).await.map_err(|status| status.to_string())?;
         print(&plan, seen);
         return Ok(());
     }
