@@ -136,8 +136,8 @@ impl Disk for Folder {
         std::fs::remove_file(self.path.join(name))
     }
 
-    /// A file system frees a file when it is closed, which takes 0.3 s for 400 MB. So another
-    /// thread closes them, and no commit waits for that.
+    /// A file system frees a file when it is closed, which takes long if the file is large. So
+    /// another thread closes them, and no commit waits for that.
     fn discard(&mut self, names: &[String]) -> io::Result<()> {
         let files: Vec<File> = names.iter().filter_map(|name| self.open.remove(name)).collect();
         names.iter().try_for_each(|name| self.remove(name))?;

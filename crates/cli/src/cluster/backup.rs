@@ -54,7 +54,7 @@ pub(crate) struct RestoreArgs {
     /// Port at which clients reach p0; p1 is ten higher, and so on [default: free ports]
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     port: Option<u16>,
-    /// Largest size of the store, as in 500MiB [default and most: 2GiB]
+    /// Largest size of the store, as in 500MiB; at most 2GiB [default: 2GiB]
     #[arg(long, value_name = "SIZE")]
     quota: Option<ByteSize>,
     /// Raise the revision by this number

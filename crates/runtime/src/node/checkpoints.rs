@@ -39,7 +39,7 @@ pub(super) struct Checkpoints {
 }
 
 impl Checkpoints {
-    /// Those of a process that has restored this state from its disk.
+    /// The checkpoints of a process whose latest state is on its disk.
     pub(super) fn restored(latest: Option<Box<dyn Sealed>>) -> Self {
         Self { latest, ..Self::default() }
     }
