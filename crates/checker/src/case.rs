@@ -8,7 +8,9 @@ use std::time::Instant;
 use indexmap::IndexMap;
 use indexmap::map::Entry;
 use quorate_kernel::{End, Faults, Process, ProcessSet, Traitor};
-use quorate_world::{before_decision, ending, outputs_to_try, tested, time_to_decide};
+use quorate_world::{
+    before_decision, ending, exempt, outputs_to_try, prefix, tested, time_to_decide,
+};
 use rustc_hash::FxBuildHasher;
 
 use crate::cases::Case;
@@ -29,6 +31,8 @@ pub(crate) struct Node {
     pub(crate) ledger: u32,
     pub(crate) flips_left: u16,
     pub(crate) knowledge: u32,
+    /// The requirements that an earlier round has violated: bit k for the k-th.
+    pub(crate) violated: u64,
 }
 
 /// What is known of a state that was reached.
@@ -134,7 +138,7 @@ impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
             watch,
             interned: 0,
             opened: 0,
-            tested: 0,
+            tested: exempt(&question.requirements),
         }
     }
 
@@ -192,7 +196,8 @@ impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
         let ledger = self.tables.open(&case.inputs);
         self.opened = ledger;
         let flips_left = self.question.model.flips_max;
-        let node = Node { states, crashed: 0, stopped: 0, ledger, flips_left, knowledge: 0 };
+        let node =
+            Node { states, crashed: 0, stopped: 0, ledger, flips_left, knowledge: 0, violated: 0 };
         let reached = Reached { price: Price::FREE, parent: 0, runs: 1, itself: None };
         std::iter::once((node, reached)).collect()
     }
@@ -261,14 +266,35 @@ impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
             }
         }
         let over = round >= self.question.arena.last;
+        let crashed = node.crashed | way.opening.setting.crashing | stopped;
+        let violated = if over { 0 } else { self.violated_after(round, ledger, crashed) };
         Node {
+            violated: node.violated | violated,
             states: states.into(),
-            crashed: node.crashed | way.opening.setting.crashing | stopped,
+            crashed,
             stopped: node.stopped + stopped.count_ones() as u16,
             ledger,
             flips_left: if over { 0 } else { node.flips_left - flips },
             knowledge: if over { 0 } else { way.opening.setting.knowledge },
         }
+    }
+
+    /// The requirements, of those that are not standard, that the prefix up to a round violates.
+    fn violated_after(&self, round: u16, ledger: u32, crashed: u64) -> u64 {
+        let Question { arena, model, requirements, .. } = self.question;
+        if requirements.iter().all(|one| one.is_standard()) {
+            return 0;
+        }
+        let set =
+            |is: &dyn Fn(Process) -> bool| arena.group.processes().filter(|p| is(*p)).collect();
+        let (faulty, crashed) =
+            (set(&|p| self.chooser.is_faulty(p)), set(&|p| crashed >> p.0 & 1 == 1));
+        let end = prefix(ending(arena, model, &faulty, &crashed), round);
+        let ledger = self.tables.ledgers.at(ledger);
+        let all = requirements.iter().enumerate();
+        let violated =
+            all.filter(|(_, one)| !one.is_standard() && one.judge(ledger, &end).is_err());
+        violated.fold(0, |set, (at, _)| set | 1 << at)
     }
 
     fn file(
@@ -357,7 +383,7 @@ impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
                 }
             }
             for (at, requirement) in question.requirements.iter().enumerate() {
-                if requirement.judge(ledger, &end).is_ok() {
+                if node.violated >> at & 1 == 0 && requirement.judge(ledger, &end).is_ok() {
                     continue;
                 }
                 let here = Broken { price: reached.price, place, runs: reached.runs };

@@ -40,8 +40,8 @@ pub struct Budget {
     /// At this moment.
     pub deadline: Option<Instant>,
     /// When one thread has made so many steps in one pass, in rounds; on a network, when so many
-    /// states were found by a search that is to be kept: on one thread a search then ends at the
-    /// same place on any machine.
+    /// states were found breadth first: on one thread a search then ends at the same place on any
+    /// machine.
     pub steps_max: Option<u64>,
     /// So long after the first violation: the search goes on to judge the other requirements.
     pub after_violation: Option<std::time::Duration>,
@@ -76,8 +76,10 @@ pub enum Stop {
     Disk(std::io::ErrorKind),
     /// On several hosts: one of them has ended, or cannot be reached.
     Lost,
-    /// A traitor's vocabulary has more words than can be enumerated.
+    /// A traitor has more lies, or a step more random outcomes, than can be enumerated.
     Vocabulary,
+    /// On a network: there are more than 65,535 pairs of inputs and faulty processes.
+    Beginnings,
     /// More bits of one message or state flip than can be tried in every pattern.
     Patterns,
 }

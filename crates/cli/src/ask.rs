@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use quorate_edge::Catalogue;
+use quorate_kernel::any::{NO_PANIC, NO_SUCH_PROCESS};
 
 use crate::check::given::Given;
 use crate::check::rounds::Check;
@@ -18,7 +19,7 @@ use crate::input::reading::{read_bytes, read_shard};
 use crate::input::scenario::{self, Scenario};
 use crate::input::words::Words;
 use crate::report::terminal::present;
-use crate::report::{Report, Verdict, files};
+use crate::report::{Judgment, Report, Verdict, files};
 use crate::run::{self, first, single, turning};
 use crate::sweep::Orders;
 
@@ -35,7 +36,8 @@ impl Asked {
         mut report: Report,
         output: &OutputArgs,
         experiment: &Experiment,
-    ) -> Self {
+    ) -> Result<Self, Failure> {
+        refuse_misaddressed(&report)?;
         let mut output = output.clone();
         let asked = output.trace.as_deref().is_some_and(files::is_scenario);
         if report.in_time && (asked || report.verdict == Verdict::Violated) {
@@ -51,7 +53,7 @@ impl Asked {
                 format!("This protocol has a deliberate error, {}: it {}.", piece.id, piece.text);
             report.notes.insert(0, note);
         }
-        Self { report, output, expect: experiment.expect }
+        Ok(Self { report, output, expect: experiment.expect })
     }
 
     /// Writes and prints the report; the code to exit with.
@@ -59,6 +61,18 @@ impl Asked {
         present(&self.report, &self.output)?;
         Ok(self.report.exit_code(self.expect))
     }
+}
+
+/// A message to a process outside the group is a mistake in the protocol's code, and no run.
+fn refuse_misaddressed(report: &Report) -> Result<(), Failure> {
+    let is_it = |line: &&Judgment| line.name == NO_PANIC && line.because.ends_with(NO_SUCH_PROCESS);
+    let Some(line) = report.requirements.iter().find(is_it) else { return Ok(()) };
+    Err(Failure::usage(format!(
+        "in a run of {}, {}: the processes are p0 to p{}",
+        report.card.name,
+        line.because,
+        report.group.n - 1
+    )))
 }
 
 /// Asks what a command line asks that begins with `quorate` and `run`, `check` or `sweep`. Words
@@ -100,7 +114,7 @@ pub(crate) fn run(catalogue: &Catalogue, args: &RunArgs) -> Result<Asked, Failur
         report.turning = turning::turning(&words, &report, &again)?;
     }
     report.notes.extend(example.map(|(_, example)| first::note(&example)));
-    Ok(Asked::new(catalogue, report, &args.output, &experiment))
+    Asked::new(catalogue, report, &args.output, &experiment)
 }
 
 /// Makes the run of an experiment.
@@ -135,6 +149,10 @@ pub(crate) fn check(catalogue: &Catalogue, args: &CheckArgs) -> Result<Asked, Fa
         if experiment.beside == Beside::Everything {
             experiment.beside = Beside::Safety;
         }
+        experiment.judge_all_outside_bound();
+        if let Some(timed) = experiment.timed.as_mut().filter(|_| args.bounds.restarts > Some(0)) {
+            timed.conditions.restarts = true;
+        }
         Ok(experiment)
     };
     let experiment = read(&args.experiment)?;
@@ -146,13 +164,14 @@ pub(crate) fn check(catalogue: &Catalogue, args: &CheckArgs) -> Result<Asked, Fa
                 memory_bytes: read_bytes(&args.memory)?,
                 kept: &args.kept,
                 is_narrow: false,
+                states_max: None,
             };
             unbounded::check(args, &experiment, &read, &given)
         }
         None => in_rounds(args, &experiment, &read),
     };
     let report = report.map_err(|failure| blamed(&args.experiment, failure))?;
-    Ok(Asked::new(catalogue, report, &args.output, &experiment))
+    Asked::new(catalogue, report, &args.output, &experiment)
 }
 
 /// Searches every run in rounds.
@@ -203,7 +222,8 @@ pub(crate) fn sweep(catalogue: &Catalogue, args: &SweepArgs) -> Result<Asked, Fa
     if args.threads == Some(0) || args.runs == Some(0) {
         return Err(Failure::usage("a sweep needs at least one run and one thread"));
     }
-    let experiment = read_as(catalogue, &args.experiment, args.flips, true)?;
+    let mut experiment = read_as(catalogue, &args.experiment, args.flips, true)?;
+    experiment.judge_all_outside_bound();
     let report = crate::sweep::sweep(&experiment, &orders);
     let mut report = report.map_err(|failure| blamed(&args.experiment, failure))?;
     let mut output = args.output.clone();
@@ -230,7 +250,7 @@ pub(crate) fn sweep(catalogue: &Catalogue, args: &SweepArgs) -> Result<Asked, Fa
         files::write(path, picture.as_bytes())?;
         report.notes.push(format!("wrote {}", path.display()));
     }
-    Ok(Asked::new(catalogue, report, &output, &experiment))
+    Asked::new(catalogue, report, &output, &experiment)
 }
 
 /// Reads the experiment that a command is about.

@@ -41,6 +41,15 @@ impl Failure {
     pub(crate) fn internal(text: impl Into<String>) -> Self {
         Self { code: exit::INTERNAL, text: text.into() }
     }
+
+    /// Two engines disagree, so that neither's answer is given. `line` asks the question again.
+    pub(crate) fn disagreement(what: impl Display, line: &str) -> Self {
+        Self::internal(format!(
+            "Quorate has a defect, and gives no verdict: {what}. Please report this with the \
+             command `{line}`. One cause is not ours: handlers must be deterministic, and `Eq` \
+             and `Hash` must cover all that a handler reads."
+        ))
+    }
 }
 
 impl Display for Failure {
@@ -73,6 +82,6 @@ pub(crate) fn code(class: Class) -> u8 {
     match class {
         Class::Safety => exit::SAFETY,
         Class::Validity => exit::VALIDITY,
-        Class::Liveness => exit::TERMINATION,
+        Class::Liveness | Class::Persistence => exit::TERMINATION,
     }
 }

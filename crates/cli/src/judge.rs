@@ -107,7 +107,7 @@ pub(crate) fn judge(catalogue: &Catalogue, args: &JudgeArgs) -> Result<Judged, F
     let mut stage = NetworkRunner::new(&experiment).map_err(misfit)?;
     if is_part(&trace.header) {
         // It may be told to end at any time: nothing is owed by then.
-        stage.demands.retain(|demand| demand.class != Class::Liveness);
+        stage.demands.retain(|demand| !demand.class.is_liveness());
     }
     let accepted = match self::stores::accepted(&stage, &trace, time) {
         Some(store) => store.map_err(misfit)?,

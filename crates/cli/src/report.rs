@@ -16,6 +16,7 @@ use std::fmt::Write;
 use quorate_checker::Work;
 use quorate_checker::network::Odds;
 use quorate_diagram::TextOptions;
+use quorate_kernel::any::NO_PANIC;
 use quorate_kernel::{Class, Group, Timing};
 use quorate_protocols::Card;
 use quorate_trace::Trace;
@@ -49,7 +50,11 @@ pub(crate) enum Verdict {
 
 /// The verdict that some lines come to together. What was not tested counts for nothing.
 pub(crate) fn over(lines: &[Judgment]) -> Verdict {
-    let any = |verdict| lines.iter().any(|line| line.verdict == verdict);
+    // That nothing panics is no answer to what was asked, unless nothing else was.
+    let counts = |line: &&Judgment| {
+        line.name != NO_PANIC || line.verdict == Verdict::Violated || lines.len() == 1
+    };
+    let any = |verdict| lines.iter().filter(counts).any(|line| line.verdict == verdict);
     let order = [
         Verdict::Violated,
         Verdict::Inconclusive,
@@ -155,6 +160,8 @@ pub(crate) struct Report {
     pub(crate) bounds: Vec<String>,
     /// The same in a few words, for the first line.
     pub(crate) scope: String,
+    /// What else limits a verdict on many runs that has no violation, for the first line.
+    pub(crate) premises: Vec<String>,
     /// The number of seeded runs that were made beside a search.
     pub(crate) sampled: u64,
     pub(crate) notes: Vec<String>,
@@ -205,6 +212,7 @@ impl Report {
             this_run: None,
             bounds: Vec::new(),
             scope: String::new(),
+            premises: if command == "run" { Vec::new() } else { experiment.premises() },
             sampled: 0,
             notes: Vec::new(),
             turning: None,
@@ -301,6 +309,7 @@ impl Report {
                 })
                 .collect::<Vec<Json>>(),
             "bounds": self.bounds,
+            "premises": self.premises,
             "notes": self.notes,
             "seed": self.seed,
             "reproduce": self.reproduce,

@@ -59,7 +59,10 @@ impl<Q: Problem> Subject<Q> {
     /// Requires something else than the problem does.
     #[must_use]
     pub fn require(mut self, requirement: Requirement<Q>) -> Self {
-        self.entry.require(Requirement::of(requirement));
+        // The rules of a standard problem are not those of somebody's own requirement.
+        let judge = requirement.judge.clone();
+        let judge = Judge::shared(move |ledger, end| judge.judge(ledger, end));
+        self.entry.require(Requirement::of(Requirement { judge, ..requirement }));
         self
     }
 
@@ -82,32 +85,55 @@ impl<Q: Problem> Subject<Q> {
 }
 
 /// An answer about a protocol. Printed, it is what the program prints.
+///
+/// A question can be refused, as with a misspelt option: see [`Answer::error`]. Then every other
+/// method panics with the reason, so that no assertion about the verdict can pass.
 pub struct Answer(Result<Report, Failure>);
 
 impl Answer {
     /// True if every run within the bounds was searched and keeps what is required.
+    #[track_caller]
     pub fn is_proved(&self) -> bool {
-        self.is(Verdict::Proved)
+        self.report().verdict == Verdict::Proved
     }
 
     /// True if some run breaks what is required.
+    #[track_caller]
     pub fn is_violated(&self) -> bool {
-        self.is(Verdict::Violated)
+        self.report().verdict == Verdict::Violated
     }
 
-    fn is(&self, verdict: Verdict) -> bool {
-        self.0.as_ref().is_ok_and(|report| report.verdict == verdict)
+    /// True if the answer is definite and has no violation: proved, or none in the runs that were
+    /// made. Assert this and not `!is_violated()`, which is true of an inconclusive answer too.
+    #[track_caller]
+    pub fn has_no_violation(&self) -> bool {
+        matches!(self.report().verdict, Verdict::Proved | Verdict::NoViolation | Verdict::Holds)
+    }
+
+    /// The reason why the question has no verdict, if it was refused.
+    pub fn error(&self) -> Option<&str> {
+        self.0.as_ref().err().map(|failure| failure.text.as_str())
+    }
+
+    #[track_caller]
+    fn report(&self) -> &Report {
+        match &self.0 {
+            Ok(report) => report,
+            Err(failure) => panic!("the question has no verdict: {failure}"),
+        }
     }
 
     /// The names of the requirements that some run breaks.
+    #[track_caller]
     pub fn violated(&self) -> Vec<&'static str> {
-        let lines = self.0.iter().flat_map(|report| &report.requirements);
+        let lines = self.report().requirements.iter();
         lines.filter(|line| line.verdict == Verdict::Violated).map(|line| line.name).collect()
     }
 
     /// The run that is shown: the simplest violation that was found, if there is any.
+    #[track_caller]
     pub fn trace(&self) -> Option<&Trace> {
-        self.0.as_ref().ok()?.trace.as_ref()
+        self.report().trace.as_ref()
     }
 }
 

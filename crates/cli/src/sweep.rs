@@ -6,9 +6,9 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use quorate_kernel::Group;
-use quorate_simulator::{EVENTS_MAX, Failure as Failing, Minimiser, Plan, Progress, Sweep};
+use quorate_simulator::{EVENTS_MAX, Failure as Failing, Plan, Progress, Sweep};
 
-use crate::engine::lies::MINIMISE_EVENTS;
+use crate::engine::demands::{left_out_note, rank};
 use crate::engine::network::{NetworkRunner, too_long};
 use crate::engine::progress::Watched;
 use crate::engine::rounds::threads;
@@ -75,6 +75,14 @@ pub(crate) fn sweep(experiment: &Experiment, orders: &Orders) -> Result<Report, 
     stage.sweep(orders)
 }
 
+/// The note on runs that were cut off, if there were any.
+pub(crate) fn unsettled_note(runs: u64) -> Option<String> {
+    (runs > 0).then(|| {
+        let runs = if runs == 1 { "1 run was".into() } else { format!("{runs} runs were") };
+        format!("{runs} cut off before the end. Liveness was not judged in them.")
+    })
+}
+
 /// What a sweep has come to so far.
 struct Sofar {
     kept: Kept,
@@ -98,12 +106,13 @@ impl NetworkRunner<'_> {
         let sofar = if orders.merge.is_empty() {
             self.run_all(orders, &line)?
         } else {
-            let merged = merged(&orders.merge, &line)?;
-            Sofar { failure: self.first_failure(&merged.kept, orders), ..merged }
+            merged(&orders.merge, &line)?
         };
+        let sofar = Sofar { failure: self.first_failure(&sofar.kept), ..sofar };
         let violated = sofar.kept.tally.violations.values().any(|(count, _)| *count > 0);
         let verdict = match (violated, sofar.is_cut) {
             (true, _) => Verdict::Violated,
+            (false, _) if sofar.kept.tally.runs == 0 => Verdict::Inconclusive,
             (false, true) => Verdict::Inconclusive,
             (false, false) => Verdict::NoViolation,
         };
@@ -175,14 +184,16 @@ impl NetworkRunner<'_> {
     }
 
     /// The first run of some results that broke something, made again.
-    fn first_failure(&self, kept: &Kept, orders: &Orders) -> Option<Failing> {
+    fn first_failure(&self, kept: &Kept) -> Option<Failing> {
         let place = |name: &str| self.demands.iter().position(|demand| demand.name == name);
         let violations = kept.tally.violations.iter();
         let all = violations.filter_map(|(name, (_, seed))| Some((place(name)?, *seed)));
-        let (requirement, seed) =
-            all.min_by_key(|(place, seed)| (!self.demands[*place].promised, *seed))?;
+        let (requirement, seed) = all.min_by_key(|(place, seed)| {
+            let demand = self.demands[*place];
+            (rank(self.experiment, demand.name, demand.promised).max(1), *seed, *place)
+        })?;
         let runner = self.place.runner();
-        let judged = runner.run(&runner.plan(seed), orders.events_max);
+        let judged = runner.run(&runner.plan(seed), EVENTS_MAX);
         let (_, breach) = judged.breaches.into_iter().find(|(place, _)| *place == requirement)?;
         Some(Failing { seed, requirement, breach })
     }
@@ -283,12 +294,8 @@ impl NetworkRunner<'_> {
             }
             report.requirements.push(line);
         }
-        if kept.tally.unsettled > 0 {
-            report.notes.push(format!(
-                "In {} runs some promises were still open at the end. They were not judged.",
-                kept.tally.unsettled
-            ));
-        }
+        report.notes.extend(unsettled_note(kept.tally.unsettled));
+        report.notes.extend(left_out_note(&self.place.left_out));
         report.notes.extend(sofar.notes.iter().cloned());
         Ok(())
     }
@@ -315,33 +322,45 @@ impl NetworkRunner<'_> {
         orders: &Orders,
         line: &str,
     ) -> Result<(), Failure> {
-        let demand = self.demands[failing.requirement];
-        report.primary = Some(failing.requirement);
         let runner = self.place.runner();
         let drawn = runner.plan(failing.seed);
         let started = Instant::now();
-        let which = (failing.requirement, demand.class);
-        let mut minimiser = Minimiser::new(&*runner, which, MINIMISE_EVENTS);
-        let plan = if orders.minimise { minimiser.minimise(&drawn) } else { drawn.clone() };
+        let (plan, tried) = match orders.minimise {
+            true => self.minimised(&drawn, failing.requirement),
+            false => (drawn.clone(), 0),
+        };
         report.notes.push(format!(
             "The failing run of seed {} was simplified in {} runs and {:.1} s: from {} faults \
              and {} requests to {} and {}.",
             failing.seed,
-            minimiser.tried,
+            tried,
             started.elapsed().as_secs_f64(),
             drawn.faults(),
             drawn.requests.len(),
             plan.faults(),
             plan.requests.len(),
         ));
-        let mut recorded = self.recorded(&plan);
-        let shown = self.judgments(&recorded.judged).swap_remove(failing.requirement);
-        let remark = report.requirements[failing.requirement].remark.clone();
         report.this_run = Some(self.line_of(failing.seed, orders));
-        report.requirements[failing.requirement] = Judgment { remark, ..shown };
+        self.show_plan(report, &plan, failing.requirement, line)
+    }
+
+    /// Shows a run of the simulator that violates a requirement, if it is valid.
+    pub(crate) fn show_plan(
+        &self,
+        report: &mut Report,
+        plan: &Plan,
+        requirement: usize,
+        line: &str,
+    ) -> Result<(), Failure> {
+        self.verify_drawn(plan, requirement, line)?;
+        let mut recorded = self.recorded(plan);
+        let shown = self.judgments(&recorded.judged).swap_remove(requirement);
+        let remark = report.requirements[requirement].remark.clone();
+        report.primary = Some(requirement);
+        report.requirements[requirement] = Judgment { remark, ..shown };
         report.showing = Some("The simplest run found that breaks it:".into());
         let events = recorded.events.take();
-        report.trace = events.map(|events| self.trace(&plan, &recorded, events, line));
+        report.trace = events.map(|events| self.trace(plan, &recorded, events, line));
         if report.trace.is_none() {
             report.showing = None;
             report.notes.push(too_long());

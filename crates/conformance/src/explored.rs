@@ -3,7 +3,7 @@
 use quorate_checker::network::{Order, Orders, Scope, Told, all_inputs, ask};
 use quorate_checker::{Budget, Progress};
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Class, Faults, Process, Protocol, Timing, Value};
+use quorate_kernel::{Faults, Process, Protocol, Timing, Value};
 
 use crate::hosted::Instance;
 
@@ -35,7 +35,7 @@ pub fn explored(
     if conditions.timing == Timing::Synchronous || omits {
         return None;
     }
-    let owed = instance.requirements.iter().any(|one| one.class == Class::Liveness);
+    let owed = instance.requirements.iter().any(|one| one.class.is_liveness());
     let mut scope = Scope::under(conditions, owed);
     scope.any_number &= !instance.workload.card.counts_losses;
     scope.collapse = depth.collapse;

@@ -97,17 +97,30 @@ pub struct Entry {
     pub code: Code,
     /// Requirements of its own, besides those of its problem.
     pub invariants: Vec<Requirement<AnyProblem>>,
+    /// True unless it is of the project's catalogue, whose tests check what it declares. A panic
+    /// of its code is then a violation, and no defect of the program.
+    pub is_own: bool,
 }
 
 impl Entry {
     /// A protocol on a network.
     pub fn of<F: Formed>() -> Self {
-        Self { card: Card::hosted::<F>(), code: Code::of::<F>(), invariants: Vec::new() }
+        Self {
+            card: Card::hosted::<F>(),
+            code: Code::of::<F>(),
+            invariants: Vec::new(),
+            is_own: true,
+        }
     }
 
     /// A synchronous protocol.
     pub fn of_rounds<R: Catalogued>() -> Self {
-        Self { card: Card::in_rounds::<R>(), code: Code::of_rounds::<R>(), invariants: Vec::new() }
+        Self {
+            card: Card::in_rounds::<R>(),
+            code: Code::of_rounds::<R>(),
+            invariants: Vec::new(),
+            is_own: true,
+        }
     }
 
     /// Requires something else of it: in the model that it is built for, whatever fails there.
@@ -132,7 +145,9 @@ static KNOWN: LazyLock<Catalogue> = LazyLock::new(|| {
         let swept = SWEPT.iter().find(|(swept, _)| *swept == name).map(|(_, code)| *code);
         swept.or_else(|| visit(name, Make)).or_else(|| visit_hosted(name, Make))
     };
-    let entry = |card: Card| Some(Entry { code: code(card.name)?, card, invariants: Vec::new() });
+    let entry = |card: Card| {
+        Some(Entry { code: code(card.name)?, card, invariants: Vec::new(), is_own: false })
+    };
     Catalogue { entries: cards().into_iter().filter_map(entry).collect() }
 });
 

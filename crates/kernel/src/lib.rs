@@ -46,8 +46,8 @@ pub use model::{Faults, Links, Timing};
 pub use notary::Notary;
 pub use problem::{Breach, Class, End, Judge, Ledger, Problem, Requirement, Seen};
 pub use protocol::{
-    Context, Effects, InputOf, LedgerOf, Oracle, OutputOf, Part, Protocol, RecordOf, Released,
-    Stable, TimerAsk,
+    Context, Effects, InputOf, LedgerOf, OWN_MESSAGES_MAX, Oracle, OutputOf, Part, Protocol,
+    RecordOf, Released, Stable, TimerAsk,
 };
 pub use renamed::{Renamed, Renaming};
 pub use rounds::{Gathered, Inbox, Message, Outgoing, RoundInput, RoundOutput, Rounds, View};

@@ -21,14 +21,28 @@ pub trait Problem: Data + Sized {
     /// True if a requirement asks if messages were lost: then an engine must keep count.
     const COUNTS_LOSSES: bool = false;
 
-    /// True if a requirement asks when somebody crashed or came back: then it must be entered.
-    const WATCHES_CRASHES: bool = false;
+    /// True if the ledger looks at crashes or restarts. If it does not, a search can leave out
+    /// the moment of a crash, and has fewer states.
+    const WATCHES_CRASHES: bool = true;
+
+    /// True for the problems of the catalogue, whose requirements keep three more rules. A
+    /// violation of safety is still there at the end of the run, so a simulator judges only there.
+    /// Times do not matter in a search, which passes 0 for them. The ledger accepts any output, so
+    /// the test for vacuity can invent some. Leave it false for a problem of your own.
+    const STANDARD: bool = false;
 
     /// Every requirement that somebody has stated for this problem, in the order of reporting.
     fn requirements() -> &'static [Requirement<Self>];
 
     /// An output, for people.
     fn show(output: &Self::Output, name: &dyn Fn(crate::Value) -> String) -> String;
+
+    /// True if an output stands for a panic of a handler. Only [`crate::any`] has such outputs.
+    #[doc(hidden)]
+    fn is_panic(output: &Self::Output) -> bool {
+        let _ = output;
+        false
+    }
 }
 
 /// Something seen at the border of one process.
@@ -46,6 +60,9 @@ pub trait Ledger<P: Problem>: Data + Ord + Renamed {
     fn open(group: Group) -> Self;
 
     /// Enters what was seen at `who`, at time or in round `at`.
+    ///
+    /// In a search on a network `at` is a logical clock: it orders steps and measures nothing. A
+    /// ledger that keeps times has more states, and no finite number if outputs never end.
     fn observe(&mut self, who: Process, at: u64, seen: Seen<'_, P>);
 
     /// Enters that `who` crashed.
@@ -105,8 +122,20 @@ pub enum Class {
     Safety,
     /// What is decided has to do with what was proposed.
     Validity,
-    /// Something good happens in time.
+    /// Whoever waits is served in the end: a leads-to property, as termination. The judge objects
+    /// while somebody waits and [`End::settled`] is true, and names the waiting as witnesses.
+    /// Others may wait again and again for ever.
     Liveness,
+    /// From some time on the judge never objects again: "eventually always", as a stable leader
+    /// (Manna, Pnueli 1990). The judge objects only if [`End::settled`] is true.
+    Persistence,
+}
+
+impl Class {
+    /// True if only a complete or an infinite run can violate it.
+    pub fn is_liveness(self) -> bool {
+        matches!(self, Self::Liveness | Self::Persistence)
+    }
 }
 
 /// Tells whether a run broke a requirement.
@@ -115,6 +144,9 @@ pub enum Judge<P: Problem> {
     Plain(fn(&P::Ledger, &End) -> Result<(), Breach>),
     /// The same, which remembers something else.
     Shared(Arc<Judging<P>>),
+    /// The same, which keeps the rules of [`Problem::STANDARD`].
+    #[doc(hidden)]
+    Standard(Arc<Judging<P>>),
 }
 
 /// A function of what was seen and of how the run ended.
@@ -137,7 +169,7 @@ impl<P: Problem> Judge<P> {
     pub fn judge(&self, ledger: &P::Ledger, end: &End) -> Result<(), Breach> {
         match self {
             Self::Plain(judge) => judge(ledger, end),
-            Self::Shared(judge) => judge(ledger, end),
+            Self::Shared(judge) | Self::Standard(judge) => judge(ledger, end),
         }
     }
 }
@@ -147,6 +179,7 @@ impl<P: Problem> Clone for Judge<P> {
         match self {
             Self::Plain(judge) => Self::Plain(*judge),
             Self::Shared(judge) => Self::Shared(Arc::clone(judge)),
+            Self::Standard(judge) => Self::Standard(Arc::clone(judge)),
         }
     }
 }
@@ -183,6 +216,15 @@ impl<P: Problem> Requirement<P> {
     pub fn judge(&self, ledger: &P::Ledger, end: &End) -> Result<(), Breach> {
         self.judge.judge(ledger, end)
     }
+
+    /// True if it keeps the rules of [`Problem::STANDARD`].
+    pub fn is_standard(&self) -> bool {
+        match self.judge {
+            Judge::Plain(_) => P::STANDARD,
+            Judge::Shared(_) => false,
+            Judge::Standard(_) => true,
+        }
+    }
 }
 
 /// A broken requirement: who shows it, and how.
@@ -192,4 +234,11 @@ pub struct Breach {
     pub witnesses: Vec<Process>,
     /// What they show, in one sentence, values [marked](crate::marked).
     pub text: String,
+}
+
+impl Breach {
+    /// True if `who` is a witness. A breach that names none concerns every process.
+    pub fn concerns(&self, who: Process) -> bool {
+        self.witnesses.is_empty() || self.witnesses.contains(&who)
+    }
 }

@@ -18,6 +18,10 @@ pub type LedgerOf<P> = <<P as Protocol>::Problem as Problem>::Ledger;
 /// What a process of `P` may store.
 pub type RecordOf<P> = <<P as Protocol>::Stable as Stable>::Record;
 
+/// The number of messages to itself that a process handles within one step. Further ones are in
+/// flight like any message, so that an endless chain of them is a loop of steps.
+pub const OWN_MESSAGES_MAX: usize = 32;
+
 /// One process of a protocol: a deterministic state machine, compared and hashed as a value.
 ///
 /// A handler is a function of the state, the event and the engine's answers to
@@ -41,6 +45,12 @@ pub trait Protocol: Data + Bits + Fields {
     /// True if [`Protocol::is_past`] says so of any message.
     const PAST: bool = false;
 
+    /// True if every `u32` in states, messages, timers and records is a round, ballot or phase,
+    /// and handlers do the same if all are higher by a multiple of n. Then a run that comes back
+    /// with higher rounds counts as a loop. A search tests this on each step that it uses, with
+    /// rounds higher by n and by 1,000 n; a bound such as "give up in round 20" escapes that test.
+    const ROUND_INVARIANT: bool = false;
+
     /// [`Protocol::SIGNED`], for an engine.
     ///
     /// An engine asks this and the functions below, and not the types: of a protocol
@@ -57,6 +67,12 @@ pub trait Protocol: Data + Bits + Fields {
     fn has_past(config: &Self::Config) -> bool {
         let _ = config;
         Self::PAST
+    }
+
+    /// [`Protocol::ROUND_INVARIANT`], for an engine.
+    fn is_round_invariant(config: &Self::Config) -> bool {
+        let _ = config;
+        Self::ROUND_INVARIANT
     }
 
     /// What a process has stored before it first boots.
@@ -342,7 +358,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.effects.records.push(record);
     }
 
-    /// Sends to one process, possibly itself.
+    /// Sends to one process of the group. What it sends to itself it handles next, in order.
     #[inline]
     pub fn send(&mut self, to: Process, message: P::Message) {
         self.effects.sends.push((to, message));

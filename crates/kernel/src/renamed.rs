@@ -121,7 +121,8 @@ macro_rules! nameless {
 
 nameless!(() bool u8 u16 u64 usize Infallible);
 
-/// A number of 32 bits counts rounds, ballots or phases.
+/// A number of 32 bits is a round where a protocol declares that: see
+/// [`Protocol::ROUND_INVARIANT`](crate::Protocol::ROUND_INVARIANT). No other is asked to lower it.
 impl Renamed for u32 {
     fn rename(&mut self, by: &Renaming) {
         *self = by.round(*self);

@@ -157,6 +157,9 @@ pub trait Rounds: Data + Bits + crate::Fields {
     }
 
     /// True if two processes play the same part, so that swapping them changes nothing.
+    ///
+    /// For a protocol of your own, a small question is searched without this and without
+    /// [`Rounds::ANONYMOUS`]. The verdict on a large one says that symmetry was assumed.
     fn alike(a: Process, b: Process, group: Group, config: &Self::Config) -> bool {
         let _ = (group, config);
         a == b
@@ -170,12 +173,13 @@ pub enum Outgoing<M> {
     Nothing,
     /// The same to every process, itself included.
     All(M),
-    /// To some, each its own; in order of process, each at most once.
+    /// To some, each its own; to each at most once.
     To(Vec<(Process, M)>),
 }
 
 impl<M> Outgoing<M> {
-    /// The message for one process, if there is one.
+    /// The message for one process, if there is one. A list must be in order of process, as
+    /// engines make it.
     pub fn to(&self, to: Process) -> Option<&M> {
         match self {
             Self::Nothing => None,

@@ -94,8 +94,8 @@ impl<P: Protocol> Copy for Turncoat<'_, P> {}
 pub trait Deceit: Protocol {
     /// All that a traitor may say to `to` in place of `honest`; out of turn if that is `None`.
     ///
-    /// A protocol that promises nothing against traitors may leave this out: then a lie is a
-    /// message with flipped bits.
+    /// A protocol may leave this out. Then a traitor can say whatever honest processes say in a
+    /// sample of runs, with any value, and nothing is proved against it.
     fn lies<'a>(
         liar: Turncoat<'a, Self>,
         to: Process,

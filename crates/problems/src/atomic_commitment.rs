@@ -62,11 +62,11 @@ impl AtomicCommitment {
 
 impl Problem for AtomicCommitment {
     const NAME: &'static str = "atomic-commitment";
+    const STANDARD: bool = true;
     type Input = Value;
     type Output = Value;
     type Ledger = CommitmentLedger;
     const COUNTS_LOSSES: bool = true;
-    const WATCHES_CRASHES: bool = true;
 
     fn requirements() -> &'static [Requirement<Self>] {
         REQUIREMENTS

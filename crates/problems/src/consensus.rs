@@ -16,6 +16,8 @@ type Border = OneShot<Value, Value>;
 
 impl Problem for Consensus {
     const NAME: &'static str = "consensus";
+    const STANDARD: bool = true;
+    const WATCHES_CRASHES: bool = false;
     type Input = Value;
     type Output = Value;
     type Ledger = Border;

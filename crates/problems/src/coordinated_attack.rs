@@ -20,6 +20,8 @@ const ATTACK: Value = Value(1);
 
 impl Problem for CoordinatedAttack {
     const NAME: &'static str = "coordinated-attack";
+    const STANDARD: bool = true;
+    const WATCHES_CRASHES: bool = false;
     type Input = Value;
     type Output = Value;
     type Ledger = Border;

@@ -111,10 +111,10 @@ impl Opinions {
 
 impl Problem for FailureDetection {
     const NAME: &'static str = "failure-detection";
+    const STANDARD: bool = true;
     type Input = Value;
     type Output = Opinion;
     type Ledger = Opinions;
-    const WATCHES_CRASHES: bool = true;
 
     fn requirements() -> &'static [Requirement<Self>] {
         REQUIREMENTS
@@ -134,7 +134,7 @@ const REQUIREMENTS: &[Requirement<FailureDetection>] = &[
         aliases: &["completeness"],
         text: "in the end every process that crashed for ever is suspected by every correct one",
         source: "Chandra, Toueg 1996, 2.2",
-        class: Class::Liveness,
+        class: Class::Persistence,
         judge: Judge::Plain(crashes_are_noticed),
     },
     Requirement {
@@ -150,7 +150,7 @@ const REQUIREMENTS: &[Requirement<FailureDetection>] = &[
         aliases: &["eventual-strong-accuracy"],
         text: "in the second half of the time since the last failure and the last broken bound, no correct process suspects a correct one",
         source: "Chandra, Toueg 1996, 2.2: after some time; a run must say after which",
-        class: Class::Liveness,
+        class: Class::Persistence,
         judge: Judge::Plain(mistakes_end),
     },
     Requirement {

@@ -48,10 +48,10 @@ impl Ledger<LeaderElection> for Followed {
 
 impl Problem for LeaderElection {
     const NAME: &'static str = "leader-election";
+    const STANDARD: bool = true;
     type Input = Value;
     type Output = Process;
     type Ledger = Followed;
-    const WATCHES_CRASHES: bool = true;
 
     fn requirements() -> &'static [Requirement<Self>] {
         REQUIREMENTS
@@ -67,7 +67,7 @@ const REQUIREMENTS: &[Requirement<LeaderElection>] = &[Requirement {
     aliases: &["omega"],
     text: "in the end all correct processes follow the same correct process",
     source: "Chandra, Hadzilacos, Toueg 1996, on the detector Omega",
-    class: Class::Liveness,
+    class: Class::Persistence,
     judge: Judge::Plain(one_is_followed),
 }];
 

@@ -16,6 +16,8 @@ type Border = OneShot<Value, Value>;
 
 impl Problem for Generals {
     const NAME: &'static str = "generals";
+    const STANDARD: bool = true;
+    const WATCHES_CRASHES: bool = false;
     type Input = Value;
     type Output = Value;
     type Ledger = Border;

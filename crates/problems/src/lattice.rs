@@ -65,6 +65,8 @@ impl Sets {
 
 impl Problem for LatticeAgreement {
     const NAME: &'static str = "lattice-agreement";
+    const STANDARD: bool = true;
+    const WATCHES_CRASHES: bool = false;
     type Input = Value;
     type Output = BTreeSet<Value>;
     type Ledger = Sets;

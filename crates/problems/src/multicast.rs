@@ -141,6 +141,8 @@ impl Histories {
 
 impl Problem for Multicast {
     const NAME: &'static str = "multicast";
+    const STANDARD: bool = true;
+    const WATCHES_CRASHES: bool = false;
     type Input = Value;
     type Output = Delivery;
     type Ledger = Histories;

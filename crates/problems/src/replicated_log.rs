@@ -245,10 +245,10 @@ impl<C: Payload> Renamed for Applied<C> {
 
 impl<C: Payload> Problem for ReplicatedLog<C> {
     const NAME: &'static str = "replicated-log";
+    const STANDARD: bool = true;
     type Input = Call<C>;
     type Output = Applied<C>;
     type Ledger = LogLedger<C>;
-    const WATCHES_CRASHES: bool = true;
 
     fn requirements() -> &'static [Requirement<Self>] {
         Self::REQUIREMENTS

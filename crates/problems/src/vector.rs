@@ -17,6 +17,8 @@ type Border = OneShot<Value, Vec<Value>>;
 
 impl Problem for InteractiveConsistency {
     const NAME: &'static str = "interactive-consistency";
+    const STANDARD: bool = true;
+    const WATCHES_CRASHES: bool = false;
     type Input = Value;
     type Output = Vec<Value>;
     type Ledger = Border;

@@ -122,6 +122,12 @@ fn card<L: Listed, P: Problem>(in_rounds: bool, signed: bool) -> Card {
         text: one.text,
         source: one.source,
     });
+    let main_name = |claim: Claim| {
+        let all = || P::requirements().iter();
+        let exact = all().find(|one| one.name == claim.requirement);
+        let meant = exact.or_else(|| all().find(|one| one.aliases.contains(&claim.requirement)));
+        Claim { requirement: meant.map_or(claim.requirement, |one| one.name), ..claim }
+    };
     Card {
         name: L::NAME,
         aliases: L::ALIASES,
@@ -151,7 +157,7 @@ fn card<L: Listed, P: Problem>(in_rounds: bool, signed: bool) -> Card {
         example: L::EXAMPLE,
         fields: L::FIELDS,
         rules: L::rules(),
-        claims: L::claims(),
+        claims: L::claims().into_iter().map(main_name).collect(),
         pieces: pieces::<L>(),
     }
 }

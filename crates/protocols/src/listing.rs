@@ -121,7 +121,8 @@ pub trait Listed {
     /// The fields of a state that say most of it, in the order of a table; none if all do.
     const FIELDS: &'static [&'static str] = &[];
 
-    /// The requirements that it meets in the model that it is built for.
+    /// The requirements that it meets in the model that it is built for, by name or alias. A name
+    /// that the problem does not have is an error.
     const PROMISES: &'static [&'static str] = &[];
 
     /// The rules, those of its parts included, in the order in which views count them.
@@ -180,10 +181,10 @@ pub trait Hosted: Listed + Deceit {
     ) -> Vec<Request<InputOf<Self>>>;
 
     /// The time after the last fault by which every promise is kept, in ticks: 1,000 are a
-    /// millisecond. The default is a second.
+    /// millisecond. By default a run is given up after a second, but not before 5,000 events.
     fn calm_ticks(group: Group, config: &Self::Config) -> u64 {
         let _ = (group, config);
-        1_000_000
+        Setup::CALM_TICKS
     }
 
     /// The exact cost of a run without failures and with all delays equal; `None` if there is no
@@ -219,7 +220,7 @@ pub trait Hosted: Listed + Deceit {
     }
 
     /// True if what is promised holds only for processes that are all asked at the start of a run,
-    /// as in the synchronous model. Otherwise a sweep asks some of them later.
+    /// as in the synchronous model. Otherwise a request can come at any time, also after messages.
     fn begins_together(config: &Self::Config) -> bool {
         Self::TIMING == Timing::Synchronous || Self::round_ticks(config).is_some()
     }
@@ -227,7 +228,8 @@ pub trait Hosted: Listed + Deceit {
     /// The requirements that a search may check for one sender at a time (decision 0040).
     ///
     /// Name them only if senders are independent: each step reads and changes what belongs to one
-    /// sender's requests, and sends only messages about these.
+    /// sender's requests, and sends only messages about these. For a protocol of your own, a small
+    /// question is searched without this, and the verdict on a large one says that it was assumed.
     fn per_sender(config: &Self::Config) -> &'static [&'static str] {
         let _ = config;
         &[]

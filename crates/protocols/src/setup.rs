@@ -27,6 +27,9 @@ impl Setup<'_> {
     /// The bound on the delay of a message unless the user says otherwise: 10 ms of 1,000 ticks.
     pub const DELAY_TICKS: u64 = 10_000;
 
+    /// The time that a protocol is given after the last fault if it names none: a second, in ticks.
+    pub const CALM_TICKS: u64 = 1_000_000;
+
     /// A setup with nothing set: p0 plays the special part.
     pub const fn of(group: Group, domain: Domain) -> Self {
         Self {

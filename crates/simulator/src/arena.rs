@@ -1,6 +1,10 @@
 //! What a run is made of besides its plan.
 
-use quorate_kernel::{Flaw, Group, InputOf, Protocol};
+use std::time::Instant;
+
+use quorate_kernel::{Flaw, Group, InputOf, Protocol, Requirement};
+
+use crate::bounds::Bounds;
 
 /// What a run is made of besides its plan.
 #[derive(Debug)]
@@ -19,6 +23,12 @@ pub struct Arena<'a, P: Protocol> {
     pub events_max: u64,
     /// What is wrong with the protocol on purpose.
     pub flaw: Flaw,
+    /// What must hold. Those that are not standard are judged after every step.
+    pub requirements: &'a [Requirement<P::Problem>],
+    /// The time at which a long run is cut off.
+    pub until: Option<Instant>,
+    /// The run is cut off after the first event that exceeds one of these.
+    pub bounds: Option<Bounds>,
 }
 
 impl<P: Protocol> Clone for Arena<'_, P> {

@@ -1,6 +1,7 @@
 //! A protocol set up for a group, as something that makes runs and is judged by requirements.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use quorate_kernel::any::{AnyConfig, AnyMessage, AnyProblem, AnyProtocol};
 use quorate_kernel::{
@@ -8,6 +9,7 @@ use quorate_kernel::{
 };
 
 use crate::arena::Arena;
+use crate::bounds::Bounds;
 use crate::outcome::Ran;
 use crate::pending::{Pending, pending};
 use crate::plan::link_model::{Fate, LinkModel};
@@ -103,9 +105,40 @@ impl<P: Deceit, D: Workload<P>> Instance<P, D> {
         made.map(|((at, process, _), number)| Asked { number, at, process }).collect()
     }
 
+    /// Makes a run of at most `events_max` events, as far as it keeps within the bounds of a search.
+    ///
+    /// Returns it with a plan that ends there, or `None` if it exceeds a bound at time 0. A run that
+    /// does not end by itself is a prefix: being given up proves nothing of liveness.
+    pub fn run_within(
+        &self,
+        mut plan: Plan,
+        bounds: Bounds,
+        events_max: u64,
+    ) -> Option<(Plan, Ran<P>)> {
+        // The run is never given up, since that happens only from `owed_by` on.
+        plan.over_at = plan.over_at.min(plan.owed_by(self.swarm.calm_ticks).saturating_sub(1));
+        loop {
+            let made = |arena: Arena<'_, P>| {
+                run(Arena { events_max, bounds: Some(bounds), ..arena }, &plan, None)
+            };
+            let ran = self.with_arena(&plan, made);
+            if !ran.outcome.exceeded && !ran.outcome.cut {
+                return Some((plan, ran));
+            }
+            plan.over_at = ran.outcome.end.over_at.checked_sub(1)?;
+        }
+    }
+
     /// A run with what it broke.
     pub fn judged(&self, ran: &Ran<P>) -> Judged {
-        let breaches = self.breaches(ran, &ran.outcome.end);
+        let mut breaches = self.breaches(ran, &ran.outcome.end);
+        for monitor in &ran.monitors {
+            let known = breaches.iter().position(|(place, _)| *place == monitor.place);
+            let at_end = known.map(|at| breaches.remove(at).1);
+            let breach = monitor.breach(self.requirements[monitor.place].class, at_end, ran.suffix);
+            breaches.extend(breach.map(|breach| (monitor.place, breach)));
+            breaches.sort_by_key(|(place, _)| *place);
+        }
         let mut open = Vec::new();
         if !ran.outcome.end.settled {
             open = self.breaches(ran, &End { settled: true, ..ran.outcome.end.clone() });
@@ -120,7 +153,7 @@ impl<P: Deceit, D: Workload<P>> Instance<P, D> {
         all.filter_map(|(place, breach)| Some((place, breach?))).collect()
     }
 
-    fn with_arena<T>(&self, plan: &Plan, run: impl FnOnce(Arena<'_, P>) -> T) -> T {
+    pub(crate) fn with_arena<T>(&self, plan: &Plan, run: impl FnOnce(Arena<'_, P>) -> T) -> T {
         let made = self.asks(&plan.inputs, &plan.twins);
         let inputs: Vec<InputOf<P>> = made.into_iter().map(|(_, _, input)| input).collect();
         run(Arena {
@@ -130,6 +163,9 @@ impl<P: Deceit, D: Workload<P>> Instance<P, D> {
             calm_ticks: self.swarm.calm_ticks,
             deadline_ticks: self.deadline_ticks,
             events_max: EVENTS_MAX,
+            requirements: &self.requirements,
+            until: None,
+            bounds: None,
             flaw: self.flaw,
         })
     }
@@ -228,8 +264,12 @@ impl<P: Deceit, D: Workload<P>> Runner for Instance<P, D> {
     }
 
     fn run(&self, plan: &Plan, events_max: u64) -> Judged {
-        let ran = self.with_arena(plan, |arena| run(Arena { events_max, ..arena }, plan, None));
-        self.judged(&ran)
+        self.run_until(plan, events_max, None)
+    }
+
+    fn run_until(&self, plan: &Plan, events_max: u64, until: Option<Instant>) -> Judged {
+        let made = |arena: Arena<'_, P>| run(Arena { events_max, until, ..arena }, plan, None);
+        self.judged(&self.with_arena(plan, made))
     }
 
     fn fingerprinted(&self, plan: &Plan) -> Judged {

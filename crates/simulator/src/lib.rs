@@ -5,8 +5,11 @@
 //! its events, and a plan can be made simpler one fault at a time without changing the rest.
 
 mod arena;
+mod bounds;
 mod instance;
+mod lies;
 mod minimise;
+mod monitor;
 mod outcome;
 mod pending;
 mod plan;
@@ -21,7 +24,9 @@ mod words;
 mod workers;
 
 pub use arena::Arena;
+pub use bounds::Bounds;
 pub use instance::{AnyInstance, Instance, Typed, Workload};
+pub use lies::add_lies;
 pub use minimise::Minimiser;
 pub use outcome::{Outcome, Ran};
 pub use pending::{Next, Pending, pending};

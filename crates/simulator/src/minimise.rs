@@ -10,6 +10,7 @@ use quorate_world::{CutShort, FaultEvent, Manner};
 use crate::plan::link_model::{Fate, LinkModel};
 use crate::plan::{Letter, Plan};
 use crate::run::{Judged, Runner};
+use crate::simulation::EVENTS_MAX;
 
 /// How much longer than the run to begin with a simpler one may be: so many times, and so many
 /// events more. What goes on for longer is no simpler to read, and takes the time of many others.
@@ -18,6 +19,8 @@ const LONGER: (u64, u64) = (4, 10_000);
 /// A failing plan on its way to the simplest.
 pub struct Minimiser<'a> {
     runner: &'a dyn Runner,
+    /// Tells whether a simpler plan is still one of the model.
+    admits: &'a dyn Fn(&Plan) -> bool,
     /// The place of the requirement that must stay broken.
     requirement: usize,
     class: Class,
@@ -43,15 +46,22 @@ impl<'a> Minimiser<'a> {
         (requirement, class): (usize, Class),
         events_max: u64,
     ) -> Self {
-        let (longest, failing_max) = (u64::MAX, usize::MAX);
+        let (longest, failing_max) = (EVENTS_MAX, usize::MAX);
         let (tried, events) = (0, 0);
-        Self { runner, requirement, class, events_max, failing_max, longest, tried, events }
+        let admits = &|_: &Plan| true;
+        Self { runner, admits, requirement, class, events_max, failing_max, longest, tried, events }
+    }
+
+    /// The same, which keeps a simpler plan only if `admits` says that its run is in the model.
+    #[must_use]
+    pub fn within(self, admits: &'a dyn Fn(&Plan) -> bool) -> Self {
+        Self { admits, ..self }
     }
 
     /// True if a plan's run breaks the requirement.
     fn breaks(&mut self, plan: &Plan) -> bool {
         let judged = self.made(plan);
-        judged.breaches.iter().any(|(place, _)| *place == self.requirement)
+        judged.breaches.iter().any(|(place, _)| *place == self.requirement) && (self.admits)(plan)
     }
 
     fn made(&mut self, plan: &Plan) -> Judged {
@@ -78,7 +88,7 @@ impl<'a> Minimiser<'a> {
             self.drop_from(&mut best, |plan| &mut plan.traitors);
             self.drop_from(&mut best, |plan| &mut plan.omitting);
             // What is owed is owed to those who asked: a run in which nobody asks shows nothing.
-            if self.class != Class::Liveness {
+            if !self.class.is_liveness() {
                 self.drop_from(&mut best, |plan| &mut plan.requests);
             }
             self.plain_crashes(&mut best);
@@ -130,7 +140,7 @@ impl<'a> Minimiser<'a> {
     /// Ends the run at the moment of the violation. What is owed can be broken by an end alone, so
     /// that such a run keeps its end.
     fn end_early(&mut self, best: &mut Plan) {
-        if self.class == Class::Liveness {
+        if self.class.is_liveness() {
             return;
         }
         let (mut too_early, mut end) = (0, best.over_at);
@@ -240,7 +250,7 @@ impl<'a> Minimiser<'a> {
     /// Lots fall on the first option. Not where something is owed: it comes with a chance of one,
     /// and coins that never turn can keep it away for ever.
     fn drop_lots(&mut self, best: &mut Plan) {
-        if best.plain_lots || self.class == Class::Liveness {
+        if best.plain_lots || self.class.is_liveness() {
             return;
         }
         let mut candidate = best.clone();

@@ -3,6 +3,8 @@
 use quorate_kernel::{Deceit, End, Group, Problem, Process, ProcessSet};
 use quorate_trace::Event;
 
+use crate::monitor::{Monitor, Suffix};
+
 /// What came of a run, but for its ledger and its record.
 #[derive(Clone, Debug)]
 pub struct Outcome {
@@ -10,6 +12,10 @@ pub struct Outcome {
     pub end: End,
     /// True if it ended because nothing was left to happen, or all that was owed had come.
     pub quiet: bool,
+    /// True if it was cut off by a limit on events, time or memory.
+    pub cut: bool,
+    /// True if its last event exceeded the bounds of its arena.
+    pub exceeded: bool,
     /// The number of messages that went between different processes.
     pub messages: u64,
     /// The number of bits that these took; counted only if a record was kept.
@@ -58,6 +64,8 @@ impl Outcome {
                 lost: 0,
             },
             quiet: false,
+            cut: false,
+            exceeded: false,
             messages: 0,
             bits: 0,
             lost: 0,
@@ -103,6 +111,9 @@ pub struct Ran<P: Deceit> {
     pub ledger: <P::Problem as Problem>::Ledger,
     /// The events, if a record was asked for and the run was short enough.
     pub events: Option<Vec<Event>>,
+    pub(crate) monitors: Vec<Monitor>,
+    /// The part that stands for an infinite run, if there is one.
+    pub(crate) suffix: Option<Suffix>,
 }
 
 /// The moments of a run before something was handed out, and what was.

@@ -34,6 +34,15 @@ pub fn pending<P: Deceit>(arena: Arena<'_, P>, plan: &Plan) -> Vec<Pending<P>> {
     simulation.timers_set = Some(Vec::new());
     simulation.run();
     let mut all = Vec::new();
+    for held in std::mem::take(&mut simulation.held) {
+        let (Due::Message { letter: Letter { to: who, .. }, .. } | Due::Timer { who, .. }) = held
+        else {
+            continue;
+        };
+        if simulation.waits(who) {
+            simulation.queue.push(simulation.nodes[who.index()].paused_until, held);
+        }
+    }
     while let Some((due, slot)) = simulation.queue.next() {
         let next = simulation.queue.take(slot).and_then(|next| simulation.pending(next));
         all.extend(next.map(|(since, what)| Pending { due, since, what }));

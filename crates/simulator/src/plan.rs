@@ -6,7 +6,7 @@ mod written;
 
 use std::collections::BTreeMap;
 
-use quorate_kernel::{Faults, Process, ProcessSet, Value};
+use quorate_kernel::{Faults, Process, ProcessSet, Timing, Value};
 use quorate_world::{Conditions, FaultEvent, Manner, Word};
 
 use self::link_model::{Fate, LinkModel, Rate};
@@ -73,6 +73,9 @@ pub struct Plan {
     pub calm_from: u64,
     /// The latest end of the run, in ticks.
     pub over_at: u64,
+    /// The number of events before which a run is not given up, although it is past `over_at`. It
+    /// is for protocols that do not say how long they take, and counts only in a whole run.
+    pub events_min: u64,
     /// The values that the processes are given.
     pub inputs: Vec<Option<Value>>,
     /// What is asked of whom because of these, in order of time.
@@ -91,6 +94,8 @@ pub struct Plan {
     pub faulty: Vec<Process>,
     /// The fates of some messages.
     pub fates: BTreeMap<Letter, Fate>,
+    /// Further arrivals of messages whose fate is [`Fate::Twice`], each after so many ticks.
+    pub repeats: Vec<(Letter, u64)>,
     /// What traitors say instead of some messages.
     pub lies: BTreeMap<Letter, Word>,
     /// How some lots fall: the n-th of a process.
@@ -118,6 +123,8 @@ impl Plan {
             link_model,
             calm_from: 0,
             over_at,
+            events_min: 0,
+            repeats: Vec::new(),
             inputs: Vec::new(),
             requests: Vec::new(),
             fault_events: Vec::new(),
@@ -141,6 +148,16 @@ impl Plan {
         self.requests.sort_by_key(|one| one.at);
     }
 
+    /// The time by which all that is owed has come, if that takes `calm_ticks` after the last
+    /// fault. Without a bound on delays it takes as much longer as messages can.
+    pub(crate) fn owed_by(&self, calm_ticks: u64) -> u64 {
+        let stretch = match self.conditions.timing {
+            Timing::Asynchronous => u64::from(self.link_model.slow_factor.max(1)),
+            _ => 1,
+        };
+        self.calm_from.saturating_add(calm_ticks.saturating_mul(stretch))
+    }
+
     /// The end of the last fault, in ticks; 0 if there is none.
     pub fn troubled_until(&self) -> u64 {
         let over = |(at, fault_event): &(u64, FaultEvent)| {
@@ -152,6 +169,7 @@ impl Plan {
     /// The same requests in a run in which nothing goes wrong.
     pub fn without_faults(&self) -> Self {
         let mut plan = Self::calm(self.seed, self.conditions.clone(), self.over_at);
+        plan.events_min = self.events_min;
         plan.inputs.clone_from(&self.inputs);
         plan.requests.clone_from(&self.requests);
         plan

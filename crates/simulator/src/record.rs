@@ -186,7 +186,8 @@ impl Recorder {
     /// What the step handed out.
     pub fn output<P: Protocol>(&mut self, at: u64, who: Process, output: &OutputOf<P>) {
         let value = P::Problem::show(output, &|value| self.names.of(value));
-        let what = if self.decisions { What::Decide { value } } else { What::Output { value } };
+        let is_decision = self.decisions && !P::Problem::is_panic(output);
+        let what = if is_decision { What::Decide { value } } else { What::Output { value } };
         self.push(at, who, what);
     }
 

@@ -1,6 +1,7 @@
 //! Making a run.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use quorate_kernel::{Breach, Deceit, Requirement};
 use quorate_world::{outputs_to_try, tested};
@@ -12,6 +13,9 @@ use crate::plan::{Letter, Plan};
 use crate::record::Recorder;
 use crate::simulation::Simulation;
 use crate::words::Offered;
+
+/// The number of events of a run that are looked at to see what it tests.
+const TESTED_EVENTS: u64 = 100_000;
 
 /// Makes one run.
 pub fn run<P: Deceit>(arena: Arena<'_, P>, plan: &Plan, recorder: Option<Recorder>) -> Ran<P> {
@@ -59,6 +63,7 @@ pub(crate) fn tested_in<P: Deceit>(
     requirements: &[Requirement<P::Problem>],
     asked: u64,
 ) -> u64 {
+    let arena = Arena { events_max: TESTED_EVENTS, ..arena };
     let mut simulation = Simulation::new(arena, plan, None, false);
     simulation.moments = Some(Moments::default());
     simulation.run();
@@ -92,6 +97,12 @@ pub trait Runner: Sync {
 
     /// Makes a run of so many events at most: cut off, it is judged as far as it went.
     fn run(&self, plan: &Plan, events_max: u64) -> Judged;
+
+    /// The same, which is also cut off at a time of the real clock.
+    fn run_until(&self, plan: &Plan, events_max: u64, until: Option<Instant>) -> Judged {
+        let _ = until;
+        self.run(plan, events_max)
+    }
 
     /// Makes a run with its fingerprint.
     fn fingerprinted(&self, plan: &Plan) -> Judged;

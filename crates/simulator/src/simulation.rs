@@ -6,13 +6,16 @@ mod digest;
 mod faults;
 mod lots;
 mod network;
+mod observer;
 mod queue;
 mod timers;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Instant;
 
 use quorate_kernel::{
-    Deceit, Effects, Ledger, Links, Margin, Problem, Process, ProcessSet, Protocol, Released, Seen,
+    Deceit, Effects, Ledger, Links, Margin, OWN_MESSAGES_MAX, Problem, Process, ProcessSet,
+    Protocol, Released, Seen,
 };
 use quorate_world::{CutShort, Host, Occurrence, Stage};
 
@@ -20,9 +23,11 @@ use self::circle::Image;
 use self::digest::Digest;
 use self::lots::Lots;
 use self::network::Network;
-use self::queue::{Queue, Slot};
+use self::queue::Queue;
 use self::timers::Setting;
 use crate::arena::Arena;
+use crate::bounds::Used;
+use crate::monitor::{Monitor, Suffix};
 use crate::outcome::{Moments, Outcome, Ran};
 use crate::plan::link_model::{Draws, Fate, Purpose, draw};
 use crate::plan::{Letter, Plan};
@@ -31,6 +36,9 @@ use crate::words::Offered;
 
 /// The number of events that a run has at most where nothing else is said.
 pub const EVENTS_MAX: u64 = 20_000_000;
+
+/// The number of events between two looks at the clock and at the size of the queue.
+const LOOK: u64 = 1 << 10;
 
 /// Something that is due.
 pub(crate) enum Due<P: Protocol> {
@@ -42,12 +50,8 @@ pub(crate) enum Due<P: Protocol> {
         again: bool,
         message: P::Message,
     },
-    /// A message to oneself: it takes no time, and is never lost.
-    Own {
-        who: Process,
-        life: u32,
-        message: P::Message,
-    },
+    /// A pause, a cut or an outage may be over: what was held back can go on.
+    Resume,
     Timer {
         who: Process,
         timer: P::Timer,
@@ -74,8 +78,10 @@ pub(crate) struct Node<P: Protocol> {
     pub(crate) settings: u32,
     /// A crash that waits for its step, and how many records are forgotten with it.
     pub(crate) armed: Option<(CutShort, u32)>,
-    /// The requests that came while it was down, or were lost with a step.
-    pub(crate) waiting: Vec<u32>,
+    /// The requests that are due and not done, in order, by their places in the plan.
+    pub(crate) waiting: VecDeque<u32>,
+    /// False while its boot is still to come in this instant.
+    pub(crate) has_booted: bool,
     /// The place of the rule that fired last, for the coverage.
     pub(crate) phase: u8,
 }
@@ -97,8 +103,19 @@ pub(crate) struct Simulation<'a, P: Deceit> {
     pub(crate) complete_at: Option<u64>,
     /// What traitors were sent, kept for signed protocols only.
     pub(crate) seen: Vec<P::Message>,
-    /// What waits for a cut to be healed, where links promise to be reliable.
+    /// What waits for a pause to end, or on reliable links for a cut to heal; the oldest first.
     pub(crate) held: Vec<Due<P>>,
+    /// The messages that the process of the current step has sent to itself.
+    pub(crate) own: VecDeque<P::Message>,
+    /// The number of further ones that it may handle within this step.
+    own_left: usize,
+    used: Used,
+    monitors: Vec<Monitor>,
+    /// True if the monitors have not judged the run since the ledger last saw something.
+    is_unjudged: bool,
+    suffix: Option<Suffix>,
+    /// Every message that was sent to another process, if that is to be known.
+    pub(crate) sent: Option<BTreeSet<P::Message>>,
     pub(crate) traitors: ProcessSet,
     pub(crate) flips: Vec<faults::PendingFlip>,
     pub(crate) outcome: Outcome,
@@ -138,7 +155,8 @@ impl<'a, P: Deceit> Simulation<'a, P> {
             lots: 0,
             settings: 0,
             armed: None,
-            waiting: Vec::new(),
+            waiting: VecDeque::new(),
+            has_booted: false,
             phase: u8::MAX,
         };
         let mut queue = Queue::new(plan.conditions.delay_ticks);
@@ -166,6 +184,13 @@ impl<'a, P: Deceit> Simulation<'a, P> {
             complete_at: None,
             seen: Vec::new(),
             held: Vec::new(),
+            own: VecDeque::new(),
+            own_left: 0,
+            used: Used::default(),
+            monitors: observer::monitors(&arena, plan),
+            is_unjudged: false,
+            suffix: None,
+            sent: None,
             traitors: plan.liars(),
             flips: faults::PendingFlip::at_start(plan),
             outcome: Outcome::new(arena.group),
@@ -182,15 +207,26 @@ impl<'a, P: Deceit> Simulation<'a, P> {
 
     /// Runs to the end.
     pub(crate) fn run(&mut self) {
-        let mut effects = Effects::default();
+        let (mut effects, plan) = (Effects::default(), self.plan);
+        self.is_unjudged = !self.monitors.is_empty();
         for who in 0..self.nodes.len() {
             self.step(Process(who as u16), Occurrence::Boot, &mut effects);
         }
-        let linger = 4 * self.plan.conditions.delay_ticks;
-        let mut quiet = true;
+        let linger = 4 * plan.conditions.delay_ticks;
+        let is_whole = plan.over_at >= plan.owed_by(self.arena.calm_ticks);
+        let events_min = if is_whole { plan.events_min } else { 0 };
+        let (mut quiet, mut cut, mut next_look) = (true, false, 0);
         while let Some((at, slot)) = self.queue.next() {
-            if at > self.plan.over_at || self.outcome.events >= self.arena.events_max {
-                self.now = at.min(self.plan.over_at);
+            let is_over = at > plan.over_at && self.outcome.events >= events_min;
+            if self.outcome.events >= next_look {
+                cut = self.meets_limit();
+                let step = if self.arena.bounds.is_some() { 0 } else { LOOK };
+                next_look = self.arena.events_max.min(self.outcome.events + step);
+            }
+            if is_over || cut {
+                if !cut {
+                    self.now = self.now.max(plan.over_at);
+                }
                 self.queue.put_back();
                 quiet = false;
                 break;
@@ -200,53 +236,87 @@ impl<'a, P: Deceit> Simulation<'a, P> {
             }
             self.now = at;
             self.outcome.events += 1;
-            self.happen(at, slot, &mut effects);
+            if let Some(due) = self.queue.take(slot) {
+                self.happen(due, &mut effects);
+            }
         }
-        self.finish(quiet);
+        self.outcome.exceeded = self.exceeds_bounds();
+        self.finish(quiet, cut);
+    }
+
+    /// True if the run must be cut off: by its events, the time, the memory, or its bounds.
+    #[cold]
+    fn meets_limit(&self) -> bool {
+        // An all-to-all exchange for each sender has n^3 messages in flight.
+        let pending_max = (2 * self.nodes.len().saturating_pow(3)).clamp(1 << 18, 1 << 23);
+        let looks = self.outcome.events >= LOOK;
+        self.outcome.events >= self.arena.events_max
+            || self.queue.len() + self.held.len() > pending_max
+            || self.exceeds_bounds()
+            || self.arena.until.is_some_and(|until| looks && Instant::now() >= until)
+    }
+
+    fn exceeds_bounds(&self) -> bool {
+        let Outcome { crashes, restarts, .. } = self.outcome;
+        self.arena.bounds.is_some_and(|bounds| bounds.are_exceeded(self.used, crashes, restarts))
     }
 
     /// The run, once it is over.
     pub(crate) fn over(self) -> Ran<P> {
         let events = self.recorder.and_then(Recorder::into_events);
-        Ran { outcome: self.outcome, ledger: self.ledger, events }
+        let (monitors, suffix) = (self.monitors, self.suffix);
+        Ran { outcome: self.outcome, ledger: self.ledger, events, monitors, suffix }
     }
 
-    #[inline]
-    fn happen(&mut self, at: u64, slot: Slot, effects: &mut Effects<P>) {
-        match self.queue.take(slot) {
-            None => {}
-            Some(Due::Message { letter, sent_at, life, event, again, message }) => {
-                if self.waits(letter.to) {
-                    let until = self.nodes[letter.to.index()].paused_until;
-                    let due = Due::Message { letter, sent_at, life, event, again, message };
-                    return self.queue.push(until, due);
-                }
-                if self.network.is_cut(letter.from, letter.to) && self.holds() {
+    #[inline(always)]
+    fn happen(&mut self, due: Due<P>, effects: &mut Effects<P>) {
+        match due {
+            Due::Message { letter, sent_at, life, event, again, message } => {
+                if self.is_held_back(letter) {
                     let due = Due::Message { letter, sent_at, life, event, again, message };
                     return self.held.push(due);
                 }
                 self.arrive((letter, sent_at, life), (event, again), message, effects);
             }
-            Some(Due::Own { who, life, message }) => {
-                if self.waits(who) {
-                    let until = self.nodes[who.index()].paused_until;
-                    return self.queue.push(until, Due::Own { who, life, message });
-                }
-                let node = &self.nodes[who.index()];
-                if node.life == life && node.host.is_up() {
-                    self.step(who, Occurrence::Message(self.named(who), message), effects);
-                }
+            Due::Resume => self.resume(effects),
+            Due::Timer { who, timer, setting } => self.timer(setting, who, timer, effects),
+            Due::Request(number) => {
+                let who = self.plan.requests[number as usize].process;
+                self.nodes[who.index()].waiting.push_back(number);
+                self.requests(who, effects);
             }
-            Some(Due::Timer { who, timer, setting }) => {
-                self.timer((at, setting), who, timer, effects)
-            }
-            Some(Due::Request(number)) => self.request(number, effects),
-            Some(Due::FaultEvent(number)) => self.fault_event(number, effects),
-            Some(Due::Circle) => self.image = Some(self.image_now()),
+            Due::FaultEvent(number) => self.fault_event(number, effects),
+            Due::Circle => self.image = Some(self.image_now()),
         }
     }
 
-    #[inline]
+    /// True if a message has to wait: for a pause or a cut to end, or behind one that waits.
+    #[inline(always)]
+    fn is_held_back(&self, Letter { from, to, .. }: Letter) -> bool {
+        let is_ahead = |due: &Due<P>| matches!(due, Due::Message { letter, .. } if (letter.from, letter.to) == (from, to));
+        self.waits(to)
+            || self.network.is_cut(from, to) && self.holds()
+            || self.plan.conditions.fifo && self.held.iter().any(is_ahead)
+    }
+
+    /// Lets what was held back go on, in the order in which it came.
+    #[cold]
+    fn resume(&mut self, effects: &mut Effects<P>) {
+        for who in 0..self.nodes.len() {
+            self.requests(Process(who as u16), effects);
+        }
+        for due in std::mem::take(&mut self.held) {
+            self.happen(due, effects);
+        }
+    }
+
+    /// Resumes after the other faults of this instant, if anything waits.
+    pub(crate) fn resume_soon(&mut self) {
+        if !self.held.is_empty() || self.nodes.iter().any(|node| !node.waiting.is_empty()) {
+            self.queue.push(self.now, Due::Resume);
+        }
+    }
+
     fn arrive(
         &mut self,
         (letter, sent_at, life): (Letter, u64, u32),
@@ -259,11 +329,19 @@ impl<'a, P: Deceit> Simulation<'a, P> {
             if let Some(fates) = self.fates.as_mut().filter(|_| cause == "link") {
                 fates.insert(letter, Fate::Lost);
             }
+            if cause == "link" {
+                self.network.break_off(from, to);
+            }
             self.outcome.lost += 1;
             if let Some(recorder) = &mut self.recorder {
                 recorder.lost(self.now, to, from, event, cause);
             }
             return;
+        }
+        if self.arena.bounds.is_some() {
+            self.used.repeats |= again;
+            self.used.lies +=
+                u32::from(self.traitors.contains(from) && !self.traitors.contains(to));
         }
         if let Some(recorder) = &mut self.recorder {
             recorder.received(self.now, to, from, event, again);
@@ -287,71 +365,76 @@ impl<'a, P: Deceit> Simulation<'a, P> {
         let gone = self.nodes[letter.from.index()].life != life;
         if gone && plan.conditions.links != Links::Strong && !plan.fates.contains_key(&letter) {
             let drawn = draw(plan.seed, Purpose::Orphan, letter.occasion());
-            return plan.link_model.orphaned(drawn).then_some("link");
+            // A FIFO link loses a suffix. With restarts it can lose any message of a crashed sender.
+            let follows = !plan.conditions.restarts && self.network.is_broken_off(letter);
+            return (follows || plan.link_model.orphaned(drawn)).then_some("link");
         }
         None
     }
 
-    fn timer(
-        &mut self,
-        (at, setting): (u64, u64),
-        who: Process,
-        timer: P::Timer,
-        effects: &mut Effects<P>,
-    ) {
+    fn timer(&mut self, setting: u64, who: Process, timer: P::Timer, effects: &mut Effects<P>) {
         let node = &mut self.nodes[who.index()];
         let Some(place) = node.timers.iter().position(|(_, _, set)| *set == setting) else {
             return;
         };
-        if node.paused_until > at {
-            return self.queue.push(node.paused_until, Due::Timer { who, timer, setting });
+        if node.paused_until > self.now {
+            return self.held.push(Due::Timer { who, timer, setting });
         }
         node.timers.swap_remove(place);
+        self.used.timeouts += u32::from(!self.traitors.contains(who));
         if let Some(recorder) = &mut self.recorder {
-            recorder.timer(at, who, &timer);
+            recorder.timer(self.now, who, &timer);
         }
         self.step(who, Occurrence::Timer(timer), effects);
     }
 
-    fn request(&mut self, number: u32, effects: &mut Effects<P>) {
-        let asked = self.plan.requests[number as usize];
-        let Some(input) = self.arena.inputs.get(asked.number as usize) else { return };
-        let node = &mut self.nodes[asked.process.index()];
-        if !node.host.is_up() {
-            return node.waiting.push(number);
-        }
-        if node.paused_until > self.now {
-            return self.queue.push(node.paused_until, Due::Request(number));
-        }
-        if !self.is_copy(asked.process) {
-            let seen: Seen<'_, P::Problem> = Seen::Input(input);
-            self.ledger.observe(asked.process, self.now, seen);
-        }
-        if let Some(recorder) = &mut self.recorder {
-            recorder.request::<P>(self.now, asked.process, asked.number, input);
-        }
-        let input = input.clone();
-        let life = self.nodes[asked.process.index()].life;
-        self.step(asked.process, Occurrence::Input(input), effects);
-        let node = &mut self.nodes[asked.process.index()];
-        if node.life != life {
-            // The step was cut short: whoever asked gets no answer and asks again.
-            node.waiting.push(number);
+    /// Makes the requests that are due at a process, in order, as long as it can take them.
+    fn requests(&mut self, who: Process, effects: &mut Effects<P>) {
+        while self.nodes[who.index()].host.is_up()
+            && !self.waits(who)
+            && let Some(&place) = self.nodes[who.index()].waiting.front()
+        {
+            let number = self.plan.requests[place as usize].number;
+            if let Some(input) = self.arena.inputs.get(number as usize) {
+                if !self.is_copy(who) {
+                    self.observe(who, |ledger, now| ledger.observe(who, now, Seen::Input(input)));
+                }
+                if let Some(recorder) = &mut self.recorder {
+                    recorder.request::<P>(self.now, who, number, input);
+                }
+                self.step(who, Occurrence::Input(input.clone()), effects);
+            }
+            // After a crash within the step, the client has no answer and asks again.
+            let node = &mut self.nodes[who.index()];
+            if node.host.is_up() {
+                node.waiting.pop_front();
+            }
         }
     }
 
+    /// One step: the handler of an event, and those of the messages to itself that follow.
     #[inline]
     pub(crate) fn step(
         &mut self,
         who: Process,
-        occurrence: Occurrence<P>,
+        mut occurrence: Occurrence<P>,
         effects: &mut Effects<P>,
     ) {
-        let at = who.index();
-        if self.nodes[at].armed.is_some() {
-            return self.last_step(who, occurrence, effects);
+        self.own_left = OWN_MESSAGES_MAX;
+        loop {
+            match self.nodes[who.index()].armed {
+                Some(_) => self.last_step(who, occurrence, effects),
+                None => self.run_step(who, occurrence, effects, None),
+            }
+            let Some(message) = self.own.pop_front() else { break };
+            self.outcome.events += 1;
+            occurrence = Occurrence::Message(self.named(who), message);
         }
-        self.run_step(who, occurrence, effects, None);
+        if self.arena.bounds.is_some() {
+            let round = self.nodes[who.index()].host.state().map_or(0, P::round);
+            self.used.round = self.used.round.max(round);
+        }
+        self.judge_prefix();
     }
 
     /// A step of a process that crashes in its first step that stores or sends anything.
@@ -426,14 +509,16 @@ impl<'a, P: Deceit> Simulation<'a, P> {
         let mut any = false;
         for output in released.outputs() {
             any = true;
-            if !copy {
+            // A traitor's handlers are the engine's way to draw lies, and no part of the model.
+            let is_void = self.traitors.contains(who) && P::Problem::is_panic(&output);
+            if !copy && !is_void {
                 if let Some(moments) = self.moments.as_mut()
                     && moments.ledgers.len() < Moments::<P::Problem>::MAX
                 {
                     moments.ledgers.push(self.ledger.clone());
                     moments.outputs.push(output.clone());
                 }
-                self.ledger.observe(who, self.now, Seen::Output(&output));
+                self.observe(who, |ledger, now| ledger.observe(who, now, Seen::Output(&output)));
                 self.outcome.output(
                     who,
                     self.now,
@@ -465,6 +550,7 @@ impl<'a, P: Deceit> Simulation<'a, P> {
         let stage = Stage { me, group, config, margin: &self.margin };
         let mut oracle = Lots { plan: self.plan, who, next: &mut node.lots, drawn };
         let stored_before = node.host.disk().len();
+        node.has_booted = true;
         let released = node.host.step(&stage, occurrence, effects, &mut oracle, cut);
         let cited = self.margin.take_cited();
         if cited != 0 {
@@ -484,13 +570,16 @@ impl<'a, P: Deceit> Simulation<'a, P> {
 
     #[inline]
     pub(crate) fn send_to(&mut self, from: Process, to: Process, message: P::Message) {
-        if from == to {
-            let life = self.nodes[from.index()].life;
-            return self.queue.push(self.now, Due::Own { who: from, life, message });
+        if from == to && self.own_left > 0 {
+            self.own_left -= 1;
+            return self.own.push_back(message);
         }
         let letter = Letter { from, to, number: self.network.number(from, to) };
         if self.plain {
             return self.carry_plainly(letter, message);
+        }
+        if let Some(sent) = &mut self.sent {
+            sent.insert(message.clone());
         }
         if !self.traitors.is_empty() && self.traitors.contains(from) {
             return self.lie(letter, message);

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::outcome::Outcome;
 use crate::run::Runner;
+use crate::simulation::EVENTS_MAX;
 use crate::spread::Spread;
 use crate::workers::at_once;
 
@@ -136,8 +137,8 @@ pub struct Sweep<'a> {
     pub keep_going: bool,
     /// True to make each run twice and compare.
     pub audited: bool,
-    /// The number of events that a run has at most: what is owed is not judged in one that is cut
-    /// off.
+    /// The number of events that every run may have. A longer one can use what the others of its
+    /// 256 seeds have left over. Liveness is not judged in a run that is cut off.
     pub events_max: u64,
     /// The time at which to stop, after the run under way.
     pub until: Option<Instant>,
@@ -258,7 +259,9 @@ impl Sweep<'_> {
 
     fn chunk(&self, from: u64, to: u64) -> Result<Chunk, String> {
         let mut chunk = Chunk { from, to, tally: Tally::default(), failure: None };
+        let spare = self.events_max.saturating_mul(CHUNK);
         for seed in from..to {
+            let events_max = spare.saturating_sub(chunk.tally.events).min(EVENTS_MAX);
             if self.until.is_some_and(|until| Instant::now() >= until) {
                 chunk.to = seed;
                 break;
@@ -266,7 +269,7 @@ impl Sweep<'_> {
             let plan = self.runner.plan(seed);
             let judged = match self.audited {
                 true => self.runner.audit(&plan)?,
-                false => self.runner.run(&plan, self.events_max),
+                false => self.runner.run_until(&plan, events_max.max(self.events_max), self.until),
             };
             chunk.tally.enter(&judged.outcome);
             for (place, breach) in judged.breaches {

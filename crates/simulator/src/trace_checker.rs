@@ -106,7 +106,8 @@ impl AnyInstance<'_> {
         };
         court.follow()?;
         court.end(trace, self.deadline_ticks.unwrap_or(u64::MAX));
-        Ok(Ran { outcome: court.outcome, ledger: court.ledger, events: None })
+        let (outcome, ledger) = (court.outcome, court.ledger);
+        Ok(Ran { outcome, ledger, events: None, monitors: Vec::new(), suffix: None })
     }
 }
 

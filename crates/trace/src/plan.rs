@@ -11,6 +11,9 @@ use serde::{Deserialize, Serialize};
 pub struct Plan {
     /// The latest end of the run, in ticks.
     pub until: u64,
+    /// The number of events before which the run is not given up, although it is past `until`.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub events_min: u64,
     /// How messages fare where nothing else is said.
     pub weather: Weather,
     /// The values that the processes are given; `None` for one that is given nothing.
@@ -41,6 +44,9 @@ pub struct Plan {
     /// The fates of some messages: the n-th, from 0, from one process to another.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fates: Vec<(u16, u16, u32, Fate)>,
+    /// Further arrivals of messages that arrive twice, each after so many ticks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub repeats: Vec<(u16, u16, u32, u64)>,
     /// What traitors say instead of some messages.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lies: Vec<(u16, u16, u32, Word)>,
@@ -208,6 +214,6 @@ pub enum Upset {
     },
 }
 
-fn is_zero(number: &u32) -> bool {
-    *number == 0
+fn is_zero<T: Default + PartialEq>(number: &T) -> bool {
+    *number == T::default()
 }

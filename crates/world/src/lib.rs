@@ -23,6 +23,7 @@ mod edits;
 mod fault;
 mod host;
 mod protection;
+mod random;
 mod record;
 mod rounded;
 mod run;
@@ -35,10 +36,11 @@ pub use host::{CutShort, Host, Stage};
 pub use protection::{Protection, read_flipped, with_flipped};
 pub use quorate_codes::{Class, Code, Effect, patterns};
 pub use quorate_kernel::engine::Occurrence;
+pub use random::RandomAdversary;
 pub use record::{
     DAMAGE, Names, Recorder, changed_field, computed_by, fields_of, fields_within, flips,
     header_rules,
 };
 pub use rounded::{Arena, Cost, Rounded};
-pub use run::{Finished, Judgement, ending, judge, run, time_to_decide};
-pub use vacuity::{before_decision, outputs_to_try, tested};
+pub use run::{Finished, Judgement, ending, judge, prefix, run, time_to_decide};
+pub use vacuity::{before_decision, exempt, outputs_to_try, tested};

@@ -25,6 +25,26 @@ pub struct Finished<R: Rounds> {
     pub hit: ProcessSet,
     /// What happened, if a record was kept.
     pub events: Vec<Event>,
+    /// The ledger and the end of the prefix up to each round but the last.
+    prefixes: Vec<(<R::Problem as Problem>::Ledger, End)>,
+}
+
+impl<R: Rounds> Finished<R> {
+    /// Judges the run. A requirement that is not standard is judged after each round too.
+    pub fn judge(&self, requirements: &[Requirement<R::Problem>]) -> Vec<Judgement<R::Problem>> {
+        let judged = requirements.iter().map(|one| {
+            let mut prefixes = self.prefixes.iter().filter(|_| !one.is_standard());
+            let early = prefixes.find_map(|(ledger, end)| one.judge(ledger, end).err());
+            let breach = early.or_else(|| one.judge(&self.ledger, &self.end).err());
+            Judgement { requirement: one.clone(), breach }
+        });
+        judged.collect()
+    }
+}
+
+/// The end of the prefix of a run up to a round: what is owed can still come.
+pub fn prefix(end: End, round: u16) -> End {
+    End { settled: false, over_at: round.into(), ..end }
 }
 
 /// Runs a protocol to its last round, under an adversary.
@@ -40,18 +60,23 @@ pub fn run<R: Traitor>(
     recorder: Option<Recorder>,
 ) -> Result<Finished<R>, String> {
     let mut world = Rounded::start(arena, model.clone(), inputs, faulty, recorder)?;
+    let mut prefixes = Vec::new();
     while !world.is_over() {
         let flips = adversary.before(&world);
         let outgoing = world.speak(&flips)?;
         let faults = adversary.faults(&world, &outgoing)?;
         world.hear(&outgoing, &faults)?;
+        if !world.is_over() {
+            let end = ending(&arena, model, world.faulty(), world.crashed());
+            prefixes.push((world.ledger().clone(), prefix(end, prefixes.len() as u16 + 1)));
+        }
     }
     let end = ending(&arena, model, world.faulty(), world.crashed());
     let (ledger, mut cost, cited) = (world.ledger().clone(), world.cost(), world.cited());
     cost.rounds = time_to_decide(&arena, &ledger, &end).unwrap_or(cost.rounds);
     let hit = world.hit().clone();
     let events = world.into_recorder().map(Recorder::into_events).unwrap_or_default();
-    Ok(Finished { ledger, end, cost, cited, hit, events })
+    Ok(Finished { ledger, end, cost, cited, hit, events, prefixes })
 }
 
 /// The round in which the last correct process decided; `None` if one never did.

@@ -5,6 +5,7 @@
 
 use alloc::vec::Vec;
 
+use quorate_kernel::any::NO_PANIC;
 use quorate_kernel::{
     Domain, End, Group, Ledger, Problem, Process, Renamed, Requirement, Seen, Value, engine,
 };
@@ -35,6 +36,14 @@ pub fn outputs_to_try<O: Renamed + Clone + Ord>(
     all
 }
 
+/// The requirements that count as tested in any case: bit k for the k-th. Their ledgers and judges
+/// must not be given what no run has.
+pub fn exempt<P: Problem>(requirements: &[Requirement<P>]) -> u64 {
+    let numbered = requirements.iter().enumerate();
+    let exempt = numbered.filter(|(_, one)| !one.is_standard() || one.name == NO_PANIC);
+    exempt.fold(0, |set, (at, _)| set | 1 << at)
+}
+
 /// The requirements among `asked` that were tested at this moment of a run: bit k for the k-th.
 ///
 /// `ledger` is what was seen up to then, `outputs` are tried at every process that does not lie.
@@ -49,10 +58,11 @@ pub fn tested<P: Problem>(
         let broken = numbered.filter(|(_, one)| one.judge(ledger, end).is_err());
         broken.fold(0u64, |set, (at, _)| set | 1 << at)
     };
+    let mut found = exempt(requirements) & asked;
     let open = End { settled: false, ..end.clone() };
     // What is broken as long as nothing more is handed out.
-    let mut found = broken(ledger, &open, asked);
-    found |= broken(ledger, &End { settled: true, ..end.clone() }, asked);
+    found |= broken(ledger, &open, asked & !found);
+    found |= broken(ledger, &End { settled: true, ..end.clone() }, asked & !found);
     let at = match end.deadline {
         u64::MAX => end.over_at,
         deadline => end.over_at.max(deadline + 1),

@@ -7,7 +7,8 @@ use crate::finding::{Finding, Objections};
 use crate::{source, text};
 
 /// The crates that know no clock, thread, file, socket or operating system.
-const BARE: &[&str] = &["kernel", "problems", "protocols", "world", "diagram", "trace", "codes"];
+const BARE: &[&str] =
+    &["kernel", "problems", "protocols", "world", "diagram", "trace", "codes", "validator"];
 
 /// The path and content of every text that people write here, in order of path.
 pub(crate) fn project_files(root: &Path) -> io::Result<Vec<(String, String)>> {

@@ -36,13 +36,13 @@ mod tests {
     fn two_phase_commit_never_parts() {
         let question = "check -n 3 -f 1 --inputs commit,commit,abort --require uniform-agreement";
         let answer = protocol::<TwoPhaseCommit>().ask(question);
-        assert!(!answer.is_violated(), "{answer}");
+        assert!(answer.has_no_violation(), "{answer}");
     }
 
     #[test]
     fn three_phase_commit_goes_on_without_its_coordinator() {
         let answer = protocol::<ThreePhaseCommit>().ask("sweep -n 3 -f 2 --runs 1000");
-        assert!(!answer.is_violated(), "{answer}");
+        assert!(answer.has_no_violation(), "{answer}");
     }
 
     #[test]

@@ -45,7 +45,7 @@ mod tests {
     #[test]
     fn a_checked_stock_never_falls_below_zero() {
         let answer = shop(true).ask("sweep --require stock --runs 2000");
-        assert!(!answer.is_violated(), "{answer}");
+        assert!(answer.has_no_violation(), "{answer}");
     }
 
     #[test]

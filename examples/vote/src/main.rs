@@ -171,14 +171,14 @@ mod tests {
     #[test]
     fn what_it_promises_holds_in_many_runs() {
         let answer = protocol::<Votes>().ask("sweep --runs 5000");
-        assert!(!answer.is_violated(), "{answer}");
+        assert!(answer.has_no_violation(), "{answer}");
     }
 
     /// `check` knows no times, and a proof would say more than it has seen.
     #[test]
     fn it_is_sampled_and_never_proved() {
         let answer = quorate::check::<Votes>(3, 1);
-        assert!(!answer.is_proved() && !answer.is_violated(), "{answer}");
+        assert!(!answer.is_proved() && answer.has_no_violation(), "{answer}");
     }
 
     #[test]

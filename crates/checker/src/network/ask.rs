@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use quorate_kernel::any::{AnyDatum, AnyProtocol};
 use quorate_kernel::{Faults, Group, Process, ProcessSet, Protocol, Timing, Value};
-use quorate_simulator::{AnyInstance, Plan, Twin};
+use quorate_simulator::{AnyInstance, Bounds, Plan, Twin};
 use quorate_world::Conditions;
 
 use super::cover::{Cover, Goal, TestStep, cover};
@@ -17,7 +17,7 @@ use super::question::findings::Findings;
 use super::question::order::Order;
 use super::question::scope::{Agenda, Beginning, Inquiry, PACED_MAX, Scope};
 use super::search::checkpoint::{Keep, Saved};
-use crate::question::{Budget, Progress};
+use crate::question::{Budget, Progress, Stop};
 
 /// How often timers of others go off in the calm while one runs, where nothing is said of it.
 const PACE: u8 = 2;
@@ -55,6 +55,21 @@ pub struct Orders {
 type Part = (Vec<Option<Value>>, Option<Process>);
 
 impl Orders {
+    /// The bounds within which a run of the simulator is one of those that are searched.
+    pub fn bounds(&self) -> Bounds {
+        let scope = &self.scope;
+        let doomed = self.faulty.iter().map(|(_, doomed)| doomed.len() as u32).max().unwrap_or(0);
+        Bounds {
+            timeouts: scope.timers.map(u32::from),
+            crashes: doomed + u32::from(scope.crashes),
+            restarts: scope.restarts.into(),
+            faulty: scope.faulty_max.into(),
+            lies: scope.lies.map(u32::from),
+            round: scope.rounds,
+            repeats: scope.any_number,
+        }
+    }
+
     /// True if the question is searched in parts, one sender at a time.
     pub fn is_split(&self) -> bool {
         let splits = |inputs: &Vec<Option<Value>>| {
@@ -205,6 +220,10 @@ pub fn ask(
     progress: &Progress,
 ) -> Told {
     let openings = openings(instance.group, orders);
+    if openings.len() > usize::from(u16::MAX) {
+        let findings = Findings { stopped: Some(Stop::Beginnings), ..Findings::default() };
+        return Told { findings, plans: Vec::new() };
+    }
     let inquiry = inquiry(instance, orders, &openings);
     let (threads, keep) = (orders.threads, orders.keep.as_ref());
     let findings = match orders.order {
@@ -363,7 +382,8 @@ fn requests(instance: &AnyInstance<'_>, opening: &Opening<'_>) -> Vec<Agenda<Any
     let of = |p: Process| {
         let mut asked = by_process.get(&p).cloned().unwrap_or_default();
         asked.sort_by_key(|(at, number, _)| (*at, *number));
-        let first = asked.iter().filter(|(at, ..)| *at == 0).count() as u16;
+        let is_first = |at: u64| at == 0 && !instance.swarm.late_requests;
+        let first = asked.iter().filter(|(at, ..)| is_first(*at)).count() as u16;
         (first, asked.into_iter().map(|(_, number, input)| (number, input)).collect())
     };
     let seats = instance.group.size() + opening.twins.len();

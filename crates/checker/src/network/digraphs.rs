@@ -8,7 +8,7 @@ use quorate_kernel::{Process, Value};
 use super::model::seats::SeatInfo;
 use super::model::source::Model;
 use super::model::tables::Tables;
-use super::model::transition::{Case, EventInfo, Image, Root, Thing, Transition};
+use super::model::transition::{Case, EventInfo, Image, Root, Thing, Transition, Waiting};
 use super::question::symmetry::{Swap, Symmetry};
 use super::state::State;
 use super::state::orbits::Orbits;
@@ -104,6 +104,22 @@ impl Graphs {
 }
 
 impl Model for Graphs {
+    fn waiting(&self, _: usize, _: (u32, Case), _: (u16, u32)) -> Waiting {
+        Waiting::default()
+    }
+
+    fn group_size(&self) -> usize {
+        N.into()
+    }
+
+    fn persistent(&self) -> u64 {
+        0
+    }
+
+    fn is_round_invariant(&self) -> bool {
+        false
+    }
+
     fn drops(&self) -> bool {
         false
     }

@@ -7,10 +7,8 @@ use quorate_kernel::{Links, Process};
 use quorate_simulator::{Asked, Fate, Letter, Plan, Twin};
 use quorate_world::{CutShort, FaultEvent, Manner, Word};
 
-use super::question::run::{Done, Move, Shown, What};
+use super::question::run::{Done, Move, STEP_TICKS, Shown, What};
 
-/// The number of ticks that there are between two steps: a millisecond.
-pub const STEP_TICKS: u64 = 1_000;
 /// Longer than any run.
 const NEVER: u64 = 1 << 40;
 
@@ -45,6 +43,7 @@ impl Shown {
             carried: BTreeMap::new(),
             lots: BTreeMap::new(),
             settings: BTreeMap::new(),
+            outages: Vec::new(),
         };
         for (who, boot) in self.boots.iter().enumerate() {
             clock.done(Process(who as u16), boot, 0);
@@ -83,6 +82,8 @@ struct Clock<'p> {
     lots: BTreeMap<Process, u32>,
     /// The times at which each process set its timers.
     settings: BTreeMap<Process, Vec<u64>>,
+    /// Each crash: of whom, when, and until when; for ever if it is `NEVER`.
+    outages: Vec<(Process, u64, u64)>,
 }
 
 impl Clock<'_> {
@@ -131,6 +132,14 @@ impl Clock<'_> {
             }
             What::Calm => self.plan.calm_from = at,
         }
+        if one.what == What::Restart
+            && let Some(outage) = self.outages.iter_mut().rfind(|outage| outage.0 == who)
+        {
+            outage.2 = at;
+        }
+        if one.what == What::Crash || one.cut.is_some() {
+            self.outages.push((who, at, NEVER));
+        }
         if let Some((passed, stored, reached)) = &one.cut {
             let reached = reached.iter().copied().collect();
             let within = Some(CutShort { passed: *passed, stored: *stored, reached });
@@ -145,6 +154,10 @@ impl Clock<'_> {
         let delay = at - sent;
         let fate = match self.plan.fates.get(&letter) {
             Some(Fate::Arrives(first)) => Fate::Twice(*first, delay),
+            Some(twice @ Fate::Twice(..)) => {
+                self.plan.repeats.push((letter, delay));
+                *twice
+            }
             _ => Fate::Arrives(delay),
         };
         self.plan.fates.insert(letter, fate);
@@ -180,13 +193,23 @@ impl Clock<'_> {
     /// lose nothing arrives last of all, where it changes nothing.
     fn rest(&mut self, (traitors, faulty): (&[Process], &[Process]), over: Option<u64>) {
         let keeps = self.plan.conditions.links != Links::Lossy;
+        let strong = self.plan.conditions.links == Links::Strong;
         let mut last = over.unwrap_or(0);
         for (letter, sent) in self.sent.iter().filter(|(l, _)| !traitors.contains(&l.to)) {
-            let sure = keeps && !faulty.contains(&letter.from) && !faulty.contains(&letter.to);
+            let is_hit = |(who, from, until): &(Process, u64, u64)| {
+                *who == letter.to && until > sent || *who == letter.from && from >= sent && !strong
+            };
+            let sure = keeps
+                && !faulty.contains(&letter.from)
+                && !faulty.contains(&letter.to)
+                && !self.outages.iter().any(is_hit);
             if self.plan.fates.contains_key(letter) {
                 continue;
             }
+            let later = *letter..=Letter { number: u32::MAX, ..*letter };
+            let is_skipped = self.plan.conditions.fifo && self.plan.fates.range(later).count() > 0;
             let fate = match over {
+                _ if is_skipped => Fate::Lost,
                 None => Fate::Arrives(NEVER),
                 Some(_) if sure => {
                     last += STEP_TICKS;

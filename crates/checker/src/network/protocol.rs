@@ -9,6 +9,7 @@ mod equivariance;
 mod falls;
 pub(crate) mod logged;
 pub(crate) mod mirrors;
+mod observer;
 mod parts;
 mod past;
 pub(crate) mod rounds;
@@ -17,15 +18,13 @@ mod steps;
 pub(crate) mod trail;
 mod undecided;
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use indexmap::IndexSet;
-use quorate_kernel::{
-    Deceit, End, InputOf, Ledger, Margin, OutputOf, Problem, Process, ProcessSet, Protocol,
-    RecordOf, Seen,
-};
-use rustc_hash::FxBuildHasher;
+use quorate_kernel::{Deceit, InputOf, LedgerOf, Margin, OutputOf, Process, Protocol, RecordOf};
+use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use self::circles::Circles;
 use self::mirrors::Mirrors;
@@ -34,7 +33,7 @@ use self::past::Past;
 use self::undecided::either;
 use super::model::compound::Locals;
 use super::model::seats::{SeatInfo, Standing};
-use super::model::transition::{Case, EventInfo, Mishap, Transition};
+use super::model::transition::{EventInfo, Mishap, Transition};
 use super::question::scope::{Agenda, Inquiry};
 use crate::flips::Flips;
 
@@ -158,7 +157,10 @@ pub(crate) struct Interner<'q, P: Deceit> {
     pub(crate) event_infos: Vec<EventInfo>,
     /// What is entered at once, in order; nothing first.
     pub(crate) entries: Numbered<Vec<Entry<P>>>,
-    pub(crate) ledgers: Numbered<<P::Problem as Problem>::Ledger>,
+    /// Ledgers, each with the logical time of the latest step whose time it has kept.
+    pub(crate) ledgers: Numbered<(LedgerOf<P>, u64)>,
+    /// True if a step had more outcomes, or a traitor more lies, than are enumerated.
+    pub(crate) is_truncated: Cell<bool>,
     pub(crate) margin: Margin,
     /// The effects of flipped bits on data.
     pub(crate) flips: Flips,
@@ -194,6 +196,7 @@ impl<'q, P: Deceit> Interner<'q, P> {
             event_infos: Vec::new(),
             entries,
             ledgers: Numbered::default(),
+            is_truncated: Cell::new(false),
             margin: Margin::new(false).flawed(inquiry.scope.flaw),
             flips: Flips::default(),
             keeps: inquiry.scope.forgetful || inquiry.scope.flips > 0,
@@ -331,26 +334,6 @@ impl<'q, P: Deceit> Interner<'q, P> {
         self.entries.insert_full(entries).0 as u32
     }
 
-    pub(crate) fn ledger(&mut self, ledger: <P::Problem as Problem>::Ledger) -> u32 {
-        self.ledgers.insert_full(ledger).0 as u32
-    }
-
-    pub(crate) fn end(&self, case: Case) -> End {
-        let set = |mask: u64| -> ProcessSet {
-            self.inquiry.group.processes().filter(|p| mask >> p.0 & 1 == 1).collect()
-        };
-        End {
-            group: self.inquiry.group,
-            faulty: set(case.down | case.traitors),
-            liars: set(case.traitors),
-            settled: case.settled,
-            deadline: u64::MAX,
-            calm_from: 0,
-            over_at: 0,
-            lost: u64::from(case.lost),
-        }
-    }
-
     /// The seat of a process at the start of a run, and what booting makes it do.
     pub(crate) fn first(&mut self, who: Process, beginning: u16) -> Vec<Transition> {
         let beginning = self.parts.of_beginning(who, beginning);
@@ -381,15 +364,16 @@ impl<'q, P: Deceit> Interner<'q, P> {
         let (seat, event) =
             (self.seats[from as usize].clone(), self.events[number as usize].clone());
         let mut landings: Vec<Transition> = Vec::new();
-        for landing in self.lands(&seat, &event) {
-            let same = |known: &Transition| {
-                known.seat == landing.seat
-                    && known.sends == landing.sends
-                    && known.entry == landing.entry
-                    && known.tosses == landing.tosses
-                    && known.cited == landing.cited
-            };
-            match landings.iter_mut().find(|known| same(known)) {
+        let all = self.lands(&seat, &event);
+        if all.len() < 2 {
+            return all;
+        }
+        let mut places = FxHashMap::default();
+        for landing in all {
+            let Transition { seat, sends, entry, tosses, cited, .. } = &landing;
+            let key = (*seat, sends.clone(), *entry, tosses.clone(), *cited);
+            let place = *places.entry(key).or_insert(landings.len());
+            match landings.get_mut(place) {
                 None => landings.push(landing),
                 Some(known) => known.how.chance = either(known.how.chance, landing.how.chance),
             }
@@ -408,39 +392,5 @@ impl<'q, P: Deceit> Interner<'q, P> {
         for landing in landings {
             self.circles.lands(seat, (event, timer), landing);
         }
-    }
-
-    /// The ledger after an entry of a process.
-    pub(crate) fn entered(&mut self, ledger: u32, process: u16, entry: u32) -> u32 {
-        if entry == 0 {
-            return ledger;
-        }
-        let (who, mut after) = (Process(process), self.ledgers[ledger as usize].clone());
-        for entry in &self.entries[entry as usize] {
-            match entry {
-                Entry::Input(input) => after.observe(who, 0, Seen::Input(input)),
-                Entry::Output(output) => after.observe(who, 0, Seen::Output(output)),
-                Entry::Crashed => after.crashed(who, 0),
-                Entry::Restarted => after.restarted(who, 0),
-            }
-        }
-        self.ledger(after)
-    }
-
-    /// The requirements that are broken: bit k stands for requirement k.
-    pub(crate) fn judged(&mut self, ledger: u32, case: Case) -> u64 {
-        let ledger = &self.ledgers[ledger as usize];
-        let broken = |settled: bool| self.breaks(ledger, Case { settled, ..case });
-        let (now, in_the_end) = (broken(false), broken(true));
-        self.owed |= now ^ in_the_end;
-        if case.settled { in_the_end } else { now }
-    }
-
-    /// The requirements that a ledger breaks.
-    pub(crate) fn breaks(&self, ledger: &<P::Problem as Problem>::Ledger, case: Case) -> u64 {
-        let end = self.end(case);
-        let requirements = self.inquiry.requirements.iter().enumerate();
-        let broken = requirements.filter(|(_, one)| one.judge(ledger, &end).is_err());
-        broken.fold(0u64, |set, (at, _)| set | 1 << at)
     }
 }

@@ -65,6 +65,7 @@ pub(crate) fn search<'q, P: Deceit>(
         generation: 0,
         next_checkpoint: Instant::now(),
         wanted: (1u64 << inquiry.requirements.len()) - 1,
+        passive: inquiry.passive(),
         logs: Vec::new(),
         log_bytes: 0,
         chunk_size: 0,
@@ -148,6 +149,8 @@ pub(crate) struct Search<'s> {
     next_checkpoint: Instant,
     /// The requirements that no run has broken yet.
     pub(crate) wanted: u64,
+    /// Those for which alone the search does not go on after a violation.
+    passive: u64,
     pub(crate) logs: Vec<Log>,
     /// The bytes that the logs took when the layer began.
     log_bytes: u64,
@@ -228,6 +231,9 @@ impl<'s> Search<'s> {
             self.hits.push(Hit { requirement, at, over });
         }
         self.wanted &= !new;
+        if !self.hits.is_empty() && self.wanted & !self.passive == 0 {
+            self.wanted = 0;
+        }
     }
 
     fn run(

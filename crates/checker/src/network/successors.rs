@@ -18,7 +18,7 @@ use super::model::print::Fingerprint;
 use super::model::step::{Kind, Step};
 use super::model::tables::Tables;
 use super::model::taken::phase;
-use super::model::transition::Case;
+use super::model::transition::{Case, WEAK};
 use super::question::cut_off::CutOff;
 use super::question::scope::Scope;
 use super::question::symmetry::Symmetry;
@@ -209,7 +209,9 @@ impl<'s> Expander<'s> {
 
     fn case(&self, state: State<'_>, settled: bool) -> Case {
         let Roll { down, traitors, doomed, .. } = self.base.roll;
-        let lost = u32::from(!state.messages().is_empty() || state.spent().lost);
+        // A message in flight is not lost yet. It is once the run is complete without it.
+        let is_left = || state.messages().iter().any(|event| event & WEAK != 0);
+        let lost = u32::from(state.spent().lost || settled && is_left());
         Case { down: down | doomed, traitors, settled, lost }
     }
 

@@ -1,20 +1,19 @@
 //! The bounds of a search on a network, in words.
 
 use quorate_checker::network::{Findings, Orders};
-use quorate_kernel::{Links, Timing, Value};
+use quorate_kernel::{Links, Timing};
 
 use super::liars;
 use crate::input::experiment::Experiment;
-use crate::report::coverage::BEFORE;
 use crate::text::plural;
 
-/// The faults that met no process after its first rule, although the bounds have them.
-pub(crate) fn harmless(found: &Findings) -> Vec<&'static str> {
-    let kinds = ["crash", "restart", "lie"].into_iter();
-    let idle = |kind: &&str| {
-        found.met.get(*kind).is_some_and(|phases| phases.keys().all(|phase| *phase == BEFORE))
+/// The faults that the bounds have, and that never happened.
+pub(crate) fn absent_faults(found: &Findings) -> Vec<&'static str> {
+    let is_absent = |kind: &&str| match found.met.get(*kind) {
+        Some(_) if *kind == "lie" => !found.has_lies,
+        met => met.is_some_and(|phases| phases.is_empty()),
     };
-    kinds.filter(idle).collect()
+    ["crash", "restart", "lie"].into_iter().filter(is_absent).collect()
 }
 
 /// The faults that a search had, if these are fewer than the model has.
@@ -29,12 +28,19 @@ pub(crate) fn faults_searched(orders: &Orders, word: String) -> String {
 }
 
 /// The bounds of a search in a few words, for the first line of a report.
-pub(crate) fn scope_text(orders: &Orders, found: &Findings, experiment: &Experiment) -> String {
+///
+/// `is_counted` is false if the verdict is about runs with any number of timeouts.
+pub(crate) fn scope_text(
+    orders: &Orders,
+    found: &Findings,
+    experiment: &Experiment,
+    is_counted: bool,
+) -> String {
     let scope = &orders.scope;
     let mut all = Vec::new();
     let counts =
         found.cut_off.timers || scope.calm && experiment.card.timing != Timing::Synchronous;
-    if let Some(timers) = scope.timers.filter(|_| counts) {
+    if let Some(timers) = scope.timers.filter(|_| counts && is_counted) {
         all.push(match (timers, scope.calm) {
             (0, false) => "no timeout".to_string(),
             (0, true) => "no timeout before stability".to_string(),
@@ -53,6 +59,19 @@ pub(crate) fn scope_text(orders: &Orders, found: &Findings, experiment: &Experim
     if let Some(rounds) = scope.rounds.filter(|_| found.cut_off.rounds) {
         all.push(format!("up to round {rounds}"));
     }
+    if scope.restarts == 0 && (1..experiment.group.f).contains(&(orders.bounds().crashes as u16)) {
+        let crashes = orders.bounds().crashes;
+        all.push(format!("at most {crashes} crash{}", if crashes == 1 { "" } else { "es" }));
+    }
+    if scope.links == Links::Lossy && !scope.any_number {
+        all.push("no duplicates".into());
+    }
+    if found.cut_off.tosses {
+        all.push("16 tosses of the coin".into());
+    }
+    if scope.copies > 0 {
+        all.push("twins".into());
+    }
     if let Some(lies) = scope.lies {
         all.push(format!("at most {}", plural(lies.into(), "lie")));
     }
@@ -64,11 +83,6 @@ pub(crate) fn scope_text(orders: &Orders, found: &Findings, experiment: &Experim
     }
     if let Some((traitor, _)) = experiment.traitors.first() {
         all.push(format!("traitor {traitor}"));
-    }
-    if let Some(given) = &experiment.inputs {
-        let word = |value: &Option<Value>| value.map_or("-".into(), |v| experiment.names.of(v));
-        let words: Vec<String> = given.iter().map(word).collect();
-        all.push(format!("inputs {}", words.join(",")));
     }
     all.join(", ")
 }

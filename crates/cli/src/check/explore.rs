@@ -3,15 +3,18 @@
 use std::time::{Duration, Instant};
 
 use quorate_checker::network::{
-    Broken, Fairness, Findings, Order, Orders, PACED_MAX, Scope, Symmetry, Told, all_inputs,
+    Broken, Fairness, Findings, Move, Order, Orders, PACED_MAX, Scope, Symmetry, Told, What,
+    all_inputs,
 };
-use quorate_checker::{Budget, Work};
-use quorate_kernel::{Class, Faults, Process, ProcessSet, Timing, Value};
+use quorate_checker::{Budget, Progress, Work};
+use quorate_kernel::any::NO_PANIC;
+use quorate_kernel::{Faults, Process, ProcessSet, Timing, Value};
 
-use super::bounds::{bounds, faults_searched, harmless, scope_text};
+use super::bounds::{absent_faults, bounds, faults_searched, scope_text};
 use super::given::{Given, line_of};
-use super::order::{self, is_swarm, walked};
+use super::order::{is_swarm, walked};
 use super::{kept, liars};
+use crate::engine::demands::left_out_note;
 use crate::engine::network::NetworkRunner;
 use crate::engine::rounds::{CHECK_BUDGET, SEARCHED_MAX};
 use crate::engine::{place, progress};
@@ -34,6 +37,16 @@ const BEGINNINGS_MAX: usize = 1 << 16;
 const PER_SENDER: &str = "The multicasts of different senders do not affect each other, so each \
     sender was searched alone. --no-reduction searches them together.";
 
+/// The note on a ledger that keeps times.
+const KEEPS_TIMES: &str =
+    "The ledger keeps times. A search gives it their order, and no durations.";
+
+/// The number of states up to which a declaration of independent senders is not relied on.
+const WHOLE_MAX: u64 = 500_000;
+
+/// How long infinite runs of a user's protocol are looked for, where no bounds are said.
+const ENDLESS_NARROW: Duration = Duration::from_secs(3);
+
 impl NetworkRunner<'_> {
     /// Searches every run.
     pub(crate) fn explore(&self, given: &Given<'_>) -> Result<Report, Failure> {
@@ -44,25 +57,8 @@ impl NetworkRunner<'_> {
         let line = line_of(self.experiment, given.bounds);
         let (orders, told, seconds) = self.search(given, &line)?;
         let found = &told.findings;
-        let mut report = match found.broken.iter().zip(&told.plans).next() {
-            None => self.blank("check", Verdict::Proved),
-            Some((broken, plan)) => {
-                let mut report = self.report(plan, "check", &line);
-                report.notes.clear();
-                let because = &report.requirements[broken.requirement].because;
-                if because.is_empty() {
-                    return Err(Failure::internal(format!(
-                        "the run that the search found does not break {} when it is made again",
-                        self.demands[broken.requirement].name
-                    )));
-                }
-                report.primary = Some(broken.requirement);
-                let name = self.demands[broken.requirement].name;
-                report.notes.push(length(broken, name, orders.order));
-                report
-            }
-        };
-        self.judge(&mut report, found, &orders);
+        let mut report = self.counterexample(&told, orders.order, &line)?;
+        self.judge(&mut report, found, (&orders, given));
         report.seed = self.experiment.seed;
         let names = self.demands.iter().map(|demand| demand.name);
         report.coverage = Coverage::searched(self.place.rules(), found, names);
@@ -79,12 +75,18 @@ impl NetworkRunner<'_> {
             by_state: true,
         });
         report.bounds = bounds(&orders, self.experiment);
-        report.scope = scope_text(&orders, found, self.experiment);
+        report.scope =
+            scope_text(&orders, found, self.experiment, counts_timeouts(&report, &orders, found));
         report.faults = faults_searched(&orders, report.faults);
         report.notes.extend(notes(found, orders.order, given.is_narrow));
         report.notes.extend(liars::note(&orders.scope));
         report.notes.extend(interchangeable(&found.symmetry, self.experiment));
         report.notes.extend(orders.is_split().then(|| PER_SENDER.into()));
+        report.notes.extend(found.keeps_times.then(|| KEEPS_TIMES.into()));
+        report.notes.extend(left_out_note(&self.place.left_out).filter(|_| !given.is_narrow));
+        let is_assumed = self.experiment.is_own && orders.is_split();
+        report.premises.extend(is_assumed.then(|| "independent senders assumed".into()));
+        self.confirm(&mut report, &orders, found, &line)?;
         if given.bounds.savings {
             report.notes.extend(self.savings(&orders, found, seconds));
         }
@@ -112,6 +114,15 @@ impl NetworkRunner<'_> {
         {
             orders.hosts = link.as_ref().map(|link| link.hosts.clone());
         }
+        let is_alone = orders.hosts.is_none() && !given.kept.is_asked();
+        if self.experiment.is_own && orders.is_split() && is_alone {
+            let mut whole = orders.clone();
+            (whole.scope.per_sender, whole.budget.steps_max) = (false, Some(WHOLE_MAX));
+            let told = self.place.explore(&whole, None, &Progress::default());
+            if told.findings.stopped.is_none() || !told.plans.is_empty() {
+                return Ok((whole, told, started.elapsed().as_secs_f64()));
+            }
+        }
         let saved = kept::prepare(given.kept, line, &mut orders)?;
         let shown = progress::Shown::new("searching");
         if orders.keep.is_some() {
@@ -135,7 +146,7 @@ impl NetworkRunner<'_> {
     }
 
     /// What is said of every requirement, and of all of them.
-    fn judge(&self, report: &mut Report, found: &Findings, orders: &Orders) {
+    fn judge(&self, report: &mut Report, found: &Findings, (orders, given): (&Orders, &Given<'_>)) {
         let (order, against) = (orders.order, liars::against(&orders.scope));
         if report.requirements.is_empty() {
             report.requirements = self.lines(&[], &[]);
@@ -151,6 +162,10 @@ impl NetworkRunner<'_> {
                 Some(broken) => (Verdict::Violated, suffice(broken)),
                 None if is_swarm(order) => (Verdict::NoViolation, String::new()),
                 None if !covered => (Verdict::Inconclusive, String::new()),
+                None if found.unclear >> at & 1 == 1 => {
+                    let remark = "somebody always waits, and the judge may hide a starving process";
+                    (Verdict::Inconclusive, remark.into())
+                }
                 None if found.owed >> at & 1 == 1 && ends_well(found) => {
                     (Verdict::Proved, in_the_end(found) + against)
                 }
@@ -171,21 +186,21 @@ impl NetworkRunner<'_> {
             };
         }
         report.verdict = over(&report.requirements);
-        // A fault that met only processes that had done nothing yet could not do any harm.
-        let harmless = harmless(found);
-        if report.verdict == Verdict::Proved && !harmless.is_empty() {
+        let absent = absent_faults(found);
+        if report.verdict == Verdict::Proved && !absent.is_empty() {
             report.unprove();
-            let faults = harmless.join(" and no ");
-            report.notes.push(format!(
-                "No {faults} happened after the process had taken a step, \
-                 so nothing is proved."
-            ));
+            let faults = absent.join(" and no ");
+            report.notes.push(format!("No {faults} happened in any run, so nothing is proved."));
+        }
+        if !self.place.declares_lies && !liars::are_twins(given.bounds) {
+            report.unprove();
+            report.notes.push(liars::undeclared_note("Deceit::lies", self.place.signed()));
         }
     }
 
     pub(crate) fn orders(&self, given: &Given<'_>) -> Result<Orders, Failure> {
         let experiment = self.experiment;
-        let owed = self.demands.iter().any(|demand| demand.class == Class::Liveness);
+        let owed = self.demands.iter().any(|demand| demand.class.is_liveness());
         let mut conditions = self.timed.conditions.clone();
         conditions.flips_max = experiment.flips;
         if !experiment.protection.is_none() && !conditions.restarts {
@@ -204,8 +219,15 @@ impl NetworkRunner<'_> {
         }
         scope.crashes = bounds.crashes.unwrap_or(scope.crashes);
         scope.restarts = bounds.restarts.unwrap_or(scope.restarts);
+        if conditions.faults == Faults::Byzantine && (scope.crashes > 0 || scope.restarts > 0) {
+            return Err(Failure::usage(
+                "a traitor can fall silent by itself, and a crash beside it would be more than f \
+                 faults: leave out --crashes and --restarts, or take --faults crash",
+            ));
+        }
         scope.lies = bounds.lies;
-        let values = liars::set(&mut scope, bounds, experiment)?;
+        let must_twin = !self.place.declares_lies && self.place.signed();
+        let values = liars::set(&mut scope, bounds, experiment, must_twin)?;
         scope.any_number &= !bounds.once && !self.place.counts_losses();
         scope.rounds = experiment.rounds.filter(|_| !experiment.card.in_rounds).map(u32::from);
         let group = experiment.group;
@@ -321,17 +343,34 @@ impl NetworkRunner<'_> {
 fn budget(experiment: &Experiment, given: &Given<'_>) -> Budget {
     let end = Instant::now() + experiment.budget.unwrap_or(CHECK_BUDGET);
     let endless = match experiment.budget {
+        _ if given.is_narrow && experiment.is_own => Some(ENDLESS_NARROW),
         _ if given.is_narrow => Some(Duration::ZERO),
         None => Some(ENDLESS),
         Some(_) => None,
     };
     Budget {
         deadline: Some(end),
-        steps_max: None,
+        steps_max: given.states_max,
         after_violation: Some(AFTER_VIOLATION),
         endless,
         memory_bytes: given.memory_bytes,
     }
+}
+
+/// True if the bound on timeouts limits a verdict. It does not limit the search of infinite runs.
+fn counts_timeouts(report: &Report, orders: &Orders, found: &Findings) -> bool {
+    let mut asked =
+        report.requirements.iter().enumerate().filter(|(_, line)| line.name != NO_PANIC);
+    let exceeds = |broken: &Broken| {
+        let is_timeout = |one: &&Move| matches!(one.what, What::Timer { .. });
+        let timeouts = broken.run.moves.iter().filter(is_timeout).count();
+        orders.scope.timers.is_some_and(|most| timeouts > most.into())
+    };
+    let is_beyond = match found.broken.iter().find(|one| Some(one.requirement) == report.primary) {
+        Some(shown) => exceeds(shown),
+        None => ends_well(found) && asked.all(|(at, _)| found.owed >> at & 1 == 1),
+    };
+    orders.scope.calm || !is_beyond
 }
 
 /// How long a run is that breaks something.
@@ -340,22 +379,6 @@ fn suffice(broken: &Broken) -> String {
     match broken.run.circle {
         None => format!("in {moves} steps"),
         Some(circle) => format!("a cycle of {} steps never ends", moves - circle),
-    }
-}
-
-fn length(broken: &Broken, name: &str, order: Order) -> String {
-    let moves = broken.run.moves.len();
-    let higher = match broken.run.raised {
-        0 => String::new(),
-        raised => format!(", with rounds higher by {raised} each time"),
-    };
-    match broken.run.circle {
-        None => order::length(moves, name, order),
-        Some(circle) => format!(
-            "After {circle} steps, the next {} steps can repeat for ever{higher}. Every message \
-             that must arrive does, every running timer fires, and {name} is never reached.",
-            moves - circle
-        ),
     }
 }
 

@@ -11,6 +11,8 @@ pub(crate) struct Given<'a> {
     pub(crate) kept: &'a KeptArgs,
     /// True if runs without end are left out.
     pub(crate) is_narrow: bool,
+    /// The number of states at which the search stops, since random runs can answer instead.
+    pub(crate) states_max: Option<u64>,
 }
 
 /// The command that asks the same again.

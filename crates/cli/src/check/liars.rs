@@ -10,7 +10,13 @@ use crate::input::experiment::Experiment;
 /// The number of copies of the honest process a traitor is.
 const COPIES: u8 = 2;
 
-/// Sets how traitors lie; the values that their copies may be given.
+/// True if twins are asked for.
+pub(crate) fn are_twins(bounds: &BoundArgs) -> bool {
+    bounds.liar == LiarWord::Twins
+}
+
+/// Sets how traitors lie: as twins if that is asked for, or if they `must_twin` for want of other
+/// lies. Returns the values that their copies may be given.
 ///
 /// # Errors
 /// If that cannot be asked together with the rest.
@@ -18,8 +24,9 @@ pub(crate) fn set(
     scope: &mut Scope,
     bounds: &BoundArgs,
     experiment: &Experiment,
+    must_twin: bool,
 ) -> Result<Vec<Value>, Failure> {
-    if bounds.liar == LiarWord::Words {
+    if !must_twin && !are_twins(bounds) {
         return Ok(Vec::new());
     }
     if experiment.faults != Faults::Byzantine {
@@ -75,4 +82,13 @@ pub(crate) fn note(scope: &Scope) -> Option<String> {
          lie may still break a requirement: `--liar words` tries them all."
             .into()
     })
+}
+
+/// The note on a protocol that declares no lies in the function `place`.
+pub(crate) fn undeclared_note(place: &str, is_signed: bool) -> String {
+    let instead = match is_signed {
+        true => "Traitors said only what they could sign as honest processes",
+        false => "Traitors said what honest processes say in a sample of runs, with any value",
+    };
+    format!("The protocol declares no lies. {instead}. For a proof, list all lies in `{place}`.")
 }

@@ -14,4 +14,5 @@ pub(crate) mod rounds;
 mod savings;
 pub(crate) mod sizes;
 pub(crate) mod unbounded;
+mod verified;
 mod waver;

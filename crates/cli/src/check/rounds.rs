@@ -2,14 +2,17 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_checker::{Answer, Budget, Finding, Shown, Stop};
+use quorate_checker::{Answer, Budget, Shown, Stop};
 use quorate_edge::{run, search};
 use quorate_kernel::any::AnyRounds;
 use quorate_kernel::{Faults, Process, ProcessSet, Rounds, Value};
-use quorate_world::{Manner, Script, judge};
+use quorate_validator::{Ending, validate};
+use quorate_world::{Manner, Script};
 
+use super::liars::undeclared_note;
+use crate::engine::demands::left_out_note;
 use crate::engine::rounds::{
-    CHECK_BUDGET, RoundsRunner, SEARCHED_MAX, Told, best, deviations, exposed, given, values,
+    CHECK_BUDGET, RoundsRunner, SEARCHED_MAX, Told, deviations, exposed, given, values,
 };
 use crate::engine::scripted::Scripted;
 use crate::engine::{progress, reproduce};
@@ -25,6 +28,17 @@ use crate::text::grouped;
 const AFTER_VIOLATION: Duration = Duration::from_secs(20);
 /// The number of runs that are drawn at random where a search has too much to do.
 const DRAWN: u64 = 2_000;
+
+/// The number of steps of a search up to which a user's declaration of symmetry is not relied on.
+const WHOLE_STEPS: u64 = 2_000_000;
+
+/// The random runs after a proof have so many messages at least, and one for so many transitions of
+/// the search. That takes about 20 ms, or a twentieth of its time.
+const MESSAGES_MIN: u64 = 20_000;
+const TRANSITIONS_PER_MESSAGE: u64 = 100;
+
+/// The number of these runs at most.
+const RUNS_MAX: u64 = 20_000;
 
 /// Searches every run.
 pub(crate) struct Check<'e> {
@@ -64,7 +78,16 @@ impl Check<'_> {
         let question = stage.question(budget, self.symmetry);
         let shown = progress::Shown::new("searching");
         let guard = progress::MemoryGuard::new(&shown.progress, self.memory_bytes);
-        let answer = search(&question, self.threads, &shown.progress);
+        let mut pairs = group.processes().flat_map(|p| group.others(p).map(move |q| (p, q)));
+        let is_declared = pairs.any(|(p, q)| AnyRounds::alike(p, q, group, question.arena.config));
+        let mut is_assumed = experiment.is_own && self.symmetry && is_declared;
+        let whole = is_assumed.then(|| {
+            let budget = Budget { steps_max: Some(WHOLE_STEPS), ..budget };
+            search(&stage.question(budget, false), self.threads, &shown.progress)
+        });
+        let whole = whole.filter(|whole| whole.stopped.is_none() || !whole.findings.is_empty());
+        is_assumed &= whole.is_none();
+        let answer = whole.unwrap_or_else(|| search(&question, self.threads, &shown.progress));
         drop(guard);
         drop(shown);
         let seconds = started.elapsed().as_secs_f64();
@@ -84,11 +107,8 @@ impl Check<'_> {
             cut: false,
             by_state: false,
         });
-        match best(&answer.findings) {
-            Some(finding) => stage.show(finding, &mut report)?,
-            None if answer.stopped.is_some() && stage.draw(&mut report, self.until)? => {}
-            None => stage.show_clean(&answer, &mut report)?,
-        }
+        report.premises.extend(is_assumed.then(|| "symmetry assumed".into()));
+        stage.conclude(&answer, &mut report, (is_assumed, self.until))?;
         Ok(report)
     }
 }
@@ -152,23 +172,109 @@ impl RoundsRunner<'_> {
         all.collect()
     }
 
-    /// Shows the run of a finding.
-    fn show(&self, finding: &Finding<AnyRounds>, report: &mut Report) -> Result<(), Failure> {
-        let this_run = reproduce::shown(self.experiment, &finding.run);
-        let told = self.again(&finding.run, &this_run)?;
-        self.explain(&told, report);
-        let shown = report.requirements[finding.requirement].because.clone();
-        if shown.is_empty() {
-            return Err(Failure::internal(
-                "the run that the search found does not break the requirement when it is made again",
-            ));
+    /// Verifies the answer of a search, and shows a run. `is_assumed` is true if the search rests
+    /// on a symmetry that nobody has checked.
+    fn conclude(
+        &self,
+        answer: &Answer<AnyRounds>,
+        report: &mut Report,
+        (is_assumed, until): (bool, Option<Instant>),
+    ) -> Result<(), Failure> {
+        report.notes.extend(left_out_note(&self.left_out));
+        if !self.declares_lies {
+            report.unprove();
+            report.notes.push(undeclared_note("Traitor::vocabulary", self.experiment.card.signed));
         }
-        report.primary = Some(finding.requirement);
+        for finding in &answer.findings {
+            self.verified(&finding.run, finding.requirement, &report.reproduce)?;
+        }
+        if let Some(finding) = self.best(&answer.findings) {
+            return self.show(&finding.run, finding.requirement, report);
+        }
+        let is_shown = match answer.stopped {
+            Some(_) => self.draw(report, until)?,
+            None => self.confirm(answer, report, is_assumed)?,
+        };
+        if is_shown { Ok(()) } else { self.show_clean(answer, report) }
+    }
+
+    /// Makes random runs after a complete search without a violation; true if one has a violation
+    /// and is shown. That is a defect, unless a declaration of the user's protocol explains it.
+    fn confirm(
+        &self,
+        answer: &Answer<AnyRounds>,
+        report: &mut Report,
+        is_assumed: bool,
+    ) -> Result<bool, Failure> {
+        let (n, line) = (u64::from(self.experiment.group.n), report.reproduce.clone());
+        let messages = MESSAGES_MIN.max(answer.work.transitions / TRANSITIONS_PER_MESSAGE);
+        let runs = messages.div_ceil(n * n * u64::from(self.last).max(1)).min(RUNS_MAX);
+        for seed in 0..runs {
+            let found =
+                self.random_violation(seed).map_err(|why| Failure::disagreement(why, &line))?;
+            let Some((run, requirement)) = found else { continue };
+            let why = match self.model.faults {
+                _ if is_assumed => "processes that are declared alike are not",
+                Faults::Byzantine if self.experiment.is_own => "silence is none of the lies",
+                _ => {
+                    let name = self.requirements[requirement].name;
+                    let what =
+                        format!("the search has no violation of {name}, and a random run has");
+                    return Err(Failure::disagreement(what, &line));
+                }
+            };
+            for line in &mut report.requirements {
+                (line.verdict, line.remark) = (Verdict::Inconclusive, String::new());
+            }
+            let violated = &mut report.requirements[requirement];
+            (violated.verdict, violated.remark) = (Verdict::Violated, "in a random run".into());
+            report.verdict = Verdict::Violated;
+            report
+                .notes
+                .push(format!("A random run has a violation that the search lacks: {why}."));
+            return self.show(&run, requirement, report).map(|()| true);
+        }
+        Ok(false)
+    }
+
+    /// Replays a counterexample, and holds it against the fault model.
+    fn verified(
+        &self,
+        run: &Shown<AnyRounds>,
+        requirement: usize,
+        line: &str,
+    ) -> Result<Told, Failure> {
+        let defect = |why: String| Failure::disagreement(why, line);
+        let name = self.requirements[requirement].name;
+        let this_run = reproduce::shown(self.experiment, run);
+        let outside =
+            |why| defect(format!("a run that violates {name} is outside the model ({why})"));
+        let told = self.again(run, &this_run).map_err(|failure| outside(failure.text))?;
+        if told.judged[requirement].breach.is_none() {
+            return Err(defect(format!(
+                "a run that was found does not violate {name} when it is replayed"
+            )));
+        }
+        told.trace.iter().try_for_each(|trace| validate(trace, Ending::Prefix)).map_err(outside)?;
+        Ok(told)
+    }
+
+    /// Shows a run that violates a requirement.
+    fn show(
+        &self,
+        run: &Shown<AnyRounds>,
+        requirement: usize,
+        report: &mut Report,
+    ) -> Result<(), Failure> {
+        let this_run = reproduce::shown(self.experiment, run);
+        let told = self.verified(run, requirement, &report.reproduce)?;
+        self.explain(&told, report);
+        report.primary = Some(requirement);
         report.cost = Some(told.finished.cost);
         if !told.finished.hit.is_empty() {
             report.notes.extend(self.survival(&told));
         }
-        report.processes = self.processes(&values(&finding.run.inputs), &told);
+        report.processes = self.processes(&values(&run.inputs), &told);
         report.trace = told.trace;
         report.this_run = Some(this_run);
         Ok(())
@@ -191,7 +297,7 @@ impl RoundsRunner<'_> {
             let done =
                 run(stage.arena(), &self.model, &given(&inputs), faulty, &mut scripted, None)
                     .map_err(Failure::internal)?;
-            let judged = judge(&self.requirements, &done.ledger, &done.end);
+            let judged = done.judge(&self.requirements);
             let Some(broken) = judged.iter().position(|j| j.breach.is_some()) else { continue };
             let this_run = reproduce::command("run", &experiment);
             let mut scripted = Scripted::new(&experiment);

@@ -7,27 +7,37 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_checker::network::TIMERS;
-use quorate_kernel::{Class, Group, Process, Timing};
+use quorate_checker::network::{Scope, TIMERS};
+use quorate_kernel::{Group, Process, Timing};
+use quorate_protocols::Search;
 
 use super::given::{Given, line_of};
 use super::sizes;
+use crate::engine::demands::left_out_note;
 use crate::engine::network::NetworkRunner;
 use crate::failure::Failure;
 use crate::input::args::{BoundArgs, CheckArgs, ExperimentArgs, LiarWord, SearchWord};
 use crate::input::experiment::Experiment;
 use crate::report::{Judgment, Report, Verdict, over};
-use crate::sweep::Orders;
+use crate::sweep::{Orders, unsettled_note};
 use crate::text::grouped;
 
 /// The largest group that is searched within the bounds of the catalogue: larger ones are sampled.
 const SEARCHED_MAX: u16 = 6;
 /// The number of seeded runs that are made beyond the bounds of the search.
 const RUNS: u64 = 20_000;
-/// The number of events that each of them has at most: ten times what a run takes that ends.
+/// The number of events that each of them has on average at most: ten times what a run takes that
+/// ends. Runs that are cut off are counted in the verdict.
 const EVENTS: u64 = 5_000;
 /// How many in each neighbouring group.
 const NEIGHBOUR_RUNS: u64 = 5_000;
+
+/// The numbers of random runs, and of their events together, that are made before a search.
+const FIRST_RUNS: u64 = 100;
+const FIRST_EVENTS: u64 = 20_000;
+
+/// The number of states at which a search stops that is made only for a shorter or a deeper run.
+const SHORTER_STATES: u64 = 200_000;
 
 /// Reads an experiment.
 pub(crate) type Read<'a> = &'a dyn Fn(&ExperimentArgs) -> Result<Experiment, Failure>;
@@ -42,8 +52,8 @@ pub(crate) fn check(
     let stage = NetworkRunner::new(asked)?;
     if args.kept.is_asked() && !is_counted(&args.bounds) {
         // The command that goes on later has to ask the same, and names the bounds.
-        let restarts = u8::from(asked.card.restarts);
-        let crashes = Some(asked.group.f.min(100) as u8 + restarts);
+        let usual = Scope::under(&stage.timed.conditions, false);
+        let (crashes, restarts) = (Some(usual.crashes), usual.restarts);
         let (timers, restarts) = (Some(TIMERS), Some(restarts));
         let bounds = BoundArgs { timers, crashes, restarts, ..args.bounds.clone() };
         return stage.explore(&Given { bounds: &bounds, ..*given });
@@ -62,22 +72,16 @@ pub(crate) fn check(
         stage.refuse(given)?;
     }
     let until = asked.budget.map(|budget| Instant::now() + budget);
+    // Where a random run breaks something at once, a search is made only for a shorter run.
+    let is_broken = stage.breaks_at_once(until);
     let mut searched = None;
     if asked.card.search.ends && asked.group.n <= SEARCHED_MAX {
-        let words = narrowed(&args.experiment, asked);
-        let mut experiment = read(&words)?;
-        if asked.card.search.links.is_none() {
-            experiment.beside = asked.beside;
+        let states_max = is_broken.then_some(SHORTER_STATES);
+        let found = search(args, asked, read, &Given { is_narrow: true, states_max, ..*given })?;
+        if found.report.verdict == Verdict::Violated {
+            return Ok(stage.with_all_lines(found.report));
         }
-        let bounds = bounds(args, asked);
-        let given = Given { bounds: &bounds, is_narrow: true, ..*given };
-        let report = NetworkRunner::new(&experiment)?.explore(&given)?;
-        if report.verdict == Verdict::Violated {
-            return Ok(stage.with_all_lines(report));
-        }
-        let whole = words == args.experiment || words == in_asynchrony(&args.experiment, asked);
-        let whole = whole && !stage.timed.conditions.restarts && report.is_exhaustive();
-        searched = Some(Searched { is_whole: whole, report });
+        searched = Some(found).filter(|found| !is_broken || found.report.is_complete());
     }
     let stopped = searched.as_ref().is_some_and(|one| !one.report.is_complete());
     let whole = searched.as_ref().is_some_and(|one| one.is_whole);
@@ -87,7 +91,7 @@ pub(crate) fn check(
             true => sizes::neighbours(&asked.card, asked.group),
             false => Vec::new(),
         };
-        let own = (!whole).then_some((asked.group, RUNS));
+        let own = (!whole || is_broken).then_some((asked.group, RUNS));
         let others = groups.into_iter().map(|group| (group, NEIGHBOUR_RUNS));
         for (group, runs) in own.into_iter().chain(others) {
             let words = sizes::of_size(&args.experiment, group);
@@ -103,9 +107,49 @@ pub(crate) fn check(
     Ok(Report { reproduce: line, ..stage.joined(searched, samples) })
 }
 
+/// Searches within the bounds that the protocol names for that.
+///
+/// A user's protocol that names none gets more timeouts, one by one, while the search stays small.
+fn search(
+    args: &CheckArgs,
+    asked: &Experiment,
+    read: Read<'_>,
+    given: &Given<'_>,
+) -> Result<Searched, Failure> {
+    let words = narrowed(&args.experiment, asked);
+    let mut experiment = read(&words)?;
+    if asked.card.search.links.is_none() {
+        experiment.beside = asked.beside;
+    }
+    let stage = NetworkRunner::new(&experiment)?;
+    let mut bounds = bounds(args, asked);
+    let mut report = stage.explore(&Given { bounds: &bounds, ..*given })?;
+    while asked.is_own && asked.card.search == Search::WHOLE && bounds.timers < Some(TIMERS) {
+        let is_small = report.work.is_some_and(|done| done.work.states < SHORTER_STATES / 10);
+        if !is_small || !report.is_complete() || report.is_exhaustive() {
+            break;
+        }
+        bounds.timers = bounds.timers.map(|timers| timers + 1);
+        let states_max = Some(SHORTER_STATES);
+        let deeper = stage.explore(&Given { bounds: &bounds, states_max, ..*given })?;
+        if !deeper.is_complete() && deeper.verdict != Verdict::Violated {
+            break;
+        }
+        report = deeper;
+    }
+    let is_same = words == args.experiment || words == in_asynchrony(&args.experiment, asked);
+    let is_decided = report.requirements.iter().all(|line| line.verdict != Verdict::Inconclusive);
+    let is_whole = is_same
+        && !stage.timed.conditions.restarts
+        && stage.place.declares_lies
+        && report.is_exhaustive()
+        && is_decided;
+    Ok(Searched { report, is_whole })
+}
+
 /// True if the protocol promises something that must come in the end.
 fn promises_progress(stage: &NetworkRunner<'_>) -> bool {
-    stage.demands.iter().any(|demand| demand.class == Class::Liveness)
+    stage.demands.iter().any(|demand| demand.class.is_liveness())
 }
 
 /// Searches for runs in which what must come in the end, and was asked for by name, never comes.
@@ -161,7 +205,8 @@ fn is_counted(bounds: &BoundArgs) -> bool {
 
 /// The bounds of a search where none are said.
 fn bounds(args: &CheckArgs, asked: &Experiment) -> BoundArgs {
-    let (search, restarts) = (&asked.card.search, asked.card.restarts);
+    let search = &asked.card.search;
+    let restarts = asked.timed.as_ref().is_some_and(|timed| timed.conditions.restarts);
     let crashes = asked.group.f.clamp(1, 100) as u8;
     BoundArgs {
         timers: Some(search.timers),
@@ -240,6 +285,17 @@ impl Report {
 }
 
 impl NetworkRunner<'_> {
+    /// True if one of the first random runs violates a requirement.
+    fn breaks_at_once(&self, until: Option<Instant>) -> bool {
+        let (runner, mut events) = (self.place.runner(), FIRST_EVENTS);
+        (0..FIRST_RUNS).any(|run| {
+            let plan = runner.plan(self.experiment.seed.wrapping_add(run));
+            let judged = runner.run_until(&plan, events, until);
+            events = events.saturating_sub(judged.outcome.events);
+            !judged.breaches.is_empty()
+        })
+    }
+
     /// A report with a line for every requirement, also for those that were not looked at.
     fn with_all_lines(&self, mut report: Report) -> Report {
         for mut line in self.lines(&[], &[]) {
@@ -287,6 +343,9 @@ impl NetworkRunner<'_> {
                 sizes::text(&groups)
             ));
         }
+        let swept = samples.iter().filter_map(|(_, sample)| sample.swept.as_ref());
+        report.notes.extend(unsettled_note(swept.map(|swept| swept.tally.unsettled).sum()));
+        report.notes.extend(left_out_note(&self.place.left_out));
         let own = samples.iter().find(|(group, _)| *group == self.experiment.group);
         report.notes.extend(own.and_then(|(_, sample)| self.decided_by_round(sample)));
         report

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 
 use quorate_kernel::Process;
-use quorate_simulator::{Minimiser, Plan};
+use quorate_simulator::Plan;
 use quorate_trace::{Event, What};
 use quorate_world::Manner;
 
 use super::network::NetworkRunner;
-use super::place::Demand;
 use crate::input::written::Behaviour;
 
 /// The number of events that all runs have that make a failing run simpler: a second or two. What
@@ -99,9 +98,8 @@ impl NetworkRunner<'_> {
             );
             return (plan, vec![format!("{why} {how}")]);
         };
-        let Demand { name, class, .. } = self.demands[broken];
-        let runner = self.place.runner();
-        let simplest = Minimiser::new(&*runner, (broken, class), MINIMISE_EVENTS).minimise(&drawn);
+        let name = self.demands[broken].name;
+        let (simplest, _) = self.minimised(&drawn, broken);
         let note = format!(
             "The worst that {who} can do was searched for: the run of seed {seed} \
              breaks {name}."

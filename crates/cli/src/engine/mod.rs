@@ -1,6 +1,6 @@
 //! Protocols set up on the engines, and runs told as traces and reports.
 
-mod demands;
+pub(crate) mod demands;
 pub(crate) mod lies;
 pub(crate) mod network;
 pub(crate) mod place;

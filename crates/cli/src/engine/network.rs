@@ -2,6 +2,7 @@
 
 mod aftermath;
 mod told;
+mod validated;
 
 use std::time::Instant;
 
@@ -23,7 +24,7 @@ use crate::input::timed::Timed;
 use crate::input::written::Behaviour;
 use crate::report::coverage::coverage_of;
 use crate::report::{Judgment, ProcessLine, Report, Verdict, When};
-use crate::text::{TICKS_PER_MS, ms_text};
+use crate::text::{TICKS_PER_MS, grouped, ms_text};
 
 /// An experiment in time, with its place.
 pub(crate) struct NetworkRunner<'e> {
@@ -67,7 +68,7 @@ impl<'e> NetworkRunner<'e> {
     fn pending(&self, at: u64) -> Result<Vec<Coming>, Failure> {
         let (mut plan, _) = self.worst(self.plan()?);
         self.lie(&mut plan)?;
-        plan.over_at = at;
+        (plan.over_at, plan.events_min) = (at, 0);
         Ok(self.place.pending(&plan))
     }
 
@@ -107,7 +108,7 @@ impl<'e> NetworkRunner<'e> {
         plan.sort();
         (plan.faulty, plan.fates) = (said.faulty, said.fates);
         (plan.choices, plan.plain_lots) = (said.choices, said.plain_lots);
-        plan.timers = said.timers;
+        (plan.timers, plan.events_min) = (said.timers, self.place.events_min());
         for (process, behaviour) in &experiment.traitors {
             let manner = match behaviour {
                 Behaviour::Manner(manner) => *manner,
@@ -240,6 +241,10 @@ impl<'e> NetworkRunner<'e> {
                  round.",
                 outcome.broken
             ));
+        }
+        if outcome.cut {
+            let events = grouped(outcome.events.into());
+            notes.push(format!("The run was cut off after {events} events: it may never end."));
         }
         if !outcome.end.settled && !judged.open.is_empty() {
             notes.push(format!(

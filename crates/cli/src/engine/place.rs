@@ -4,15 +4,17 @@ use std::sync::Arc;
 
 use quorate_checker::network::{self, Told};
 use quorate_edge::{Configured, Inputs, Proposals, requests};
-use quorate_kernel::any::{AnyDatum, AnyMessage, AnyProblem, AnyProtocol};
-use quorate_kernel::{
-    Bits, Class, Group, Ledger, Message, Problem, Process, Protocol, Requirement, Rule, Timing,
-    Value, worded,
+use quorate_kernel::any::{
+    Additions, AnyDatum, AnyMessage, AnyProblem, AnyProtocol, NO_SUCH_PROCESS,
 };
-use quorate_protocols::{Cost, Tail, Terms};
+use quorate_kernel::{
+    Bits, Class, Faults, Group, Ledger, Message, Problem, Process, Protocol, Requirement, Rule,
+    Timing, Value, worded,
+};
+use quorate_protocols::{Cost, Setup, Tail, Terms};
 use quorate_simulator::{
-    Asked, Instance, Judged, Letter, Next, Pending, Plan, Ran, Recorder, Refused, Runner, Sizes,
-    Swarm, Twin,
+    Asked, Bounds, Instance, Judged, Letter, Next, Pending, Plan, Ran, Recorder, Refused, Runner,
+    Said, Sizes, Swarm, Twin,
 };
 use quorate_trace::{Event, Time, Trace, What};
 use quorate_world::{Manner, Word};
@@ -27,6 +29,9 @@ use crate::input::written::Behaviour;
 
 /// The most processes that a network is simulated for.
 const PROCESSES_MAX: u16 = 2_000;
+
+/// The number of events before which no run is given up, if the protocol names no time for that.
+const EVENTS_MIN: u64 = 5_000;
 
 /// A requirement, without the type of its problem.
 #[derive(Clone, Copy, Debug)]
@@ -62,6 +67,10 @@ pub(crate) struct ProtocolRunner<'e> {
     instance: Instance<AnyProtocol, Proposals<'e>>,
     /// The names of the requirements that are not promised in this model.
     unpromised: Vec<&'static str>,
+    /// See [`Demanded::left_out`].
+    pub(crate) left_out: Vec<&'static str>,
+    /// False if there are traitors, and the protocol declares no lies for them.
+    pub(crate) declares_lies: bool,
 }
 
 /// The inputs of a single run. Where requests are asked at a time, nobody is given anything else
@@ -82,8 +91,7 @@ impl<'e> ProtocolRunner<'e> {
             .as_ref()
             .ok_or_else(|| Failure::internal("a run on a network needs an experiment in time"))?;
         refuse_large(experiment.group)?;
-        let setup = experiment.setup();
-        let protocol = (experiment.code.configure)(&setup).map_err(Failure::usage)?;
+        let protocol = experiment.set_up(|| configured(experiment))?;
         let protocol: Arc<dyn Configured> = protocol.into();
         let group = experiment.group;
         let deadline_ticks = protocol.deadline_ticks(group);
@@ -102,38 +110,51 @@ impl<'e> ProtocolRunner<'e> {
         };
         let dated = deadline_ticks.is_some();
         let known = AnyProtocol::requirements(protocol.config());
-        let Demanded { requirements, unpromised } = demanded(experiment, known, terms, dated)?;
-        // What is asked for whatever the values are is asked once.
-        let anyway = requests(&*protocol, &setup, &vec![None; group.size()]);
-        let mut beside = Vec::new();
-        for (at, process, value) in asked(experiment, timed)? {
-            let alone: Vec<Option<Value>> =
-                group.processes().map(|p| (p == process).then_some(value)).collect();
-            let made = requests(&*protocol, &setup, &alone);
-            let made = made.into_iter().filter(|one| !anyway.contains(one));
-            beside.extend(made.map(|(after, who, input)| (at + after, who, input)));
-        }
-        let only = experiment.card.one_input.then_some(experiment.special);
-        let inputs = match experiment.inputs {
-            None if beside.is_empty() => Inputs::Drawn { only },
-            _ => Inputs::Fixed(inputs(experiment)),
-        };
-        let workload = Proposals { protocol: Arc::clone(&protocol), setup, inputs, beside };
-        let instance = Instance {
+        let Demanded { requirements, unpromised, left_out } =
+            demanded(experiment, known, terms, dated)?;
+        let workload = workload(experiment, timed, Arc::clone(&protocol))?;
+        let mut instance = Instance {
             group,
-            config: protocol.config().clone(),
+            config: protocol.config().with(experiment.additions()),
             requirements,
             deadline_ticks,
             swarm: swarm(experiment, timed, &*protocol),
             workload,
             flaw: experiment.flaw(),
         };
-        Ok(Self { experiment, protocol, instance, unpromised })
+        let has_traitors = conditions.faults == Faults::Byzantine && conditions.faulty_max > 0;
+        let lies = has_traitors.then(|| instance.cast().generic_lies()).flatten();
+        let declares_lies = lies.is_none();
+        // What honest processes send has their signatures, which a traitor cannot forge.
+        if !experiment.card.signed {
+            instance.config = instance.config.with(Additions { lies, ..experiment.additions() });
+        }
+        Ok(Self { experiment, protocol, instance, unpromised, left_out, declares_lies })
     }
 
     /// Whatever makes many runs.
     pub(crate) fn runner(&self) -> Box<dyn Runner + '_> {
-        (self.experiment.code.runner)(self.instance.cast())
+        match self.declares_lies {
+            true => (self.experiment.code.runner)(self.instance.cast()),
+            // Generic lies are an addition to the configuration without its type.
+            false => self.instance.cast().runner(),
+        }
+    }
+
+    /// The run of a plan as far as it keeps within the bounds of a search, and the plan of that.
+    pub(crate) fn run_within(
+        &self,
+        plan: Plan,
+        bounds: Bounds,
+        events_max: u64,
+    ) -> Option<(Plan, Judged)> {
+        let (plan, ran) = self.instance.cast().run_within(plan, bounds, events_max)?;
+        Some((plan, self.instance.judged(&ran)))
+    }
+
+    /// See [`Plan::events_min`].
+    pub(crate) fn events_min(&self) -> u64 {
+        self.instance.swarm.said.events_min
     }
 
     /// What must hold.
@@ -376,6 +397,42 @@ pub(crate) fn never_sent(letter: Letter) -> Failure {
     ))
 }
 
+/// Configures the protocol, and checks that its requests go to processes of the group.
+fn configured(experiment: &Experiment) -> Result<Box<dyn Configured>, String> {
+    let setup = experiment.setup();
+    let protocol = (experiment.code.configure)(&setup)?;
+    let made = requests(&*protocol, &setup, &experiment.run_inputs());
+    match made.iter().find(|(_, who, _)| who.0 >= setup.group.n) {
+        None => Ok(protocol),
+        Some((_, who, _)) => Err(format!("a request is for {who}, {NO_SUCH_PROCESS}")),
+    }
+}
+
+/// The inputs and the requests of runs.
+fn workload<'e>(
+    experiment: &'e Experiment,
+    timed: &Timed,
+    protocol: Arc<dyn Configured>,
+) -> Result<Proposals<'e>, Failure> {
+    let (setup, group) = (experiment.setup(), experiment.group);
+    // What is asked for whatever the values are is asked once.
+    let anyway = requests(&*protocol, &setup, &vec![None; group.size()]);
+    let mut beside = Vec::new();
+    for (at, process, value) in asked(experiment, timed)? {
+        let alone: Vec<Option<Value>> =
+            group.processes().map(|p| (p == process).then_some(value)).collect();
+        let made = requests(&*protocol, &setup, &alone);
+        let made = made.into_iter().filter(|one| !anyway.contains(one));
+        beside.extend(made.map(|(after, who, input)| (at + after, who, input)));
+    }
+    let only = experiment.card.one_input.then_some(experiment.special);
+    let inputs = match experiment.inputs {
+        None if beside.is_empty() => Inputs::Drawn { only },
+        _ => Inputs::Fixed(inputs(experiment)),
+    };
+    Ok(Proposals { protocol, setup, inputs, beside })
+}
+
 fn refuse_large(group: Group) -> Result<(), Failure> {
     if group.n <= PROCESSES_MAX {
         return Ok(());
@@ -409,12 +466,15 @@ fn swarm(experiment: &Experiment, timed: &Timed, protocol: &dyn Configured) -> S
         experiment.traitors.iter().map(|(who, how)| (*who, fixed(how))).collect();
     let mut conditions = timed.conditions.clone();
     conditions.flips_max = experiment.flips;
+    let calm_ticks = protocol.calm_ticks(experiment.group);
+    let said = timed.said(protocol.round_ticks());
+    let is_open = experiment.is_own && calm_ticks == Setup::CALM_TICKS && said.over_at.is_none();
     Swarm {
         group: experiment.group,
         conditions,
         traitors: (!traitors.is_empty()).then_some(traitors),
         late_requests: !protocol.begins_together() && timed.asked.is_empty(),
-        calm_ticks: protocol.calm_ticks(experiment.group),
-        said: timed.said(protocol.round_ticks()),
+        calm_ticks,
+        said: Said { events_min: if is_open { EVENTS_MIN } else { 0 }, ..said },
     }
 }

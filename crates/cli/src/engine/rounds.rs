@@ -1,20 +1,22 @@
 //! A protocol set up for an experiment, its runs told as traces, and what is said of them.
 
+mod random;
+
 use std::time::Duration;
 
 use quorate_checker::{Budget, Finding, Question};
 use quorate_edge::{ConfiguredRounds, run};
-use quorate_kernel::any::{AnyDatum, AnyProblem, AnyRounds};
+use quorate_kernel::any::{Additions, AnyDatum, AnyProblem, AnyRounds, AnyRoundsConfig};
 use quorate_kernel::{
     Breach, Faults, Ledger, Problem, Process, ProcessSet, Requirement, Rounds, Value, named,
 };
 use quorate_protocols::Terms;
 use quorate_trace::{Closing, Faulty, Header, Judged, SCHEMA, Special, Trace, VERSION, What};
 use quorate_world::{
-    Adversary, Arena, Fault, Finished, Judgement, Model, Protection, Recorder, header_rules, judge,
+    Adversary, Arena, Fault, Finished, Judgement, Model, Protection, Recorder, header_rules,
 };
 
-use super::demands::{Demanded, demanded};
+use super::demands::{Demanded, demanded, rank};
 use crate::failure::Failure;
 use crate::input::experiment::Experiment;
 use crate::report::{Judgment, ProcessLine, Report, Verdict, When};
@@ -34,6 +36,12 @@ pub(crate) struct RoundsRunner<'e> {
     pub(crate) requirements: Vec<Requirement<AnyProblem>>,
     /// The names of those that are not promised in this model.
     pub(crate) unpromised: Vec<&'static str>,
+    /// See [`Demanded::left_out`].
+    pub(crate) left_out: Vec<&'static str>,
+    /// The configuration of the protocol, with a guard and generic lies where it needs them.
+    config: AnyRoundsConfig,
+    /// False if there are traitors, and the protocol declares no lies for them.
+    pub(crate) declares_lies: bool,
 }
 
 impl<'e> RoundsRunner<'e> {
@@ -43,7 +51,7 @@ impl<'e> RoundsRunner<'e> {
             .code
             .in_rounds
             .ok_or_else(|| Failure::internal(format!("{name} is no protocol of rounds")))?;
-        let protocol = configure(&experiment.setup()).map_err(Failure::usage)?;
+        let protocol = experiment.set_up(|| configure(&experiment.setup()))?;
         let config = protocol.config();
         let group = experiment.group;
         let mut model = Model::of(group, experiment.faults);
@@ -53,7 +61,8 @@ impl<'e> RoundsRunner<'e> {
             // A flipped bit is a fault of its own: nobody else fails unless that is asked for.
             (model.faults, model.faulty_max) = (Faults::None, 0);
         }
-        let last = experiment.rounds.unwrap_or_else(|| AnyRounds::rounds(group, config));
+        let own = experiment.set_up(|| Ok(AnyRounds::rounds(group, config)))?;
+        let last = experiment.rounds.unwrap_or(own);
         let late = experiment.written.iter().find(|(round, _)| *round > last);
         if let Some((round, _)) = late {
             return Err(Failure::usage(format!(
@@ -63,14 +72,32 @@ impl<'e> RoundsRunner<'e> {
         let terms = Terms::in_rounds(group, experiment.faults);
         let dated = experiment.rounds.is_none();
         let demanded = demanded(experiment, AnyRounds::requirements(config), terms, dated)?;
-        let Demanded { requirements, unpromised } = demanded;
-        Ok(Self { experiment, protocol, model, last, requirements, unpromised })
+        let Demanded { requirements, unpromised, left_out } = demanded;
+        let config = config.with(experiment.additions());
+        let mut new = Self {
+            experiment,
+            protocol,
+            model,
+            last,
+            requirements,
+            unpromised,
+            left_out,
+            config,
+            declares_lies: true,
+        };
+        if let Some(lies) = new.generic_lies() {
+            new.declares_lies = false;
+            // What honest processes send has their signatures, which a traitor cannot forge.
+            let lies = (!experiment.card.signed).then_some(lies);
+            new.config = new.config.with(Additions { lies, ..experiment.additions() });
+        }
+        Ok(new)
     }
 
     pub(crate) fn arena(&self) -> Arena<'_, AnyRounds> {
         Arena {
             group: self.experiment.group,
-            config: self.protocol.config(),
+            config: &self.config,
             last: self.last,
             flaw: self.experiment.flaw(),
         }
@@ -126,7 +153,7 @@ impl<'e> RoundsRunner<'e> {
         let recorded = recorder.is_some();
         let finished = run(self.arena(), &self.model, &given(inputs), faulty, adversary, recorder)
             .map_err(Failure::usage)?;
-        let judged = judge(&self.requirements, &finished.ledger, &finished.end);
+        let judged = finished.judge(&self.requirements);
         let trace = recorded.then(|| self.trace(&finished, &judged, reproduce));
         Ok(Told { finished, judged, trace })
     }
@@ -310,9 +337,18 @@ pub(crate) fn recordable(experiment: &Experiment, last: u16) -> bool {
     n * n * u64::from(last) <= 400_000
 }
 
-/// The violation to show: fewest faults, then fewest lost messages, then the first requirement.
-pub(crate) fn best(findings: &[Finding<AnyRounds>]) -> Option<&Finding<AnyRounds>> {
-    findings.iter().min_by_key(|finding| (finding.faults, finding.lost, finding.requirement))
+impl RoundsRunner<'_> {
+    /// The violation to show: by rank, then fewest faults and lost messages, then the first.
+    pub(crate) fn best<'f>(
+        &self,
+        findings: &'f [Finding<AnyRounds>],
+    ) -> Option<&'f Finding<AnyRounds>> {
+        findings.iter().min_by_key(|finding| {
+            let name = self.requirements[finding.requirement].name;
+            let rank = rank(self.experiment, name, !self.unpromised.contains(&name));
+            (rank, finding.faults, finding.lost, finding.requirement)
+        })
+    }
 }
 
 /// What a run deviates by, in words.

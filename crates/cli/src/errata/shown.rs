@@ -74,7 +74,7 @@ impl Shown {
             _ if self.question.is_in_rounds() => self.published.rounds.into(),
             Some(trace) => {
                 let class = self.published.decisive().map(|line| line.class);
-                steps(trace, class == Some(Class::Liveness))
+                steps(trace, class.is_some_and(Class::is_liveness))
             }
             None => 0,
         }

@@ -207,7 +207,7 @@ impl Execution for NetworkExecution<'_> {
         let class = |place: &usize| self.stage.demands[*place].class;
         let broken = judged.breaches.iter().chain(&judged.open).map(|(place, _)| class(place));
         let outcome = broken.map(|class| match class {
-            Class::Liveness => Outcome::Missing,
+            Class::Liveness | Class::Persistence => Outcome::Missing,
             Class::Safety | Class::Validity => Outcome::Wrong,
         });
         Ok(outcome.max().unwrap_or(Outcome::Right))

@@ -126,7 +126,8 @@ impl Hardened<'_> {
 
     fn example(&self, row: &Row, found: &Found) -> Result<String, Failure> {
         let experiment = self.study.shown(row, &found.hits)?;
-        let Some(report) = crate::panics::contain(|| ask::made(&experiment)).transpose()? else {
+        let Some(report) = crate::panics::contain(|| ask::made(&experiment)).ok().transpose()?
+        else {
             let (causes, name) = (causes(&found.hits), row.protection.word());
             return Ok(format!("\nWith {name}, {causes} can make the protocol's code panic.\n"));
         };

@@ -135,7 +135,7 @@ impl Execution for RoundsExecution<'_> {
         let judged = judge(&self.stage.requirements, &done.ledger, &end);
         let broken = judged.iter().filter(|one| one.breach.is_some());
         let outcome = broken.map(|one| match one.requirement.class {
-            Class::Liveness => Outcome::Missing,
+            Class::Liveness | Class::Persistence => Outcome::Missing,
             Class::Safety | Class::Validity => Outcome::Wrong,
         });
         Ok(outcome.max().unwrap_or(Outcome::Right))

@@ -1,10 +1,11 @@
 //! One experiment, whichever way it was described: what the command line and a scenario file say.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_edge::{Catalogue, Code, Entry};
-use quorate_kernel::any::AnyProblem;
-use quorate_kernel::{Domain, Faults, Flaw, Group, Process, Requirement, Value};
+use quorate_kernel::any::{Additions, AnyProblem};
+use quorate_kernel::{Domain, Faults, Flaw, Group, Links, Process, Requirement, Value};
 use quorate_protocols::{Card, Claim, Piece, Setup};
 use quorate_world::{Names, Protection};
 
@@ -18,6 +19,7 @@ use super::timed::{Timed, is_timed, read_timed};
 use super::words::Words;
 use super::written::{Behaviour, Written};
 use crate::failure::Failure;
+use crate::panics;
 
 /// The requirements that are judged besides those that the protocol promises in this model.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,6 +31,8 @@ pub(crate) enum Beside {
     /// The same, but not what must come in the end: a search would have to look for runs without
     /// end, and these are there wherever nobody promises that they are not.
     Safety,
+    /// Every requirement of the problem: the question is outside the protocol's bound.
+    Problem,
 }
 
 /// One experiment, read and checked as far as it can be without running it.
@@ -39,6 +43,8 @@ pub(crate) struct Experiment {
     pub(crate) code: Code,
     /// Requirements of the protocol's own, besides those of its problem.
     pub(crate) invariants: Vec<Requirement<AnyProblem>>,
+    /// See [`Entry::is_own`].
+    pub(crate) is_own: bool,
     pub(crate) group: Group,
     pub(crate) domain: Domain,
     pub(crate) names: Names,
@@ -98,6 +104,64 @@ impl Experiment {
         self.inputs.clone().unwrap_or_else(usual)
     }
 
+    /// Judges every requirement of the problem if there are more faults, or worse ones, than the
+    /// protocol is built for. What breaks there is often what it never promised.
+    pub(crate) fn judge_all_outside_bound(&mut self) {
+        let has_worse_faults = self.faults > self.card.faults && self.group.f > 0;
+        let group =
+            if self.faults == Faults::None { Group { f: 0, ..self.group } } else { self.group };
+        if has_worse_faults || !(self.card.bound.admits)(group) {
+            self.beside = Beside::Problem;
+        }
+    }
+
+    /// The guard of a protocol that is not of the catalogue.
+    pub(crate) fn additions(&self) -> Additions {
+        Additions {
+            catch: self.is_own.then_some(panics::catch),
+            drops_misaddressed: self.faults == Faults::Byzantine || self.flips > 0,
+            lies: None,
+        }
+    }
+
+    /// Runs what the protocol does before any run, as `configure`.
+    pub(crate) fn set_up<T>(&self, work: impl FnOnce() -> Result<T, String>) -> Result<T, Failure> {
+        let done = if self.is_own { panics::contain(work) } else { Ok(work()) };
+        let name = self.card.name;
+        let panicked = |panic| format!("{name} cannot be set up for this question: it {panic}");
+        done.map_err(panicked).and_then(|done| done).map_err(Failure::usage)
+    }
+
+    /// The inputs, parameters and links that a verdict without a violation is limited to.
+    pub(crate) fn premises(&self) -> Vec<String> {
+        let mut all = Vec::new();
+        if let Some(Timed { conditions, .. }) = &self.timed {
+            all.extend(conditions.fifo.then(|| "FIFO links".into()));
+            let links = conditions.links;
+            all.extend((links != Links::Reliable).then(|| format!("{} links", links.word())));
+        }
+        let is_asked = self.timed.as_ref().is_some_and(|timed| !timed.asked.is_empty());
+        match &self.inputs {
+            Some(given) => {
+                let word = |value: &Option<Value>| value.map_or("-".into(), |v| self.names.of(v));
+                all.push(format!(
+                    "inputs {}",
+                    given.iter().map(word).collect::<Vec<_>>().join(",")
+                ));
+            }
+            None if is_asked => all.push("the requests given".into()),
+            None => {
+                let who = if self.card.one_input { self.special.to_string() } else { "all".into() };
+                all.push(format!("{} values, input at {who}", self.domain.size));
+            }
+        }
+        let defaults = self.card.parameters.iter().map(|one| (one.key, one.words[0]));
+        let set = self.settings.iter().map(|(key, word)| (key.as_str(), word.as_str()));
+        let parameters: BTreeMap<&str, &str> = defaults.chain(set).collect();
+        all.extend(parameters.iter().map(|(key, word)| format!("{key}={word}")));
+        all
+    }
+
     /// What is wrong with the protocol.
     pub(crate) fn flaw(&self) -> Flaw {
         self.mutant.as_ref().map_or(Flaw::None, |piece| piece.flaw)
@@ -119,7 +183,7 @@ impl Experiment {
         expect: Option<Expect>,
         in_time: bool,
     ) -> Result<Self, Failure> {
-        let Entry { card, code, invariants } = described(catalogue, &mut words)?;
+        let Entry { card, code, invariants, is_own } = described(catalogue, &mut words)?;
         let in_time = in_time || is_timed(&words, &card);
         refuse_in_time(&card, in_time)?;
         let group = read_group(&card, words.n, words.f)?;
@@ -188,6 +252,7 @@ impl Experiment {
             card,
             code,
             invariants,
+            is_own,
         })
     }
 }

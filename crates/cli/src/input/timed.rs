@@ -140,6 +140,7 @@ pub(crate) fn read_timed(
     faulty.sort();
     faulty.dedup();
     let said = Said {
+        events_min: 0,
         delay_ticks,
         slow: percent(&words.slow)?,
         loss: percent(&words.loss)?,

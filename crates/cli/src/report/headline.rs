@@ -31,9 +31,15 @@ impl Report {
                 faults => faults,
             },
         );
-        let model = match self.scope.is_empty() {
-            true => model,
-            false => format!("{model}; {}", self.scope),
+        // A violation needs no premises, but the inputs that were named say which run it is.
+        let is_limited =
+            self.verdict != Verdict::Violated && matches!(self.command, "check" | "sweep");
+        let is_named = |one: &&String| !self.bounds.is_empty() && one.starts_with("inputs ");
+        let premises = self.premises.iter().filter(|one| is_limited || is_named(one));
+        let scope = [&self.scope].into_iter().filter(|scope| !scope.is_empty()).chain(premises);
+        let model = match scope.cloned().collect::<Vec<String>>().join(", ") {
+            scope if scope.is_empty() => model,
+            scope => format!("{model}; {scope}"),
         };
         let what = match (self.verdict, self.decisive()) {
             (Verdict::Violated, Some(line)) if line.promised => format!(": {}", line.name),

@@ -13,7 +13,11 @@ pub(crate) fn why(stop: Stop) -> String {
         ),
         Stop::Lost => "another host has ended, or cannot be reached".into(),
         Stop::Vocabulary => {
-            "a traitor has more words for one message than can be enumerated".into()
+            "a traitor has more lies, or a step more outcomes, than can be enumerated".into()
+        }
+        Stop::Beginnings => {
+            "there are too many inputs and sets of faulty processes (name some with --inputs)"
+                .into()
         }
         Stop::Patterns => {
             "so many bits can flip in too many patterns (take a smaller --flips)".into()

@@ -9,8 +9,7 @@ use quorate_world::{Manner, judge};
 
 use crate::engine::lies::{self, Lies};
 use crate::engine::rounds::{
-    CHECK_BUDGET, RoundsRunner, SEARCHED_MAX, Told, best, deviations, exposed, given, recordable,
-    threads,
+    CHECK_BUDGET, RoundsRunner, SEARCHED_MAX, Told, deviations, exposed, given, recordable, threads,
 };
 use crate::engine::scripted::{Reading, Scripted};
 use crate::engine::{progress, reproduce};
@@ -184,7 +183,7 @@ impl RoundsRunner<'_> {
         let workers = if said.is_some() { threads(None) } else { 1 };
         let answer = search(&question, workers, &shown.progress);
         drop(shown);
-        let Some(finding) = best(&answer.findings) else {
+        let Some(finding) = self.best(&answer.findings) else {
             let runs = grouped(answer.work.runs);
             let why = match answer.stopped {
                 None => format!("No lie of {who} breaks a requirement (all {runs} were tried)."),

@@ -3,7 +3,7 @@
 use quorate_checker::network::{Order, Orders, Scope, all_inputs, ask};
 use quorate_checker::{Budget, Progress};
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Class, Faults, Group, Process, ProcessSet, Protocol, Value};
+use quorate_kernel::{Faults, Group, Process, ProcessSet, Protocol, Value};
 use quorate_protocols::Card;
 use quorate_protocols::museum::{Happening, Room, Way};
 use quorate_simulator::{EVENTS_MAX, Plan, Recorder, Runner, Sweep};
@@ -82,7 +82,7 @@ fn search(instance: &Instance, room: &Room, told: bool) -> Result<Reply, String>
         return Err("this room is not one of a search".into());
     };
     let conditions = &instance.swarm.conditions;
-    let owed = instance.requirements.iter().any(|one| one.class == Class::Liveness);
+    let owed = instance.requirements.iter().any(|one| one.class.is_liveness());
     let mut scope = Scope::under(conditions, owed);
     let in_rounds = instance.workload.protocol.round_ticks().is_some();
     scope.timers = timers.or(scope.timers.filter(|_| !in_rounds));

@@ -7,6 +7,7 @@ use core::fmt::{self, Debug};
 use core::hash::Hasher;
 
 use super::data::{Datum, Erased};
+use super::guard::Additions;
 use super::problem::{AnyLedger, AnyProblem};
 use super::state::{AnyProtocol, typed};
 use super::values::{AnyMessage, AnyRecord, AnyStable};
@@ -23,6 +24,9 @@ pub trait ConfigRole: Datum {
     fn domain(&self) -> Domain;
     fn is_signed(&self) -> bool;
     fn has_past(&self) -> bool;
+    fn is_round_invariant(&self) -> bool;
+    fn additions(&self) -> &Additions;
+    fn with(&self, additions: Additions) -> AnyConfig;
     fn blank(&self) -> AnyStable;
     fn ledger(&self, group: Group) -> AnyLedger;
     fn requirements(&self) -> Vec<Requirement<AnyProblem>>;
@@ -31,7 +35,7 @@ pub trait ConfigRole: Datum {
 }
 
 /// A configuration of one protocol.
-struct Of<P: Protocol>(P::Config);
+struct Of<P: Protocol>(P::Config, Additions);
 
 impl<P: Protocol> Debug for Of<P> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -68,6 +72,18 @@ impl<P: Deceit> ConfigRole for Of<P> {
 
     fn has_past(&self) -> bool {
         P::has_past(&self.0)
+    }
+
+    fn is_round_invariant(&self) -> bool {
+        P::is_round_invariant(&self.0)
+    }
+
+    fn additions(&self) -> &Additions {
+        &self.1
+    }
+
+    fn with(&self, additions: Additions) -> AnyConfig {
+        Erased(Arc::new(Self(self.0.clone(), additions)))
     }
 
     fn blank(&self) -> AnyStable {
@@ -108,6 +124,17 @@ impl<P: Protocol> Decoder for Of<P> {
 impl AnyConfig {
     /// A configuration of a protocol, without its type.
     pub fn of<P: Deceit>(config: P::Config) -> Self {
-        Self(Arc::new(Of::<P>(config)))
+        Self(Arc::new(Of::<P>(config, Additions::default())))
+    }
+
+    /// What an engine has added to it.
+    pub fn additions(&self) -> &Additions {
+        self.0.additions()
+    }
+
+    /// The same with these additions, in place of those that it has.
+    #[must_use]
+    pub fn with(&self, additions: Additions) -> Self {
+        self.0.with(additions)
     }
 }

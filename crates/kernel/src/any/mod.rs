@@ -6,6 +6,7 @@
 
 mod config;
 mod data;
+mod guard;
 mod problem;
 mod protocol;
 mod rounds;
@@ -14,6 +15,7 @@ mod values;
 
 pub use config::{AnyConfig, ConfigRole};
 pub use data::{AnyDatum, Datum, Erased, Named};
+pub use guard::{Additions, Catch, NO_PANIC, NO_SUCH_PROCESS};
 pub use problem::{AnyLedger, AnyOutput, AnyProblem, LedgerRole, OutputRole};
 pub use rounds::{AnyRounds, AnyRoundsConfig, RoundsConfigRole, RoundsRole};
 pub use state::{AnyProtocol, StateRole};

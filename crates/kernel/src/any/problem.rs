@@ -1,15 +1,19 @@
 //! What is seen at the border of a protocol without its type.
 
+use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 use core::any::Any;
 use core::cmp::Ordering;
 use core::fmt::{self, Debug};
 use core::hash::Hasher;
 
 use super::data::{AnyDatum, Datum, Erased, order, role};
+use super::guard::{Catch, Panic, Panicked, attempt};
 use crate::{
-    End, Group, Judge, Ledger, Problem, Process, Renamed, Renaming, Requirement, Seen, Value,
+    Breach, End, Group, Judge, Ledger, Problem, Process, Renamed, Renaming, Requirement, Seen,
+    Value,
 };
 
 /// The problem of an [`AnyProtocol`](super::AnyProtocol), whichever it is.
@@ -29,6 +33,10 @@ impl Problem for AnyProblem {
 
     fn show(output: &AnyOutput, name: &dyn Fn(Value) -> String) -> String {
         output.0.show(name)
+    }
+
+    fn is_panic(output: &AnyOutput) -> bool {
+        Panic::of(output.0.as_any()).is_some()
     }
 }
 
@@ -109,6 +117,12 @@ pub trait LedgerRole: Datum + Renamed {
     fn copy(&self) -> Arc<dyn LedgerRole>;
     /// Its order among those of its type.
     fn order(&self, other: &dyn Any) -> Ordering;
+    /// The guard against its panics and those of judges.
+    fn catch(&self) -> Option<Catch>;
+
+    /// A copy with another guard.
+    fn guarded(&self, catch: Option<Catch>) -> AnyLedger;
+
     /// See [`Ledger::observe`].
     fn observe(&mut self, who: Process, at: u64, seen: Seen<'_, AnyProblem>);
     /// See [`Ledger::crashed`].
@@ -122,7 +136,7 @@ pub trait LedgerRole: Datum + Renamed {
 }
 
 /// A ledger that knows its problem.
-struct Book<P: Problem>(P::Ledger);
+struct Book<P: Problem>(P::Ledger, Option<Catch>);
 
 impl<P: Problem> Debug for Book<P> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -156,7 +170,15 @@ impl<P: Problem> Renamed for Book<P> {
 
 impl<P: Problem> LedgerRole for Book<P> {
     fn copy(&self) -> Arc<dyn LedgerRole> {
-        Arc::new(Self(self.0.clone()))
+        Arc::new(Self(self.0.clone(), self.1))
+    }
+
+    fn catch(&self) -> Option<Catch> {
+        self.1
+    }
+
+    fn guarded(&self, catch: Option<Catch>) -> AnyLedger {
+        Erased(Arc::new(Self(self.0.clone(), catch)))
     }
 
     fn order(&self, other: &dyn Any) -> Ordering {
@@ -196,7 +218,21 @@ role!(LedgerRole, ordered);
 impl AnyLedger {
     /// A ledger of a problem, without its type.
     pub fn of<P: Problem>(ledger: P::Ledger) -> Self {
-        Self(Arc::new(Book::<P>(ledger)))
+        Self(Arc::new(Book::<P>(ledger, None)))
+    }
+
+    /// The ledger with its type; `None` after a panic. Timed rounds erase it twice.
+    fn typed<L: 'static>(&self) -> Option<&L> {
+        let ledger = self.0.as_any();
+        ledger.downcast_ref().or_else(|| ledger.downcast_ref::<Self>()?.typed())
+    }
+
+    /// Enters an event of a process.
+    #[inline]
+    fn enter(&mut self, who: Process, event: impl FnOnce(&mut dyn LedgerRole)) {
+        if let Err(panic) = attempt(self.0.catch(), || event(self.change())) {
+            self.0 = Arc::new(Panicked { who, panic, in_ledger: true });
+        }
     }
 }
 
@@ -208,15 +244,22 @@ impl Ledger<AnyProblem> for AnyLedger {
     }
 
     fn observe(&mut self, who: Process, at: u64, seen: Seen<'_, AnyProblem>) {
-        self.change().observe(who, at, seen);
+        if let Seen::Output(output) = seen
+            && self.0.catch().is_some()
+            && let Some(panic) = Panic::of(output.0.as_any()).cloned()
+        {
+            self.0 = Arc::new(Panicked { who, panic, in_ledger: false });
+            return;
+        }
+        self.enter(who, |ledger| ledger.observe(who, at, seen));
     }
 
     fn crashed(&mut self, who: Process, at: u64) {
-        self.change().crashed(who, at);
+        self.enter(who, |ledger| ledger.crashed(who, at));
     }
 
     fn restarted(&mut self, who: Process, at: u64) {
-        self.change().restarted(who, at);
+        self.enter(who, |ledger| ledger.restarted(who, at));
     }
 
     fn complete(&self, owed: &dyn Fn(Process) -> bool) -> bool {
@@ -229,19 +272,38 @@ impl Ledger<AnyProblem> for AnyLedger {
 }
 
 impl Requirement<AnyProblem> {
-    /// The requirement of a problem, for ledgers without their type.
+    /// The requirement of a problem, for ledgers without their type. A guarded judge that panics
+    /// objects.
     pub fn of<P: Problem>(one: Requirement<P>) -> Self {
-        let Requirement { name, aliases, text, source, class, judge } = one;
-        let judge = Judge::shared(move |ledger: &AnyLedger, end| judge.judge(ledger.get(), end));
-        Self { name, aliases, text, source, class, judge }
+        let judge = one.judge.clone();
+        one.with(move |ledger: &AnyLedger, end: &End| {
+            let Some(typed) = ledger.typed() else { return Ok(()) };
+            attempt(ledger.0.catch(), || judge.judge(typed, end)).unwrap_or_else(|Panic(text)| {
+                Err(Breach { witnesses: Vec::new(), text: format!("its judge {text}") })
+            })
+        })
     }
 
     /// The same for ledgers of one problem: each is copied to be judged.
     pub fn typed<P: Problem>(self) -> Requirement<P> {
-        let Self { name, aliases, text, source, class, judge } = self;
-        let judge = move |ledger: &P::Ledger, end: &End| {
+        let judge = self.judge.clone();
+        self.with(move |ledger: &P::Ledger, end: &End| {
             judge.judge(&AnyLedger::of::<P>(ledger.clone()), end)
+        })
+    }
+}
+
+impl<P: Problem> Requirement<P> {
+    /// The same requirement, with a judge for the ledgers of another type.
+    fn with<Q: Problem>(
+        self,
+        judge: impl Fn(&Q::Ledger, &End) -> Result<(), Breach> + Send + Sync + 'static,
+    ) -> Requirement<Q> {
+        let judge = match self.is_standard() {
+            true => Judge::Standard(Arc::new(judge)),
+            false => Judge::shared(judge),
         };
-        Requirement { name, aliases, text, source, class, judge: Judge::shared(judge) }
+        let Self { name, aliases, text, source, class, .. } = self;
+        Requirement { name, aliases, text, source, class, judge }
     }
 }

@@ -1,9 +1,11 @@
 //! [`AnyProtocol`] is a protocol like any other: engines are compiled for it.
 
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::config::AnyConfig;
-use super::data::AnyDatum;
+use super::data::{AnyDatum, Erased};
+use super::guard::{Panic, attempt};
 use super::problem::{AnyLedger, AnyProblem};
 use super::state::AnyProtocol;
 use super::values::{AnyMessage, AnyStable};
@@ -26,12 +28,16 @@ impl Protocol for AnyProtocol {
         config.0.has_past()
     }
 
+    fn is_round_invariant(config: &AnyConfig) -> bool {
+        config.0.is_round_invariant()
+    }
+
     fn blank(config: &AnyConfig) -> AnyStable {
         config.0.blank()
     }
 
     fn ledger(config: &AnyConfig, group: Group) -> AnyLedger {
-        config.0.ledger(group)
+        config.0.ledger(group).0.guarded(config.additions().catch)
     }
 
     fn requirements(config: &AnyConfig) -> Vec<Requirement<AnyProblem>> {
@@ -52,15 +58,19 @@ impl Protocol for AnyProtocol {
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
         let config = cx.config;
-        config.0.start(cx)
+        guarded(cx, |cx| config.0.start(cx)).unwrap_or_else(|stopped| stopped)
     }
 
     fn on_input(&mut self, input: AnyDatum, cx: &mut Context<'_, Self>) {
-        self.change().input(input, cx);
+        if let Err(stopped) = guarded(cx, |cx| self.change().input(input, cx)) {
+            *self = stopped;
+        }
     }
 
     fn on_message(&mut self, from: Process, message: AnyMessage, cx: &mut Context<'_, Self>) {
-        self.change().message(from, message, cx);
+        if let Err(stopped) = guarded(cx, |cx| self.change().message(from, message, cx)) {
+            *self = stopped;
+        }
     }
 
     fn is_past(&self, from: Process, message: &AnyMessage) -> bool {
@@ -68,7 +78,9 @@ impl Protocol for AnyProtocol {
     }
 
     fn on_timer(&mut self, timer: AnyDatum, cx: &mut Context<'_, Self>) {
-        self.change().timer(timer, cx);
+        if let Err(stopped) = guarded(cx, |cx| self.change().timer(timer, cx)) {
+            *self = stopped;
+        }
     }
 }
 
@@ -78,10 +90,29 @@ impl Deceit for AnyProtocol {
         to: Process,
         honest: Option<&AnyMessage>,
     ) -> Vocabulary<'a, AnyMessage> {
-        liar.state.0.words(liar, to, honest)
+        let added = liar.config.additions().vocabulary();
+        added.unwrap_or_else(|| liar.state.0.words(liar, to, honest))
     }
 
     fn origin(&self, message: &AnyMessage) -> Option<Process> {
         self.0.origin_of(message)
     }
+}
+
+/// Runs a handler. If it panics, its output is the panic, and the error is the next state.
+#[inline]
+fn guarded<T>(
+    cx: &mut Context<'_, AnyProtocol>,
+    handler: impl FnOnce(&mut Context<'_, AnyProtocol>) -> T,
+) -> Result<T, AnyProtocol> {
+    let additions = cx.config.additions();
+    let done = attempt(additions.catch, || handler(cx)).and_then(|done| {
+        let receivers = cx.effects.sends.iter().map(|(to, _)| *to);
+        additions.check_receivers(cx.group, receivers).map(|()| done)
+    });
+    done.map_err(|panic: Panic| -> AnyProtocol {
+        cx.effects.sends.clear();
+        cx.effects.outputs = Vec::from([panic.output()]);
+        Erased(Arc::new(panic))
+    })
 }

@@ -1,6 +1,7 @@
 //! A process of a synchronous protocol without its type.
 
 use alloc::boxed::Box;
+use alloc::format;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::any::Any;
@@ -8,6 +9,7 @@ use core::fmt::{self, Debug};
 use core::hash::Hasher;
 
 use super::data::{AnyDatum, Datum, Erased, bits_of_role, role};
+use super::guard::{Additions, Panic, attempt};
 use super::problem::{AnyLedger, AnyOutput, AnyProblem};
 use super::values::AnyMessage;
 use crate::{
@@ -43,7 +45,11 @@ impl<R: Traitor> RoundsRole for R {
 
     fn says(&self, round: u16, view: &AnyView<'_>) -> Outgoing<AnyMessage> {
         let typed = view.part(view.config.get::<R::Config>(), 0, view.last);
-        self.send(round, &typed).map(AnyMessage::new)
+        let mut outgoing = self.send(round, &typed).map(AnyMessage::new);
+        if let Outgoing::To(list) = &mut outgoing {
+            list.sort_by_key(|(to, _)| *to);
+        }
+        outgoing
     }
 
     fn hears(
@@ -67,6 +73,37 @@ impl<R: Traitor> RoundsRole for R {
         let output = self.receive(round, &Inbox::new(common, &own), &view);
         output.map(AnyOutput::of::<R::Problem>)
     }
+}
+
+/// A process that has panicked sends nothing, and reports the panic in every round.
+impl RoundsRole for Panic {
+    fn copy(&self) -> Arc<dyn RoundsRole> {
+        Arc::new(self.clone())
+    }
+
+    fn says(&self, _: u16, _: &AnyView<'_>) -> Outgoing<AnyMessage> {
+        Outgoing::Nothing
+    }
+
+    fn hears(&mut self, _: u16, _: &Inbox<'_, AnyMessage>, _: &AnyView<'_>) -> Option<AnyOutput> {
+        Some(self.output())
+    }
+}
+
+/// Checks that a guarded process sends at most one message to each process, and none to others.
+fn checked(
+    mut outgoing: Outgoing<AnyMessage>,
+    view: &AnyView<'_>,
+) -> Result<Outgoing<AnyMessage>, Panic> {
+    let additions = view.config.additions();
+    if let (Outgoing::To(list), Some(_)) = (&mut outgoing, additions.catch) {
+        additions.check_receivers(view.group, list.iter().map(|(to, _)| *to))?;
+        list.retain(|(to, _)| to.0 < view.group.n);
+        if let Some(pair) = list.windows(2).find(|pair| pair[0].0 == pair[1].0) {
+            return Err(Panic(format!("sends two messages to {} in one round", pair[0].0)));
+        }
+    }
+    Ok(outgoing)
 }
 
 /// A message with its type.
@@ -100,6 +137,8 @@ pub trait RoundsConfigRole: Datum {
     fn alike(&self, a: Process, b: Process, group: Group) -> bool;
     fn is_signed(&self) -> bool;
     fn is_anonymous(&self) -> bool;
+    fn additions(&self) -> &Additions;
+    fn with(&self, additions: Additions) -> AnyRoundsConfig;
     fn ledger(&self, group: Group) -> AnyLedger;
     fn requirements(&self) -> Vec<Requirement<AnyProblem>>;
     fn start(&self, input: Option<&AnyDatum>, view: &AnyView<'_>) -> AnyRounds;
@@ -114,7 +153,7 @@ pub trait RoundsConfigRole: Datum {
 }
 
 /// A configuration of one protocol.
-struct Of<R: Rounds>(R::Config);
+struct Of<R: Rounds>(R::Config, Additions);
 
 impl<R: Rounds> Debug for Of<R> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -163,6 +202,14 @@ impl<R: Traitor> RoundsConfigRole for Of<R> {
 
     fn is_anonymous(&self) -> bool {
         R::is_anonymous(&self.0)
+    }
+
+    fn additions(&self) -> &Additions {
+        &self.1
+    }
+
+    fn with(&self, additions: Additions) -> AnyRoundsConfig {
+        Erased(Arc::new(Self(self.0.clone(), additions)))
     }
 
     fn ledger(&self, group: Group) -> AnyLedger {
@@ -231,7 +278,18 @@ impl<R: Rounds> Decoder for Of<R> {
 impl AnyRoundsConfig {
     /// A configuration of a protocol, without its type.
     pub fn of<R: Traitor>(config: R::Config) -> Self {
-        Self(Arc::new(Of::<R>(config)))
+        Self(Arc::new(Of::<R>(config, Additions::default())))
+    }
+
+    /// What an engine has added to it.
+    pub fn additions(&self) -> &Additions {
+        self.0.additions()
+    }
+
+    /// The same with these additions, in place of those that it has.
+    #[must_use]
+    pub fn with(&self, additions: Additions) -> Self {
+        self.0.with(additions)
     }
 }
 
@@ -249,7 +307,7 @@ impl Rounds for AnyRounds {
     }
 
     fn ledger(config: &AnyRoundsConfig, group: Group) -> AnyLedger {
-        config.0.ledger(group)
+        config.0.ledger(group).0.guarded(config.additions().catch)
     }
 
     fn requirements(config: &AnyRoundsConfig) -> Vec<Requirement<AnyProblem>> {
@@ -273,11 +331,14 @@ impl Rounds for AnyRounds {
     }
 
     fn start(input: Option<AnyDatum>, view: &AnyView<'_>) -> Self {
-        view.config.0.start(input.as_ref(), view)
+        let start = || view.config.0.start(input.as_ref(), view);
+        attempt(view.config.additions().catch, start).unwrap_or_else(|panic| Self(Arc::new(panic)))
     }
 
     fn send(&self, round: u16, view: &AnyView<'_>) -> Outgoing<AnyMessage> {
-        self.0.says(round, view)
+        attempt(view.config.additions().catch, || self.0.says(round, view))
+            .and_then(|outgoing| checked(outgoing, view))
+            .unwrap_or_else(|panic| Outgoing::To(Vec::from([(view.me, AnyMessage::new(panic))])))
     }
 
     fn receive(
@@ -286,7 +347,17 @@ impl Rounds for AnyRounds {
         inbox: &Inbox<'_, AnyMessage>,
         view: &AnyView<'_>,
     ) -> Option<AnyOutput> {
-        self.change().hears(round, inbox, view)
+        let catch = view.config.additions().catch;
+        let own = catch.and_then(|_| inbox.from(view.me));
+        let heard = match own.and_then(|message| Panic::of(message.0.as_any())) {
+            Some(panic) => Err(panic.clone()),
+            None => attempt(catch, || self.change().hears(round, inbox, view)),
+        };
+        heard.unwrap_or_else(|panic| {
+            let output = panic.output();
+            self.0 = Arc::new(panic);
+            Some(output)
+        })
     }
 
     fn deadline(group: Group, config: &AnyRoundsConfig, failures: u16) -> u16 {
@@ -300,6 +371,7 @@ impl Rounds for AnyRounds {
 
 impl Traitor for AnyRounds {
     fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, AnyMessage> {
-        liar.config.0.words(liar, round, to)
+        let added = liar.config.additions().vocabulary();
+        added.unwrap_or_else(|| liar.config.0.words(liar, round, to))
     }
 }

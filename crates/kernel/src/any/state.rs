@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use core::fmt::Debug;
 
 use super::data::{AnyDatum, Datum, Erased, bits_of_role, role};
+use super::guard::Panic;
 use super::problem::AnyOutput;
 use super::values::{AnyMessage, AnyRecord};
 use crate::{
@@ -92,6 +93,40 @@ impl<P: Deceit> StateRole for P {
             AnyMessage::new(word.expect("the reading fits the digits of this very vocabulary"))
         });
         if silence { words.with_silence() } else { words }
+    }
+}
+
+/// A process that has panicked does nothing more.
+impl StateRole for Panic {
+    fn copy(&self) -> Arc<dyn StateRole> {
+        Arc::new(self.clone())
+    }
+
+    fn entered(&self) -> u32 {
+        0
+    }
+
+    fn input(&mut self, _: AnyDatum, _: &mut Context<'_, AnyProtocol>) {}
+
+    fn message(&mut self, _: Process, _: AnyMessage, _: &mut Context<'_, AnyProtocol>) {}
+
+    fn timer(&mut self, _: AnyDatum, _: &mut Context<'_, AnyProtocol>) {}
+
+    fn ignores(&self, _: Process, _: &AnyMessage) -> bool {
+        true
+    }
+
+    fn origin_of(&self, _: &AnyMessage) -> Option<Process> {
+        None
+    }
+
+    fn words<'a>(
+        &'a self,
+        _: Turncoat<'a, AnyProtocol>,
+        _: Process,
+        _: Option<&AnyMessage>,
+    ) -> Vocabulary<'a, AnyMessage> {
+        Vocabulary::none()
     }
 }
 

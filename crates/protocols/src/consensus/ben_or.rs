@@ -321,6 +321,8 @@ impl<K: Kind> Protocol for LocalCoin<K> {
     type Timer = NextRound;
     type Stable = ();
 
+    const ROUND_INVARIANT: bool = true;
+
     const PAST: bool = true;
 
     fn domain(config: &Config) -> Domain {

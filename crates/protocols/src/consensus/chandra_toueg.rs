@@ -294,6 +294,8 @@ impl Protocol for ChandraToueg {
     type Timer = heartbeat::Timer;
     type Stable = ();
 
+    const ROUND_INVARIANT: bool = true;
+
     fn domain(config: &Config) -> Domain {
         config.domain
     }

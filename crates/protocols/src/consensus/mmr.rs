@@ -331,6 +331,8 @@ impl Protocol for Mmr {
     type Timer = ();
     type Stable = ();
 
+    const ROUND_INVARIANT: bool = true;
+
     const PAST: bool = true;
 
     fn domain(config: &Config) -> Domain {

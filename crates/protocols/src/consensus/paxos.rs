@@ -354,6 +354,8 @@ impl Protocol for Paxos {
     type Timer = Retry;
     type Stable = Durable;
 
+    const ROUND_INVARIANT: bool = true;
+
     fn domain(config: &Config) -> Domain {
         config.domain
     }

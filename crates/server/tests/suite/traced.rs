@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use quorate_kernel::any::{AnyConfig, AnyDatum, AnyProtocol};
-use quorate_kernel::{Class, Faults, Flaw, Group, Links, Process, Protocol, Timing, Value};
+use quorate_kernel::{Faults, Flaw, Group, Links, Process, Protocol, Timing, Value};
 use quorate_log::{Item, Log, Pulse, StoreVisitor, visit_store};
 use quorate_problems::Call;
 use quorate_runtime::{Fate, Left, Node, Owner, ProcessSetup, Recording, Storage, Unfit};
@@ -191,7 +191,7 @@ fn allowed<L: Log>(machine: &Machine<L>, events: Vec<Event>) -> Result<(), Strin
     let instance = Instance::<AnyProtocol, Nobody> {
         group: ALONE,
         config,
-        requirements: all.filter(|one| one.class != Class::Liveness).collect(),
+        requirements: all.filter(|one| !one.class.is_liveness()).collect(),
         deadline_ticks: None,
         swarm,
         workload: Nobody,

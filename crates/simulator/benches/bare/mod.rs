@@ -96,10 +96,18 @@ pub(crate) fn simulated(shape: Shape, n: u16, ticks: u64) -> u64 {
     plan.link_model =
         LinkModel { delay_ticks: (DELAY.0, DELAY.0 + DELAY.1), ..LinkModel::steady(DELAY.0) };
     let (config, inputs) = (&shape, &[]);
-    let rest = (0, None, u64::MAX);
-    let (calm_ticks, deadline_ticks, events_max) = rest;
-    let arena =
-        Arena { group, config, inputs, calm_ticks, deadline_ticks, events_max, flaw: Flaw::None };
+    let arena = Arena {
+        group,
+        config,
+        inputs,
+        calm_ticks: 0,
+        deadline_ticks: None,
+        events_max: u64::MAX,
+        flaw: Flaw::None,
+        requirements: &[],
+        until: None,
+        bounds: None,
+    };
     run::<Exchange>(arena, &plan, None).outcome.messages
 }
 

@@ -53,6 +53,8 @@ pub struct Said {
     pub calm_from: Option<u64>,
     /// The latest end of a run, in ticks.
     pub over_at: Option<u64>,
+    /// See [`Plan::events_min`].
+    pub events_min: u64,
 }
 
 impl Said {
@@ -98,6 +100,18 @@ impl Said {
         plan.choices.clone_from(&self.choices);
         plan.plain_lots = self.plain_lots;
         plan.timers.clone_from(&self.timers);
+        plan.events_min = self.events_min;
+    }
+}
+
+/// Exchanges the times of requests, so that each process gets its own in the order of the list.
+fn keep_in_order(requests: &mut [Asked]) {
+    let mut places: Vec<usize> = (0..requests.len()).collect();
+    places.sort_by_key(|place| requests[*place].process);
+    let mut times: Vec<(Process, u64)> = requests.iter().map(|one| (one.process, one.at)).collect();
+    times.sort_unstable();
+    for (place, (_, at)) in places.into_iter().zip(times) {
+        requests[place].at = at;
     }
 }
 
@@ -153,9 +167,11 @@ impl Swarm {
         plan.link_model = self.link_model(&mut dice);
         plan.requests = requests;
         if self.late_requests && dice.below(2) == 1 {
+            plan.sort();
             for asked in &mut plan.requests {
                 asked.at += dice.below(first_act / 2);
             }
+            keep_in_order(&mut plan.requests);
         }
         self.failures(&mut plan, first_act, &mut dice);
         self.disturbances(&mut plan, first_act, &mut dice);
@@ -163,11 +179,9 @@ impl Swarm {
         plan.sort();
         plan.calm_from =
             self.said.calm_from.unwrap_or_else(|| first_act.max(plan.troubled_until()));
-        let stretch = match self.conditions.timing {
-            Timing::Asynchronous => u64::from(plan.link_model.slow_factor),
-            _ => 1,
-        };
-        let owed_by = plan.calm_from.saturating_add(self.calm_ticks.saturating_mul(stretch));
+        let last_asked = plan.requests.last().map_or(0, |asked| asked.at);
+        let later = last_asked.saturating_sub(plan.calm_from);
+        let owed_by = plan.owed_by(self.calm_ticks).saturating_add(later);
         plan.over_at = self.said.over_at.unwrap_or(owed_by);
         plan
     }

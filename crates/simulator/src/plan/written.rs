@@ -22,6 +22,12 @@ impl Plan {
         let requests = self.requests.iter();
         PlanText {
             until: self.over_at,
+            events_min: self.events_min,
+            repeats: self
+                .repeats
+                .iter()
+                .map(|(at, delay)| (at.from.0, at.to.0, at.number, *delay))
+                .collect(),
             weather: quorate_trace::Weather {
                 delay_ticks: link_model.delay_ticks,
                 slow: link_model.slow.0,
@@ -98,7 +104,11 @@ impl Plan {
         }
         let n = n.saturating_add(self.twins.len().min(usize::from(u16::MAX)) as u16);
         let known = |who: u16| known(who, n);
-        self.over_at = text.until;
+        (self.over_at, self.events_min) = (text.until, text.events_min);
+        for (from, to, number, delay) in &text.repeats {
+            let letter = Letter { from: known(*from)?, to: known(*to)?, number: *number };
+            self.repeats.push((letter, *delay));
+        }
         self.fault_events = Vec::new();
         for (at, fault_event) in &text.upsets {
             let fault_event = upset_of(fault_event);

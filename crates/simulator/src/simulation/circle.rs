@@ -21,7 +21,7 @@ impl<P: Protocol> Renamed for Image<P> {
 }
 
 impl<P: Deceit> Simulation<'_, P> {
-    /// All processes as they are now, with rounds counted from the lowest.
+    /// All processes as they are now, with rounds counted from the lowest where that is sound.
     pub(crate) fn image_now(&self) -> Vec<Image<P>> {
         let image = |node: &Node<P>| {
             let mut timers: Vec<P::Timer> =
@@ -30,7 +30,9 @@ impl<P: Deceit> Simulation<'_, P> {
             Image { state: node.host.state().cloned(), stable: node.host.stable().clone(), timers }
         };
         let mut all: Vec<Image<P>> = self.nodes.iter().map(image).collect();
-        if let Some(lowest) = engine::lowest(|look| all.rename(look)) {
+        if P::is_round_invariant(self.arena.config)
+            && let Some(lowest) = engine::lowest(|look| all.rename(look))
+        {
             all.rename(&engine::lowered(i64::from(lowest) - 1));
         }
         all

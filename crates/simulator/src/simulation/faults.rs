@@ -2,7 +2,7 @@
 
 mod flips;
 
-use quorate_kernel::{Bits, Deceit, Effects, Ledger, Links, Message, Process, ProcessSet, Timing};
+use quorate_kernel::{Bits, Deceit, Effects, Ledger, Links, Message, Process, ProcessSet};
 use quorate_world::{DAMAGE, Effect, FaultEvent, Occurrence, Word, read_flipped};
 
 pub(super) use self::flips::PendingFlip;
@@ -118,8 +118,15 @@ impl<P: Deceit> Simulation<'_, P> {
         let delay = match fate {
             Fate::Arrives(delay) => delay,
             Fate::Twice(delay, again) => {
-                self.queue.push(now.saturating_add(again), due(true, message.clone()));
-                delay
+                let more = self.plan.repeats.iter().filter(|(of, _)| *of == letter);
+                let mut delays = vec![delay, again];
+                delays.extend(more.map(|(_, delay)| *delay));
+                delays.sort_unstable();
+                for (copy, delay) in delays.into_iter().enumerate() {
+                    let at = self.network.arrival(letter, now.saturating_add(delay));
+                    self.queue.push(at, due(copy > 0, message.clone()));
+                }
+                return;
             }
             Fate::Lost => return self.lose(letter, event, "link"),
             Fate::Missed(_) => {
@@ -219,6 +226,7 @@ impl<P: Deceit> Simulation<'_, P> {
             FaultEvent::Pause { process, ticks } => {
                 let until = self.now.saturating_add(*ticks);
                 self.nodes[process.index()].paused_until = until;
+                self.queue.push(until, Due::Resume);
                 self.note(*process, quorate_trace::What::Pause { ticks: *ticks });
             }
             FaultEvent::Step { process, ticks } => self.clock_steps(*process, *ticks),
@@ -233,10 +241,7 @@ impl<P: Deceit> Simulation<'_, P> {
             }
             FaultEvent::Heal { from, to } => {
                 self.network.heal(from, to);
-                let held: Vec<_> = std::mem::take(&mut self.held);
-                for due in held {
-                    self.queue.push(self.now, due);
-                }
+                self.resume_soon();
                 let (from, to) = (numbers(from), numbers(to));
                 self.note(Process(0), quorate_trace::What::Heal { from, to });
             }
@@ -264,6 +269,7 @@ impl<P: Deceit> Simulation<'_, P> {
             }
             FaultEvent::Say { from, to, word } => self.say(*from, *to, word),
         }
+        self.judge_prefix();
         self.look_whether_complete();
     }
 
@@ -363,9 +369,11 @@ impl<P: Deceit> Simulation<'_, P> {
         node.timers.clear();
         node.armed = None;
         node.paused_until = 0;
+        self.own.clear();
         if who == self.named(who) {
-            self.ledger.crashed(who, self.now);
+            self.observe(who, |ledger, now| ledger.crashed(who, now));
         }
+        self.resume_soon();
         self.outcome.crashes += 1;
         if let Some(recorder) = &mut self.recorder {
             recorder.crashed(self.now, who, forgotten, within);
@@ -389,15 +397,14 @@ impl<P: Deceit> Simulation<'_, P> {
             self.outcome.replays_differ = true;
         }
         let records = node.host.records();
+        node.has_booted = false;
         if who == self.named(who) {
-            self.ledger.restarted(who, self.now);
+            self.observe(who, |ledger, now| ledger.restarted(who, now));
         }
         self.outcome.restarts += 1;
         self.note(who, quorate_trace::What::Restart { records });
         self.step(who, Occurrence::Boot, effects);
-        for number in std::mem::take(&mut self.nodes[who.index()].waiting) {
-            self.queue.push(self.now, Due::Request(number));
-        }
+        self.resume_soon();
     }
 
     fn clock_steps(&mut self, who: Process, ticks: i64) {
@@ -413,46 +420,6 @@ impl<P: Deceit> Simulation<'_, P> {
         }
         self.nodes[who.index()].timers = timers;
         self.note(who, quorate_trace::What::Step { ticks });
-    }
-
-    /// Who is owed something, as far as one can say now.
-    fn owed(&self, who: Process) -> bool {
-        let node = &self.nodes[who.index()];
-        let back = node.life == 0 || self.plan.conditions.restarts;
-        let omits = self.plan.omitting.iter().any(|one| one.process == who)
-            || self.plan.faulty.contains(&who);
-        node.host.is_up() && back && !omits && !self.traitors.contains(who)
-    }
-
-    pub(crate) fn look_whether_complete(&mut self) {
-        let complete = self.ledger.complete(&|who| self.owed(who));
-        self.complete_at = complete.then_some(self.now);
-    }
-
-    pub(crate) fn finish(&mut self, quiet: bool) {
-        let plan = self.plan;
-        // Without a bound on delays, calm takes as much longer as messages may take longer.
-        let stretch = match plan.conditions.timing {
-            Timing::Asynchronous => u64::from(plan.link_model.slow_factor.max(1)),
-            _ => 1,
-        };
-        let owed_by = plan.calm_from.saturating_add(self.arena.calm_ticks.saturating_mul(stretch));
-        let timed_out = self.outcome.events < self.arena.events_max && self.now >= owed_by;
-        let group = self.arena.group;
-        let faulty: ProcessSet = group.processes().filter(|who| !self.owed(*who)).collect();
-        let outcome_lost = self.outcome.lost;
-        let returned = self.image.as_ref().is_some_and(|image| *image == self.image_now());
-        let end = &mut self.outcome.end;
-        end.faulty = faulty.clone();
-        end.liars = self.traitors.clone();
-        end.settled = quiet || timed_out || returned;
-        end.deadline = self.arena.deadline_ticks.unwrap_or(u64::MAX);
-        end.calm_from = plan.calm_from;
-        end.over_at = self.now;
-        end.lost = outcome_lost;
-        self.outcome.conclude(|who| !faulty.contains(who));
-        self.outcome.quiet = quiet;
-        self.outcome.digest = self.digest.take().map(super::digest::Digest::finish);
     }
 
     /// True if a message that meets a cut waits until it is healed.

@@ -11,6 +11,8 @@ pub(crate) struct Network {
     carried: Vec<u32>,
     /// The latest arrival so far on each link, where links keep the order of sending.
     latest: Vec<u64>,
+    /// The FIFO links that have lost a message of a crashed sender.
+    broken_off: Vec<(Process, Process)>,
     /// The number of cuts that each link is under, and when the last one began; empty before the
     /// first.
     cuts: Vec<(u16, u64)>,
@@ -21,7 +23,7 @@ impl Network {
     pub(crate) fn new(size: usize, conditions: &Conditions) -> Self {
         let links = size * size;
         let latest = if conditions.fifo { vec![0; links] } else { Vec::new() };
-        Self { n: size, carried: vec![0; links], latest, cuts: Vec::new() }
+        Self { n: size, carried: vec![0; links], latest, broken_off: Vec::new(), cuts: Vec::new() }
     }
 
     #[inline]
@@ -51,6 +53,18 @@ impl Network {
 
     pub(crate) fn any_cut(&self) -> bool {
         !self.cuts.is_empty()
+    }
+
+    /// Notes that a link has lost a message of a crashed sender.
+    pub(crate) fn break_off(&mut self, from: Process, to: Process) {
+        if !self.latest.is_empty() && !self.broken_off.contains(&(from, to)) {
+            self.broken_off.push((from, to));
+        }
+    }
+
+    /// True if the link of a message is FIFO, and has lost an earlier one of a crashed sender.
+    pub(crate) fn is_broken_off(&self, letter: Letter) -> bool {
+        self.broken_off.contains(&(letter.from, letter.to))
     }
 
     /// True if a link is cut, or was at any time since then.

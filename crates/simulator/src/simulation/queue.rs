@@ -74,6 +74,11 @@ impl<T> Queue<T> {
         }
     }
 
+    /// The number of things in it.
+    pub(crate) fn len(&self) -> usize {
+        self.slots.len() - self.free.len()
+    }
+
     /// Puts something in.
     #[inline(always)]
     pub(crate) fn push(&mut self, at: u64, thing: T) {

@@ -21,6 +21,7 @@ const RULES: &[(&str, &[&str], &[&str])] = &[
     ("protocols", &["kernel", "problems"], &[]),
     ("trace", &[], &["serde"]),
     ("diagram", &["trace"], &["serde", "serde_json"]),
+    ("validator", &["trace"], &[]),
     ("codes", &[], &["crc"]),
     ("world", &["codes", "kernel", "problems", "trace"], &["rand_core", "rand_pcg"]),
     ("wal", &[], &["blake3", "crc32c", "rand_core", "rand_pcg"]),

@@ -19,6 +19,7 @@ use crate::network::protocol::trail::follow;
 use crate::network::question::fairness::Fairness;
 use crate::network::question::findings::{Broken, Findings, Forever};
 use crate::network::question::scope::Scope;
+use crate::network::state::members;
 use crate::network::successors::Expander;
 use crate::question::{Progress, Stop};
 
@@ -94,7 +95,7 @@ fn look<'q, P: Deceit>(
     let far = Scope { rounds: said.or(Some(APART.1 * u32::from(group.n))), ..scope.clone() };
     let mut expander = Expander::new(Tables::new(&shared), &far, seats);
     expander.watch = Some((limits.progress, limits.deadline));
-    let mut heights = Heights::new(group.size());
+    let mut heights = Heights::new(group.size(), &expander.tables);
     let asked = (wanted, scope.fairness.unwrap_or_default());
     let chased = match scope.calm {
         true => None,
@@ -115,7 +116,7 @@ fn look<'q, P: Deceit>(
         None => {
             expander.scope = scope;
             let (graph, lassos, stopped) =
-                everywhere(&mut expander, &mut heights, from, asked, limits);
+                everywhere(&mut expander, &mut heights, from, asked, (limits, &mut found.unclear));
             expander.scope = &free;
             let real = |one| round_twice(&graph, &mut expander, &mut heights, one);
             shown.extend(lassos.iter().filter_map(real));
@@ -125,13 +126,13 @@ fn look<'q, P: Deceit>(
             (graph, all, stopped)
         }
     };
-    let whole = whole && all;
-    let broken_ends = ends(&graph, &mut expander, wanted);
+    let left = shown.iter().fold(wanted, |left, one| left & !(1 << one.requirement));
+    expander.scope = &free;
+    let ends = complete_runs(&graph, &mut expander, &mut heights, left);
+    let whole = whole && all && ends.iter().all(Option::is_some);
+    shown.extend(ends.into_iter().flatten());
     let (states, transitions) = (graph.len() as u64, graph.transitions());
-    let mut cut_off = graph.cut_off;
-    // An end that breaks something was found by the search, or lies beyond its bounds.
-    cut_off.rounds |= broken_ends;
-    found.forever = Some(Forever { stopped, cut_off, whole, states, transitions });
+    found.forever = Some(Forever { stopped, cut_off: graph.cut_off, whole, states, transitions });
     found.endless = found.forever.is_none_or(|forever| !forever.is_complete());
     drop(expander);
     let mut roles = shared.into_inner().unwrap_or_else(PoisonError::into_inner);
@@ -139,20 +140,20 @@ fn look<'q, P: Deceit>(
         let words = graph.words(root);
         let Some(root) = roots.iter().find(|root| root.words == words) else { continue };
         let mut run = follow(&mut roles, root, &steps, &[]);
-        (run.circle, run.raised) = (Some(stem), raised as u32);
-        found.broken.push(Broken { requirement, over: false, run });
+        (run.circle, run.raised) = (stem, raised as u32);
+        found.broken.push(Broken { requirement, over: stem.is_none(), run });
     }
     found.broken.sort_by_key(|broken| broken.requirement);
     roles
 }
 
-/// A run that goes round, as it really is.
+/// A run that goes round or is complete, with the rounds that it really has.
 struct Loop {
     requirement: usize,
     root: u32,
     steps: Vec<Step>,
-    /// The number of steps that there are before it goes round.
-    stem: usize,
+    /// The number of steps that there are before it goes round, if it does.
+    stem: Option<usize>,
     /// By how much rounds are higher each time.
     raised: i64,
 }
@@ -172,7 +173,7 @@ fn round_twice(
     steps.truncate(stem + circle);
     let (requirement, root) = (*requirement, lasso.root);
     let again = after(stem + 2 * circle) - after(stem + circle) == once;
-    again.then_some(Loop { requirement, root, steps, stem, raised: once })
+    again.then_some(Loop { requirement, root, steps, stem: Some(stem), raised: once })
 }
 
 /// The whole graph, and all that it has.
@@ -181,7 +182,7 @@ fn everywhere(
     heights: &mut Heights,
     from: &[Root],
     (wanted, fairness): (u64, Fairness),
-    limits: &Limits<'_>,
+    (limits, unclear): (&Limits<'_>, &mut u64),
 ) -> (Graph, Vec<(usize, Lasso)>, Option<Stop>) {
     let lowered = Graph::build(expander, from, Some(heights), limits);
     let (graph, stopped) =
@@ -189,11 +190,29 @@ fn everywhere(
     if stopped.is_some() {
         return (graph, Vec::new(), stopped);
     }
-    let (lassos, stopped) = Circles::new(&graph, expander, fairness).find(wanted, limits);
+    let mut circles = Circles::new(&graph, expander, fairness);
+    let (lassos, stopped) = circles.find(wanted, limits);
+    *unclear |= circles.unclear;
     (graph, lassos, stopped)
 }
 
-/// True if some run ends without what is owed.
-fn ends(graph: &Graph, expander: &mut Expander<'_>, wanted: u64) -> bool {
-    graph.over.iter().any(|(_, ledger, case)| expander.tables.judge(*ledger, *case) & wanted != 0)
+/// For each wanted requirement that a complete run violates, such a run; `None` if it could not be
+/// followed. These runs have more timeouts than those of the search before.
+fn complete_runs(
+    graph: &Graph,
+    expander: &mut Expander<'_>,
+    heights: &mut Heights,
+    mut wanted: u64,
+) -> Vec<Option<Loop>> {
+    let mut all = Vec::new();
+    for (end, ledger, case) in &graph.over {
+        let broken = expander.tables.judge(*ledger, *case) & wanted;
+        wanted &= !broken;
+        for requirement in members(broken) {
+            let (root, way) = graph.steps_to(expander, *end);
+            let steps = graph.really(expander, heights, root, &way).map(|(steps, _)| steps);
+            all.push(steps.map(|steps| Loop { requirement, root, steps, stem: None, raised: 0 }));
+        }
+    }
+    all
 }

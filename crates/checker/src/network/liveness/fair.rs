@@ -15,10 +15,16 @@
 //! of each event that it lets happen stays in the set: an *end component* (de Alfaro 1997). If none
 //! that is fair leaves something owed undone, it comes with probability 1 under every scheduler.
 //!
+//! A fair component violates a persistence property if the judge objects at any of its moments. For
+//! a leads-to property the steps that serve a process are taken out, for one process at a time, and
+//! what is left is searched for a fair component in which that process waits.
+//!
 //! With partial synchrony calm comes in every fair run, so only circles in the calm count; and as
 //! whoever must come back comes back, only circles in which no more are down than may fail.
 
-use std::collections::{BTreeSet, VecDeque};
+mod lasso;
+
+use std::collections::BTreeSet;
 
 use rustc_hash::FxHashMap;
 
@@ -26,9 +32,9 @@ use super::components::components;
 use super::graph::Graph;
 use crate::network::limits::Limits;
 use crate::network::model::step::{Kind, Step};
-use crate::network::model::transition::{Case, WEAK};
+use crate::network::model::transition::{Case, Transition, WEAK, Waiting};
 use crate::network::question::fairness::Fairness;
-use crate::network::state::Roll;
+use crate::network::state::{Roll, members};
 use crate::network::successors::Expander;
 use crate::question::Stop;
 
@@ -51,6 +57,12 @@ pub(crate) struct Circles<'g, 's> {
     fresh: u32,
     /// Events, by state, that can lead out of the state's component by chance.
     leaky: BTreeSet<(u32, u32)>,
+    /// A requirement and a process: the steps that serve it are left out.
+    starved: Option<(usize, usize)>,
+    /// The results of [`Circles::waiting`], by its arguments.
+    waits: FxHashMap<(usize, (u32, Case), (u16, u32)), Waiting>,
+    /// See [`Findings::unclear`](crate::network::Findings::unclear).
+    pub(crate) unclear: u64,
 }
 
 /// The component of a state that is out of consideration.
@@ -90,7 +102,9 @@ impl<'g, 's> Circles<'g, 's> {
         fairness: Fairness,
     ) -> Self {
         let component = vec![OUT; graph.len()];
-        Self { graph, expander, fairness, component, fresh: 0, leaky: BTreeSet::new() }
+        let (leaky, waits) = Default::default();
+        let (fresh, starved, unclear) = (0, None, 0);
+        Self { graph, expander, fairness, component, fresh, leaky, starved, waits, unclear }
     }
 
     /// For each requirement of a set, a fair run without end that breaks it, if there is one.
@@ -100,6 +114,7 @@ impl<'g, 's> Circles<'g, 's> {
         limits: &Limits<'_>,
     ) -> (Vec<(usize, Lasso)>, Option<Stop>) {
         let all: Vec<u32> = (0..self.graph.len() as u32).filter(|at| self.counts(*at)).collect();
+        let persistent = self.expander.tables.source().persistent();
         let mut found = Vec::new();
         let mut work = self.split(&all);
         // The first states were found first, so that their stems are short.
@@ -108,33 +123,99 @@ impl<'g, 's> Circles<'g, 's> {
             if let Some(stop) = limits.stop(0) {
                 return (found, Some(stop));
             }
-            let broken = states.iter().fold(0, |set, at| set | self.broken(*at)) & wanted;
-            if broken == 0 {
+            let suspect = states.iter().fold(persistent, |set, at| set | self.broken(*at)) & wanted;
+            if suspect == 0 || !self.is_fair(&states, &mut work) {
                 continue;
             }
-            if self.fairness.chance && self.seal(&states) {
-                work.extend(self.split(&states));
-                continue;
+            for requirement in members(suspect) {
+                let lasso = match persistent >> requirement & 1 == 1 {
+                    true => self.lasso(&states, requirement, u64::MAX),
+                    false => self.starvation(&states, requirement),
+                };
+                wanted &= !(u64::from(lasso.is_some()) << requirement);
+                found.extend(lasso.map(|lasso| (requirement, lasso)));
             }
-            let portrait = self.portrait(&states);
-            let neglected = portrait.neglected(Fairness::default());
-            if !neglected.is_empty() {
-                continue;
-            }
-            let never = portrait.neglected(self.fairness);
-            if !never.is_empty() {
-                let mut can = |at: u32| self.possible(at).iter().any(|token| never.contains(token));
-                let rest: Vec<u32> = states.iter().copied().filter(|at| !can(*at)).collect();
-                states.iter().for_each(|at| self.component[*at as usize] = OUT);
-                work.extend(self.split(&rest));
-                continue;
-            }
-            for requirement in (0..64).filter(|k| broken >> k & 1 == 1) {
-                found.push((requirement, self.lasso(&states, requirement)));
-            }
-            wanted &= !broken;
         }
         (found, None)
+    }
+
+    /// True if a run that takes every step of a component is fair. If not, its parts in which a
+    /// fair run may still stay are added to `work`.
+    fn is_fair(&mut self, states: &[u32], work: &mut Vec<Vec<u32>>) -> bool {
+        if self.fairness.chance && self.seal(states) {
+            work.extend(self.split(states));
+            return false;
+        }
+        let portrait = self.portrait(states);
+        if !portrait.neglected(Fairness::default()).is_empty() {
+            return false;
+        }
+        let never = portrait.neglected(self.fairness);
+        if !never.is_empty() {
+            let mut can = |at: u32| self.possible(at).iter().any(|token| never.contains(token));
+            let rest: Vec<u32> = states.iter().copied().filter(|at| !can(*at)).collect();
+            states.iter().for_each(|at| self.component[*at as usize] = OUT);
+            work.extend(self.split(&rest));
+        }
+        never.is_empty()
+    }
+
+    /// A fair run within a fair component in which some process waits and is never served.
+    fn starvation(&mut self, states: &[u32], requirement: usize) -> Option<Lasso> {
+        let ledger = self.graph.state(states[0]).ledger();
+        let is_same = |at: &u32| self.graph.state(*at).ledger() == ledger;
+        if states.iter().all(is_same) && !self.has_entries(states) {
+            return self.lasso(states, requirement, u64::MAX);
+        }
+        let case = self.case(states[0]);
+        let (label, leaky) = (self.component[states[0] as usize], std::mem::take(&mut self.leaky));
+        let mut lasso = None;
+        for process in 0..self.expander.tables.source().group_size() {
+            self.starved = Some((requirement, process));
+            let mut work = self.split(states);
+            while let Some(part) = work.pop().filter(|_| lasso.is_none()) {
+                if self.is_fair(&part, &mut work) {
+                    lasso = self.lasso(&part, requirement, 1 << process);
+                    let is_correct = (case.down | case.traitors) >> process & 1 == 0;
+                    self.unclear |= u64::from(is_correct) << requirement;
+                }
+            }
+            self.leaky.clear();
+        }
+        (self.starved, self.leaky) = (None, leaky);
+        states.iter().for_each(|at| self.component[*at as usize] = label);
+        lasso
+    }
+
+    /// True if some step within a component enters anything into the ledger.
+    fn has_entries(&mut self, states: &[u32]) -> bool {
+        states.iter().any(|at| self.edges(*at).iter().any(|edge| self.entry(*at, edge.step) != 0))
+    }
+
+    fn entry(&mut self, from: u32, step: Step) -> u32 {
+        self.landing(from, step).entry
+    }
+
+    fn landing(&mut self, from: u32, step: Step) -> &Transition {
+        let seat = self.graph.state(from).seats()[usize::from(step.process)];
+        let (first, _) = self.expander.tables.land(seat, step.event);
+        &self.expander.tables.known[(first + step.landing) as usize].landing
+    }
+
+    /// Who waits and who is served in a state, and at the moments of a step from it.
+    fn waiting(&mut self, requirement: usize, at: u32, step: Option<Step>) -> Waiting {
+        let entry = step.map_or((0, 0), |step| (step.process, self.entry(at, step)));
+        let before = (self.graph.state(at).ledger(), self.case(at));
+        let known = self.waits.entry((requirement, before, entry));
+        *known.or_insert_with(|| self.expander.tables.source().waiting(requirement, before, entry))
+    }
+
+    /// True if a step stays in its component, and does not serve the process that is to starve.
+    fn stays(&mut self, Edge { from, to, step }: Edge) -> bool {
+        self.component[to as usize] == self.component[from as usize]
+            && self.starved.is_none_or(|(requirement, process)| {
+                self.waiting(requirement, from, Some(step)).served >> process & 1 == 0
+            })
     }
 
     /// True if a state may come back for ever: calm has come if it must, and whoever must come
@@ -147,10 +228,12 @@ impl<'g, 's> Circles<'g, 's> {
 
     /// The requirements that a run breaks if it comes back to a state for ever.
     fn broken(&mut self, at: u32) -> u64 {
-        let state = self.graph.state(at);
-        let case = self.expander.case_of(state, true);
-        let lost = u32::from(state.messages().iter().any(|event| event & WEAK != 0));
-        self.expander.tables.judge(state.ledger(), Case { lost, ..case })
+        let case = self.case(at);
+        self.expander.tables.judge(self.graph.state(at).ledger(), case)
+    }
+
+    fn case(&mut self, at: u32) -> Case {
+        self.expander.case_of(self.graph.state(at), true)
     }
 
     /// The components of these states that have a circle in them.
@@ -174,7 +257,7 @@ impl<'g, 's> Circles<'g, 's> {
 
     /// The states to which the steps of a state lead within its component.
     fn inner_targets(&mut self, at: u32) -> Vec<u32> {
-        if self.leaky.range((at, 0)..=(at, u32::MAX)).next().is_some() {
+        if self.starved.is_some() || self.leaky.range((at, 0)..=(at, u32::MAX)).next().is_some() {
             return self.edges(at).iter().map(|edge| edge.to).collect();
         }
         let same = |to: &&u32| self.component[**to as usize] == self.component[at as usize];
@@ -185,23 +268,19 @@ impl<'g, 's> Circles<'g, 's> {
     fn edges(&mut self, at: u32) -> Vec<Edge> {
         let steps = self.graph.steps(self.expander, at);
         let all = self.graph.targets(at).iter().zip(steps);
-        all.filter(|(to, step)| {
-            self.component[**to as usize] == self.component[at as usize]
-                && !self.leaky.contains(&(at, step.event))
-        })
-        .map(|(to, step)| Edge { from: at, to: *to, step })
-        .collect()
+        all.map(|(to, step)| Edge { from: at, to: *to, step })
+            .filter(|edge| !self.leaky.contains(&(at, edge.step.event)) && self.stays(*edge))
+            .collect()
     }
 
     /// Notes the events that can lead out of a component by chance; true if there are new ones.
     fn seal(&mut self, states: &[u32]) -> bool {
         let mut new = false;
         for at in states {
-            let inner = self.component[*at as usize];
             let steps = self.graph.steps(self.expander, *at);
             let mut stays: FxHashMap<u32, (bool, bool)> = FxHashMap::default();
             for (to, step) in self.graph.targets(*at).iter().zip(steps) {
-                let here = self.component[*to as usize] == inner;
+                let here = self.stays(Edge { from: *at, to: *to, step });
                 let (some, all) = stays.entry(step.event).or_insert((false, true));
                 (*some, *all) = (*some || here, *all && here);
             }
@@ -240,11 +319,7 @@ impl<'g, 's> Circles<'g, 's> {
         if matches!(step.kind, Kind::Deliver | Kind::Timer | Kind::Request) {
             portrait.taken.insert(step.event);
         }
-        let seat = self.graph.state(from).seats()[usize::from(step.process)];
-        let tables = &mut self.expander.tables;
-        let (first, _) = tables.land(seat, step.event);
-        let how = &tables.known[(first + step.landing) as usize].landing.how;
-        portrait.renewed.extend(&how.sets);
+        portrait.renewed.extend(&self.landing(from, step).how.sets);
     }
 
     /// What must be taken, or taken back, in a fair run that stays in a state.
@@ -289,75 +364,5 @@ impl<'g, 's> Circles<'g, 's> {
             }
         }
         possible
-    }
-
-    /// A run into a component and round in it that is fair, and breaks a requirement in a state
-    /// to which it comes back.
-    fn lasso(&mut self, states: &[u32], requirement: usize) -> Lasso {
-        let shows = |this: &mut Self, at: &u32| this.broken(*at) >> requirement & 1 == 1;
-        let base = states.iter().copied().filter(|at| shows(self, at)).min().unwrap_or(states[0]);
-        let mut edges = self.path(base, |edge| edge.to == base);
-        loop {
-            let mut portrait = Portrait::default();
-            for edge in &edges {
-                self.add_state(&mut portrait, edge.from);
-                self.add_step(&mut portrait, *edge);
-            }
-            let Some(token) = portrait.neglected(self.fairness).first().copied() else { break };
-            let lasts = portrait.lasting.iter().flatten().any(|one| *one == token);
-            let mut free = BTreeSet::new();
-            for at in states.iter().filter(|_| lasts) {
-                if !self.tokens(*at).contains(&token) {
-                    free.insert(*at);
-                }
-            }
-            let takes = |this: &mut Self, edge: &Edge| {
-                let mut one = Portrait::default();
-                this.add_step(&mut one, *edge);
-                let renews = lasts && one.renewed.contains(&token);
-                one.taken.contains(&token) || renews || free.contains(&edge.to)
-            };
-            let detour = self.path_by(base, takes);
-            let Some(last) = detour.last().copied() else { break };
-            edges.extend(detour);
-            if last.to != base {
-                edges.extend(self.path(last.to, |edge| edge.to == base));
-            }
-        }
-        let (root, way) = self.graph.way(base);
-        let mut from = root;
-        let mut stem = Vec::new();
-        for to in way {
-            stem.extend(self.graph.step(self.expander, from, to).map(|step| (to, step)));
-            from = to;
-        }
-        Lasso { root, stem, circle: edges.into_iter().map(|edge| (edge.to, edge.step)).collect() }
-    }
-
-    fn path(&mut self, from: u32, goal: impl Fn(&Edge) -> bool) -> Vec<Edge> {
-        self.path_by(from, |_, edge| goal(edge))
-    }
-
-    /// A shortest way within a component, of one step at least, whose last step is as wanted.
-    fn path_by(&mut self, from: u32, goal: impl Fn(&mut Self, &Edge) -> bool) -> Vec<Edge> {
-        let mut into: FxHashMap<u32, Edge> = FxHashMap::default();
-        let mut queue = VecDeque::from([from]);
-        while let Some(at) = queue.pop_front() {
-            for edge in self.edges(at) {
-                if goal(self, &edge) {
-                    let mut way = vec![edge];
-                    while way[way.len() - 1].from != from {
-                        way.push(into[&way[way.len() - 1].from]);
-                    }
-                    way.reverse();
-                    return way;
-                }
-                if edge.to != from && !into.contains_key(&edge.to) {
-                    into.insert(edge.to, edge);
-                    queue.push_back(edge.to);
-                }
-            }
-        }
-        Vec::new()
     }
 }

@@ -194,6 +194,16 @@ impl Graph {
         (at, way)
     }
 
+    /// A shortest run to a state: its root, and each step with the state to which it leads.
+    pub(crate) fn steps_to(&self, expander: &mut Expander<'_>, to: u32) -> (u32, Vec<(u32, Step)>) {
+        let (root, way) = self.way(to);
+        let pairs = [root].into_iter().chain(way.iter().copied()).zip(&way);
+        (
+            root,
+            pairs.filter_map(|(from, to)| Some((*to, self.step(expander, from, *to)?))).collect(),
+        )
+    }
+
     /// The steps of a state, in the order of its successors.
     pub(crate) fn steps(&self, expander: &mut Expander<'_>, at: u32) -> Vec<Step> {
         let mut next = Successors::of(self.words(at));

@@ -2,11 +2,10 @@
 //! rounds comes back to such a state.
 //!
 //! A state is in *normal form* if its lowest round, ballot or phase is one of the first n. Lowering
-//! all of them by a multiple of n leads there, so that whose turn it is stays the same. Whether
-//! handlers treat rounds alike is not declared by a protocol. Every local step that is used is
-//! taken again with all rounds raised by n and by a thousand times n, and must lead to the same,
-//! raised likewise; and a run that goes round is followed twice, step by step, with the rounds that
-//! it really has.
+//! all of them by a multiple of n leads there, so that whose turn it is stays the same. This is
+//! done only for a protocol that declares `ROUND_INVARIANT`, and the declaration is tested. Every
+//! local step that is used is taken again with all rounds raised by n and by a thousand times n,
+//! and must lead to the same, raised likewise. A loop is followed twice with its real rounds.
 //!
 //! Whoever has not begun yet will begin with the first round, whatever the others do. So as long as
 //! a timer or a request of some process does not do the same in higher rounds, nothing is lowered.
@@ -22,6 +21,8 @@ use crate::network::state::{HEAD, State};
 #[derive(Default)]
 pub(crate) struct Heights {
     n: u32,
+    /// False if the protocol does not declare that its rounds can be lowered: then none is.
+    is_declared: bool,
     lowest: FxHashMap<(Thing, u32), Option<u32>>,
     lowered: FxHashMap<(Thing, u32, i64), u32>,
     alike: FxHashMap<(u32, u32), bool>,
@@ -29,8 +30,8 @@ pub(crate) struct Heights {
 }
 
 impl Heights {
-    pub(crate) fn new(n: usize) -> Self {
-        Self { n: n as u32, ..Self::default() }
+    pub(crate) fn new(n: usize, tables: &Tables<'_>) -> Self {
+        Self { n: n as u32, is_declared: tables.source().is_round_invariant(), ..Self::default() }
     }
 
     fn lowest(&mut self, tables: &Tables<'_>, thing: Thing, number: u32) -> Option<u32> {
@@ -56,6 +57,9 @@ impl Heights {
 
     /// By how much all rounds of a state can be lowered.
     pub(crate) fn height(&mut self, tables: &Tables<'_>, state: State<'_>) -> i64 {
+        if !self.is_declared {
+            return 0;
+        }
         let seats = state.seats().iter().map(|seat| (Thing::LocalState, *seat));
         let events = state.messages().iter().map(|event| (Thing::Event, event & !WEAK));
         let all: Vec<_> = seats.chain(events).collect();
@@ -113,7 +117,7 @@ impl Heights {
         seat: u32,
         event: u32,
     ) -> bool {
-        self.is_alike(tables, seat, event) || self.is_pinned(tables, seat)
+        !self.is_declared || self.is_alike(tables, seat, event) || self.is_pinned(tables, seat)
     }
 
     /// True if a local step is the same in higher rounds.

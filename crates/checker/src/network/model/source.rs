@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::calls::Asked;
 use super::compound::Local;
 use super::seats::SeatInfo;
-use super::transition::{Case, EventInfo, Image, Root, Thing, Transition};
+use super::transition::{Case, EventInfo, Image, Root, Thing, Transition, Waiting};
 
 /// Numbers states, events and ledgers, and runs what is not known yet.
 pub(crate) trait Model: Send {
@@ -43,6 +43,19 @@ pub(crate) trait Model: Send {
     fn undecided(&self, ledger: u32) -> u64;
     /// The broken requirements, as bits.
     fn judge(&mut self, ledger: u32, case: Case) -> u64;
+    /// Who waits and who is served for a requirement, in a step from a ledger with an entry of a
+    /// process.
+    fn waiting(&self, requirement: usize, before: (u32, Case), entry: (u16, u32)) -> Waiting;
+
+    /// The number of processes, without further copies of traitors.
+    fn group_size(&self) -> usize;
+
+    /// The requirements of class persistence, as bits.
+    fn persistent(&self) -> u64;
+
+    /// True if states that differ only by their rounds may count as one.
+    fn is_round_invariant(&self) -> bool;
+
     /// The images that became known after the first `from`.
     fn images(&mut self, from: usize) -> Vec<Image>;
     /// The lowest round but 0 in a seat or an event.

@@ -122,6 +122,15 @@ pub(crate) struct Case {
     pub(crate) lost: u32,
 }
 
+/// What the judge of one requirement says at the moments of a step, as sets of processes.
+#[derive(Clone, Copy, Default, Debug)]
+pub(crate) struct Waiting {
+    /// Those that wait at some moment.
+    pub(crate) witnesses: u64,
+    /// Those that are served at some moment.
+    pub(crate) served: u64,
+}
+
 /// The beginning of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Root {

@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
-use quorate_kernel::{Deceit, Links, Process, engine};
+use quorate_kernel::{Class, Deceit, Links, Process, engine};
 use rustc_hash::FxHashSet;
 
 use super::{Event, Interner, LocalState};
 use crate::network::model::compound::Local;
 use crate::network::model::seats::SeatInfo;
 use crate::network::model::source::Model;
-use crate::network::model::transition::{Case, EventInfo, Image, Root, Thing, Transition, WEAK};
+use crate::network::model::transition::{
+    Case, EventInfo, Image, Root, Thing, Transition, WEAK, Waiting,
+};
 use crate::network::state::HEAD;
 
 impl<P: Deceit> Model for Interner<'_, P> {
@@ -37,7 +39,7 @@ impl<P: Deceit> Model for Interner<'_, P> {
 
     fn roots(&mut self) -> Vec<Root> {
         let ledger = P::ledger(self.inquiry.config, self.inquiry.group);
-        let open = self.ledger(ledger);
+        let open = self.ledgers.insert_full((ledger, 0)).0 as u32;
         if self.is_mirrored() {
             self.check_boots(open);
         }
@@ -136,6 +138,22 @@ impl<P: Deceit> Model for Interner<'_, P> {
             self.mirrored_judgment(ledger, case);
         }
         self.judged(ledger, case)
+    }
+
+    fn waiting(&self, requirement: usize, before: (u32, Case), entry: (u16, u32)) -> Waiting {
+        self.waiting_in(requirement, before, entry)
+    }
+
+    fn group_size(&self) -> usize {
+        self.inquiry.group.size()
+    }
+
+    fn persistent(&self) -> u64 {
+        self.of_class(|class| class == Class::Persistence)
+    }
+
+    fn is_round_invariant(&self) -> bool {
+        P::is_round_invariant(self.inquiry.config)
     }
 
     fn images(&mut self, from: usize) -> Vec<Image> {

@@ -4,9 +4,11 @@ use quorate_kernel::Deceit;
 
 use super::Interner;
 use super::trail::follow;
+use crate::network::model::source::Model;
 use crate::network::model::step::Way;
 use crate::network::model::taken::Taken;
 use crate::network::question::findings::{Broken, Findings};
+use crate::question::Stop;
 /// Puts into words what was found: by requirement, whether it shows in the end, and the way there.
 pub(crate) fn conclude<P: Deceit>(
     roles: &mut Interner<'_, P>,
@@ -19,7 +21,12 @@ pub(crate) fn conclude<P: Deceit>(
         found.met = roles.met(taken);
         found.tested = roles.tested(taken, broken);
     }
-    (found.endless, found.owed, found.lots) = (roles.circles.any(), roles.owed, roles.lots);
+    // A persistence property can be false only between the outputs of one step.
+    let owed = roles.owed | roles.persistent();
+    (found.endless, found.owed, found.lots) = (roles.circles.any(), owed, roles.lots);
+    found.keeps_times = roles.keeps_times();
+    found.has_lies = roles.infos.iter().any(|info| info.spy || info.copy || !info.words.is_empty());
+    found.stopped = found.stopped.or(roles.is_truncated.get().then_some(Stop::Vocabulary));
     found.symmetry = roles.mirrors.in_effect();
     found.broken = ways
         .into_iter()

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use quorate_kernel::{Deceit, Ledger, Links, OutputOf, Problem, Process, Seen};
-use quorate_world::{outputs_to_try, tested};
+use quorate_world::{exempt, outputs_to_try, tested};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{Entry, Event, Interner};
@@ -147,7 +147,10 @@ impl<P: Deceit> Interner<'_, P> {
     pub(crate) fn tested(&self, taken: &Taken, broken: u64) -> u64 {
         let requirements = &self.inquiry.requirements;
         let all = (1u64 << requirements.len()) - 1;
-        let mut found = (self.owed | broken) & all;
+        let mut found = (self.owed | broken | exempt(requirements)) & all;
+        if found == all {
+            return found;
+        }
         let names = (self.inquiry.group, P::domain(self.inquiry.config));
         let outputs = outputs_to_try(self.outputs(), names);
         let outputs: Vec<_> = sample(&outputs, OUTPUTS_MAX).cloned().collect();
@@ -160,7 +163,7 @@ impl<P: Deceit> Interner<'_, P> {
             (std::cmp::Reverse(*ledger), case.settled, case.down, case.traitors, case.lost)
         });
         for (ledger, case) in sample(&moments, MOMENTS_MAX) {
-            let (ledger, end) = (&self.ledgers[*ledger as usize], self.end(*case));
+            let (ledger, end) = (&self.ledgers[*ledger as usize].0, self.end(*case));
             found |= tested(requirements, all & !found, (ledger, &end), &outputs);
         }
         found

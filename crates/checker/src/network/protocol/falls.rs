@@ -24,12 +24,12 @@ impl<P: Deceit> Interner<'_, P> {
         let mut kept = up.kept.clone();
         let mut passed = 0;
         for (at, turn) in trial.turns.iter().enumerate() {
-            if turn.records.is_empty() && turn.sends.is_empty() {
+            if turn.records.is_empty() && turn.sends.iter().all(|(to, _)| *to == seat.process) {
                 continue;
             }
             for stored in 0..=turn.records.len() {
                 let written = stored == turn.records.len();
-                for reached in self.reaches(turn, written) {
+                for reached in self.reaches(seat.process, turn, written) {
                     if at == 0 && stored == 0 && reached == 0 && !turn.records.is_empty() {
                         continue;
                     }
@@ -63,8 +63,8 @@ impl<P: Deceit> Interner<'_, P> {
 
     /// To whom the messages of a turn get that is cut short: to everybody, or over strong links,
     /// where what was sent arrives for sure, to any of them.
-    fn reaches(&self, turn: &Turn<P>, written: bool) -> Vec<u64> {
-        let all = turn.sends.iter().fold(0u64, |set, (to, _)| set | 1 << to.0);
+    fn reaches(&self, me: Process, turn: &Turn<P>, written: bool) -> Vec<u64> {
+        let all = turn.sends.iter().fold(0u64, |set, (to, _)| set | 1 << to.0) & !(1 << me.0);
         match self.inquiry.scope.links {
             _ if !written => vec![0],
             Links::Strong => subsets(all),

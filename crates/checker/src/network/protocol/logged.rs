@@ -19,7 +19,7 @@ use crate::network::model::hosts::Hosts;
 use crate::network::model::print::scramble;
 use crate::network::model::seats::SeatInfo;
 use crate::network::model::source::Model;
-use crate::network::model::transition::{Case, EventInfo, Image, Root, Thing, Transition};
+use crate::network::model::transition::{Case, EventInfo, Image, Root, Thing, Transition, Waiting};
 use crate::network::question::symmetry::Symmetry;
 
 /// The tables of one search, with what was asked of them.
@@ -305,6 +305,22 @@ impl<P: Deceit> Model for Logged<'_, P> {
 
     fn undecided(&self, ledger: u32) -> u64 {
         self.roles.undecided(ledger)
+    }
+
+    fn waiting(&self, requirement: usize, before: (u32, Case), entry: (u16, u32)) -> Waiting {
+        self.roles.waiting(requirement, before, entry)
+    }
+
+    fn group_size(&self) -> usize {
+        self.roles.group_size()
+    }
+
+    fn persistent(&self) -> u64 {
+        self.roles.persistent()
+    }
+
+    fn is_round_invariant(&self) -> bool {
+        self.roles.is_round_invariant()
     }
 
     fn images(&mut self, from: usize) -> Vec<Image> {

@@ -286,7 +286,7 @@ impl<P: Deceit> Interner<'_, P> {
             Thing::Event => Some(self.event_image(number, swap)),
             Thing::Ledger => {
                 let mut ledger = self.ledgers[number as usize].clone();
-                ledger.rename(&self.mirrors.renamings[swap]);
+                ledger.0.rename(&self.mirrors.renamings[swap]);
                 self.ledgers.get_index_of(&ledger).map(|at| at as u32)
             }
         };

@@ -3,7 +3,8 @@
 use std::collections::VecDeque;
 
 use quorate_kernel::{
-    Deceit, Effects, Oracle, OutputOf, Process, Protocol, RecordOf, TimerAsk, Turncoat, engine,
+    Deceit, Effects, OWN_MESSAGES_MAX, Oracle, OutputOf, Process, Protocol, RecordOf, TimerAsk,
+    Turncoat, engine,
 };
 use quorate_world::Occurrence;
 use rustc_hash::FxHashSet;
@@ -101,6 +102,11 @@ impl<P: Deceit> Interner<'_, P> {
                 _ => Vec::new(),
             };
         };
+        // A process that may crash is not asked at once. It still hears nothing before that.
+        let is_early = matches!(event, Event::Message { .. } | Event::Timer { .. });
+        if is_early && up.fresh && up.kept.asked < self.requests(seat).0 {
+            return Vec::new();
+        }
         match event {
             Event::Crash { for_good, .. } => self.crashed(seat, up, *for_good),
             Event::Flip { .. } => self.flipped(seat, up),
@@ -192,6 +198,9 @@ impl<P: Deceit> Interner<'_, P> {
         let is_searched = |word: &P::Message| {
             origin.is_none_or(|origin| state.origin(word).is_none_or(|its| its == origin))
         };
+        if vocabulary.size().is_none_or(|size| size > WAYS_MAX as u64) {
+            self.is_truncated.set(true);
+        }
         for reading in vocabulary.readings().take(WAYS_MAX) {
             let Some(word) = vocabulary.word(&reading).filter(is_searched) else { continue };
             if known.insert(word.clone()) {
@@ -212,7 +221,11 @@ impl<P: Deceit> Interner<'_, P> {
         // Most steps go one way. Room for four, the default, takes the slow path of the allocator.
         let mut all = Vec::with_capacity(1);
         let mut given = Some(Vec::new());
-        while let Some(script) = given.filter(|_| all.len() < WAYS_MAX) {
+        while let Some(script) = given {
+            if all.len() == WAYS_MAX {
+                self.is_truncated.set(true);
+                break;
+            }
             let trial = self.trial(me, up, kept, again(&occurrence), &script);
             given = advance(&trial.asked);
             all.push(trial);
@@ -239,6 +252,7 @@ impl<P: Deceit> Interner<'_, P> {
         let mut turns = Vec::new();
         let mut effects = Effects::<P>::default();
         let (mut first, mut queue) = (Some(occurrence), VecDeque::new());
+        let mut own = 0..OWN_MESSAGES_MAX;
         while let Some(occurrence) = first.take().or_else(|| queue.pop_front()) {
             let who = (me, self.inquiry.group, self.inquiry.config);
             let stable = &mut kept.stable;
@@ -253,7 +267,8 @@ impl<P: Deceit> Interner<'_, P> {
             // A process whose bits flipped may write to somebody who does not exist.
             let size = self.inquiry.group.size();
             let sends = released.sends().filter(|(to, _)| to.index() < size);
-            let (own, sends): (Vec<_>, Vec<_>) = sends.partition(|(to, _)| *to == me);
+            let (own, sends): (Vec<_>, Vec<_>) =
+                sends.partition(|(to, _)| *to == me && own.next().is_some());
             let mut sets = Vec::new();
             for ask in released.timers() {
                 match ask {
@@ -285,7 +300,9 @@ impl<P: Deceit> Interner<'_, P> {
     ) -> Box<[u32]> {
         let mut all = Vec::new();
         for (to, message) in turns.iter().flat_map(|turn| &turn.sends) {
-            for to in self.receivers(beginning, *to) {
+            // What a copy of a traitor tells itself, it alone hears.
+            let is_own = self.inquiry.named(beginning, from) == Some(*to);
+            for to in if is_own { vec![from] } else { self.receivers(beginning, *to) } {
                 all.push(self.event(Event::Message { from, to, message: message.clone() }));
             }
         }

@@ -22,6 +22,10 @@ struct Counts {
     /// The number of timers that each process has set, and which setting each running timer is of.
     settings: HashMap<u16, u32>,
     running: HashMap<u32, u32>,
+    /// For each link, the number of the message that arrived last.
+    arrived: HashMap<(u16, u16), u32>,
+    /// True once a process has crashed.
+    has_crashed: bool,
     /// What traitors have heard, in order, as events.
     heard: Vec<u32>,
 }
@@ -97,6 +101,7 @@ fn moved<P: Deceit>(
 impl Counts {
     /// Counts the messages that are sent, and the timers that are set.
     fn take<P: Deceit>(&mut self, roles: &Interner<'_, P>, who: u16, landing: &Transition) {
+        self.has_crashed |= landing.crashed;
         for event in &landing.sends {
             if let Event::Message { from, to, .. } = &roles.events[*event as usize] {
                 let number = self.carried.entry((from.0, to.0)).or_default();
@@ -128,17 +133,24 @@ impl Counts {
                 let seen: Vec<P::Message> = heard.collect();
                 What::Word { from: *from, reading: roles.reading(seat, *from, (message, &seen)) }
             }
-            Event::Message { from, .. } => {
+            Event::Message { from, to, .. } => {
                 if roles.info_of(seat).spy {
                     self.heard.push(event);
                 }
                 let waiting = self.under_way.entry(event).or_default();
-                // The oldest first; the last goes on arriving where messages may be repeated.
-                let number = match roles.inquiry.scope.any_number && waiting.len() == 1 {
+                let (scope, link) = (&roles.inquiry.scope, (from.0, to.0));
+                let last = self.arrived.get(&link).copied().filter(|_| scope.fifo);
+                waiting.retain(|number| last.is_none_or(|last| *number >= last));
+                // Equal messages are not told apart. The oldest is taken, which leaves most choice
+                // on a FIFO link. After a crash the newest is: it is the one that must arrive.
+                let number = match scope.any_number && (scope.fifo || waiting.len() == 1) {
                     true => waiting.front().copied(),
+                    false if self.has_crashed && !scope.fifo => waiting.pop_back(),
                     false => waiting.pop_front(),
                 };
-                What::Deliver { from: *from, number: number.unwrap_or_default() }
+                let number = number.unwrap_or_default();
+                self.arrived.insert(link, number);
+                What::Deliver { from: *from, number }
             }
             Event::Request { .. } => What::Request {
                 number: roles.next_request(seat, self.beginning).unwrap_or_default(),

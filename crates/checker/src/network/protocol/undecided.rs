@@ -1,6 +1,6 @@
 //! Who has not decided, and what chance a local step leaves open.
 
-use quorate_kernel::{Class, Deceit, Process, Protocol, Requirement};
+use quorate_kernel::{Deceit, Process, Protocol, Requirement};
 
 use super::Interner;
 use crate::network::model::transition::Case;
@@ -8,7 +8,7 @@ use crate::network::model::transition::Case;
 /// The requirement that correct processes decide, if the problem has it.
 fn termination<P: Protocol>(config: &P::Config) -> Option<Requirement<P::Problem>> {
     let mut all = P::requirements(config).into_iter();
-    all.find(|one| one.name == "termination" && one.class == Class::Liveness)
+    all.find(|one| one.name == "termination" && one.class.is_liveness())
 }
 
 impl<P: Deceit> Interner<'_, P> {
@@ -31,7 +31,7 @@ impl<P: Deceit> Interner<'_, P> {
 
     /// The processes that have not decided in a ledger: bit p stands for process p.
     pub(crate) fn have_not_decided(&self, ledger: u32) -> u64 {
-        let ledger = &self.ledgers[ledger as usize];
+        let (ledger, _) = &self.ledgers[ledger as usize];
         let all = u64::MAX >> (64 - self.inquiry.group.n);
         let Some(termination) = termination::<P>(self.inquiry.config) else { return 0 };
         let waits = |p: &Process| {

@@ -72,6 +72,13 @@ pub struct Findings {
     pub forever: Option<Forever>,
     /// The requirements that ask for something that must come in the end: bit k for the k-th.
     pub owed: u64,
+    /// Those of them of which an infinite run leaves open if a process is served: bit k for the
+    /// k-th. The judge objects for ever, and names other processes only.
+    pub unclear: u64,
+    /// True if the ledger keeps times, of which a search knows the order only.
+    pub keeps_times: bool,
+    /// True if some traitor had something to say.
+    pub has_lies: bool,
     /// Which names could be exchanged, so that of states that are the same but for these one was
     /// searched.
     pub symmetry: Symmetry,

@@ -2,6 +2,9 @@
 
 use quorate_kernel::Process;
 
+/// The time between two steps of a run, in ticks: a millisecond.
+pub const STEP_TICKS: u64 = 1_000;
+
 /// A run: what it began with, and its steps in order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Shown {

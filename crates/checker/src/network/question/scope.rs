@@ -1,5 +1,6 @@
 //! What is asked about runs on a network, and within which bounds.
 
+use quorate_kernel::any::NO_PANIC;
 use quorate_kernel::{Flaw, Group, InputOf, Links, Process, ProcessSet, Protocol, Requirement};
 use quorate_world::Protection;
 
@@ -140,6 +141,13 @@ pub struct Inquiry<'a, P: Protocol> {
     pub budget: Budget,
     /// True if prints have 128 bits instead of 64.
     pub wide: bool,
+}
+
+impl<P: Protocol> Inquiry<'_, P> {
+    /// The requirement that no handler panics, as a set of places: nobody has asked for it.
+    pub(crate) fn passive(&self) -> u64 {
+        self.requirements.iter().position(|one| one.name == NO_PANIC).map_or(0, |at| 1 << at)
+    }
 }
 
 impl<P: Protocol> std::fmt::Debug for Inquiry<'_, P> {

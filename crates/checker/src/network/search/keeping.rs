@@ -106,11 +106,11 @@ impl Search<'_> {
 
     /// The reason to stop before the next chunk: a search that is to be kept stops nowhere else.
     pub(crate) fn stop_between(&self, expander: &Expander<'_>) -> Option<Stop> {
-        self.keep?;
         let states = self.progress.states.load(Ordering::Relaxed);
         if self.states_max.is_some_and(|most| states >= most) {
             return Some(Stop::Time);
         }
+        self.keep?;
         self.stop_for(self.bytes() + expander.bytes())
     }
 

@@ -257,7 +257,12 @@ impl Expander<'_> {
             if used == all {
                 return Some(order);
             }
-            for (place, event) in owed.iter().enumerate().filter(|(at, _)| used >> at & 1 == 0) {
+            // Of equal messages only the first that is left is tried.
+            let free = |at: usize| used >> at & 1 == 0;
+            let is_next = |at: usize| at == 0 || owed[at - 1] != owed[at] || !free(at - 1);
+            for (place, event) in
+                owed.iter().enumerate().filter(|(at, _)| free(*at) && is_next(*at))
+            {
                 if let Some((after, _)) = self.silent(seat, *event)
                     && met.insert((after, used | 1 << place))
                 {

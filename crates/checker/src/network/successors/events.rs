@@ -44,7 +44,7 @@ impl Expander<'_> {
                 if link != Some((info.from, info.to)) {
                     link = Some((info.from, info.to));
                     link_from = place;
-                } else if !wires.lossy {
+                } else if !self.may_skip(&state.messages()[link_from..place]) {
                     continue;
                 }
             } else if *event == before {
@@ -54,9 +54,9 @@ impl Expander<'_> {
             if !up {
                 continue;
             }
-            if !wires.any_number {
-                self.gone.extend(if wires.fifo { link_from } else { place }..=place);
-            }
+            // What a FIFO link skips is gone. The message itself stays if it can arrive again.
+            let first = if wires.fifo { link_from } else { place };
+            self.gone.extend(first..place + usize::from(!wires.any_number));
             if !waits {
                 self.happens(state, info.to, Kind::Deliver, event & !WEAK, sink);
             }
@@ -68,6 +68,12 @@ impl Expander<'_> {
             self.gone.clear();
         }
         owed
+    }
+
+    /// True if a FIFO link can lose these messages, and deliver the next one.
+    fn may_skip(&self, messages: &[u32]) -> bool {
+        let has_gaps = self.base.wires.lossy || self.scope.restarts > 0;
+        has_gaps && messages.iter().all(|event| event & WEAK != 0)
     }
 
     /// True if a message waits, since it would change nothing now.

@@ -1,0 +1,117 @@
+//! The ledgers of a search, and what judges say of them (docs/model.md, Judging).
+
+use quorate_kernel::{Class, Deceit, End, Ledger, LedgerOf, Process, ProcessSet, Seen};
+
+use super::{Entry, Interner};
+use crate::network::model::transition::{Case, Waiting};
+use crate::network::question::run::STEP_TICKS;
+
+/// A time far beyond that of any step. A ledger that is the same with it does not keep the time.
+const MUCH_LATER: u64 = 1 << 40;
+
+fn observe<P: Deceit>(ledger: &mut LedgerOf<P>, who: Process, at: u64, entry: &Entry<P>) {
+    match entry {
+        Entry::Input(input) => ledger.observe(who, at, Seen::Input(input)),
+        Entry::Output(output) => ledger.observe(who, at, Seen::Output(output)),
+        Entry::Crashed => ledger.crashed(who, at),
+        Entry::Restarted => ledger.restarted(who, at),
+    }
+}
+
+impl<P: Deceit> Interner<'_, P> {
+    pub(crate) fn end(&self, case: Case) -> End {
+        let set = |mask: u64| -> ProcessSet {
+            self.inquiry.group.processes().filter(|p| mask >> p.0 & 1 == 1).collect()
+        };
+        End {
+            group: self.inquiry.group,
+            faulty: set(case.down | case.traitors),
+            liars: set(case.traitors),
+            settled: case.settled,
+            deadline: u64::MAX,
+            calm_from: 0,
+            over_at: 0,
+            lost: u64::from(case.lost),
+        }
+    }
+
+    /// The logical time of the step after one of this time; 0 if no requirement looks at times.
+    fn after(&self, clock: u64) -> u64 {
+        let is_timeless = self.inquiry.requirements.iter().all(|one| one.is_standard());
+        if is_timeless { 0 } else { clock + STEP_TICKS }
+    }
+
+    /// The ledger after an entry of a process. The clock advances only if the ledger keeps the
+    /// time, so that a ledger without times has no more states because of the clock.
+    pub(crate) fn entered(&mut self, ledger: u32, process: u16, entry: u32) -> u32 {
+        if entry == 0 {
+            return ledger;
+        }
+        let (before, clock) = &self.ledgers[ledger as usize];
+        let at = |time: u64| {
+            let mut ledger = before.clone();
+            for entry in &self.entries[entry as usize] {
+                observe(&mut ledger, Process(process), time, entry);
+            }
+            ledger
+        };
+        let now = self.after(*clock);
+        let after = at(now);
+        let clock = if now > 0 && after != at(now + MUCH_LATER) { now } else { *clock };
+        self.ledgers.insert_full((after, clock)).0 as u32
+    }
+
+    /// True if some ledger depends on the times of steps.
+    pub(crate) fn keeps_times(&self) -> bool {
+        self.ledgers.iter().any(|(_, clock)| *clock > 0)
+    }
+
+    /// The requirements that are broken: bit k stands for requirement k.
+    pub(crate) fn judged(&mut self, ledger: u32, case: Case) -> u64 {
+        let (ledger, clock) = &self.ledgers[ledger as usize];
+        let broken = |settled: bool| {
+            let end = End { over_at: *clock, ..self.end(Case { settled, ..case }) };
+            let requirements = self.inquiry.requirements.iter().enumerate();
+            let broken = requirements.filter(|(_, one)| one.judge(ledger, &end).is_err());
+            broken.fold(0u64, |set, (at, _)| set | 1 << at)
+        };
+        let (now, in_the_end) = (broken(false), broken(true));
+        self.owed |= now ^ in_the_end;
+        if case.settled { in_the_end } else { now }
+    }
+
+    /// The requirements of some classes: bit k stands for requirement k.
+    pub(crate) fn of_class(&self, is: fn(Class) -> bool) -> u64 {
+        let requirements = self.inquiry.requirements.iter().enumerate();
+        requirements.filter(|(_, one)| is(one.class)).fold(0, |set, (at, _)| set | 1 << at)
+    }
+
+    /// Who waits and who is served for one requirement, at the moments of a step with this entry.
+    /// The moment before the step is among them.
+    pub(crate) fn waiting_in(
+        &self,
+        requirement: usize,
+        (ledger, case): (u32, Case),
+        (process, entry): (u16, u32),
+    ) -> Waiting {
+        let (mut ledger, clock) = self.ledgers[ledger as usize].clone();
+        let (who, now) = (Process(process), self.after(clock));
+        let end = End { over_at: now, ..self.end(case) };
+        let mut waiting = Waiting::default();
+        let mut judge = |ledger: &LedgerOf<P>, has_changed: bool| {
+            let Err(breach) = self.inquiry.requirements[requirement].judge(ledger, &end) else {
+                return waiting.served = u64::MAX;
+            };
+            let witnesses = end.group.processes().filter(|p| breach.concerns(*p));
+            waiting.witnesses |= witnesses.fold(0, |set, p| set | 1 << p.0);
+            waiting.served |= u64::from(has_changed && !breach.concerns(who)) << process;
+        };
+        judge(&ledger, false);
+        for entry in &self.entries[entry as usize] {
+            let before = ledger.clone();
+            observe(&mut ledger, who, now, entry);
+            judge(&ledger, ledger != before);
+        }
+        waiting
+    }
+}

@@ -1,0 +1,37 @@
+//! Protocols from outside the catalogue on which a verdict was once wrong, or the program failed.
+//!
+//! `cargo run --example verdicts -- check asked-late -n 2` asks about one. `tests.rs` has the right
+//! answer for each.
+
+#[macro_use]
+mod small;
+mod abd;
+mod cases;
+#[cfg(test)]
+mod tests;
+
+use std::process::ExitCode;
+
+use quorate::prelude::*;
+
+fn main() -> ExitCode {
+    Program::new()
+        .protocol::<cases::AskedLate>()
+        .protocol::<cases::Alias>()
+        .protocol::<cases::Typo>()
+        .protocol::<cases::Counts>()
+        .protocol::<cases::GivesUp>()
+        .protocol::<cases::Backoff>()
+        .protocol::<cases::Three>()
+        .protocol::<cases::OneFlag>()
+        .protocol::<cases::Nobody>()
+        .protocol::<cases::Panics>()
+        .protocol::<cases::Wavers>()
+        .protocol::<cases::Floods>()
+        .protocol::<cases::Strict>()
+        .protocol::<cases::Token>()
+        .protocol::<abd::Abd>()
+        .protocol::<abd::AbdTimes>()
+        .rounds::<cases::Alike>()
+        .run()
+}

@@ -1,0 +1,1 @@
+//! The right answer for each protocol.

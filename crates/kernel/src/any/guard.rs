@@ -1,0 +1,204 @@
+//! What an engine adds to a protocol without its type: a guard against panics, and generic lies.
+//!
+//! A guarded handler that panics has one effect: the output [`Panic`]. The process then does
+//! nothing more, and the ledger keeps only the panic. So every engine finds, minimises and draws a
+//! panic as it does any violation, here of the requirement [`NO_PANIC`].
+
+use alloc::format;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::any::Any;
+use core::cmp::Ordering;
+use core::fmt::Debug;
+
+use super::data::{Erased, order};
+use super::problem::{AnyLedger, AnyOutput, AnyProblem, LedgerRole, OutputRole};
+use super::values::AnyMessage;
+use crate::{
+    Bits, Breach, Class, Coded, Domain, Fields, Garbled, Group, Judge, Message, Process, Reader,
+    Renamed, Renaming, Requirement, Seen, Value, Vocabulary, Writer,
+};
+
+/// The name of the requirement that no code of a protocol panics.
+pub const NO_PANIC: &str = "no-panic";
+
+/// The end of the sentence that reports a message to a process outside the group.
+pub const NO_SUCH_PROCESS: &str = "which does not exist";
+
+/// Runs a closure. Returns the message and the place of its panic, if it panics.
+pub type Catch = fn(&mut dyn FnMut()) -> Result<(), String>;
+
+/// What an engine adds to a configuration.
+#[derive(Clone, Default, Debug)]
+pub struct Additions {
+    /// Catches the panics of handlers, ledger and judges. Without it they unwind.
+    pub catch: Option<Catch>,
+    /// True if a message to a process outside the group is dropped, and is no error: a lie or a
+    /// flipped bit may have named that process.
+    pub drops_misaddressed: bool,
+    /// The messages that a traitor can send, in place of the protocol's vocabulary.
+    pub lies: Option<Vec<AnyMessage>>,
+}
+
+impl Additions {
+    /// The vocabulary that takes the place of the protocol's, if there is one.
+    pub(super) fn vocabulary(&self) -> Option<Vocabulary<'_, AnyMessage>> {
+        let lies = self.lies.as_ref()?;
+        let digits = Vec::from([lies.len() as u32]);
+        Some(Vocabulary::odometer(digits, |reading| lies[reading[0] as usize].clone()))
+    }
+
+    /// Checks that all receivers are in the group, where that is guarded.
+    pub(super) fn check_receivers(
+        &self,
+        group: Group,
+        mut receivers: impl Iterator<Item = Process>,
+    ) -> Result<(), Panic> {
+        if self.catch.is_none() || self.drops_misaddressed {
+            return Ok(());
+        }
+        match receivers.find(|to| to.0 >= group.n) {
+            None => Ok(()),
+            Some(to) => Err(Panic(format!("sends a message to {to}, {NO_SUCH_PROCESS}"))),
+        }
+    }
+}
+
+/// Runs `work`, and catches its panic if there is a guard.
+#[inline]
+pub(super) fn attempt<T>(catch: Option<Catch>, work: impl FnOnce() -> T) -> Result<T, Panic> {
+    let Some(catch) = catch else { return Ok(work()) };
+    let (mut work, mut done) = (Some(work), None);
+    catch(&mut || done = work.take().map(|work| work())).map_err(Panic)?;
+    Ok(done.expect("the guard has run the closure to its end"))
+}
+
+/// A panic, as the predicate of a sentence: "panics at src/main.rs:7:9: no quorum".
+///
+/// It is the output that reports it, and the state of the process from then on. In rounds it is
+/// also the message by which `send`, which cannot change the state, tells `receive`.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(super) struct Panic(pub(super) String);
+
+impl Panic {
+    pub(super) fn output(&self) -> AnyOutput {
+        Erased(Arc::new(self.clone()))
+    }
+
+    /// The panic that a value is, if it is one.
+    pub(super) fn of(value: &dyn Any) -> Option<&Self> {
+        value.downcast_ref()
+    }
+}
+
+impl Renamed for Panic {}
+
+impl Bits for Panic {
+    fn bits(&self, _: Domain) -> u32 {
+        0
+    }
+
+    fn flip(&mut self, _: u32, _: Domain) {}
+}
+
+impl Fields for Panic {
+    fn fields(&self, _: &mut dyn FnMut(&'static str, &dyn Debug)) {}
+}
+
+/// It is never sent to another process.
+impl Coded for Panic {
+    fn encode(&self, _: &mut Writer<'_>) {}
+
+    fn decode(_: &mut Reader<'_>) -> Result<Self, Garbled> {
+        Err(Garbled)
+    }
+}
+
+impl Message for Panic {}
+
+impl OutputRole for Panic {
+    fn copy(&self) -> Arc<dyn OutputRole> {
+        Arc::new(self.clone())
+    }
+
+    fn order(&self, other: &dyn Any) -> Ordering {
+        order(self, other)
+    }
+
+    fn show(&self, _: &dyn Fn(Value) -> String) -> String {
+        "panic".into()
+    }
+}
+
+/// The ledger after the first panic. Nothing more is entered.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(super) struct Panicked {
+    pub(super) who: Process,
+    pub(super) panic: Panic,
+    /// True if the ledger panicked, on something that it saw at the process.
+    pub(super) in_ledger: bool,
+}
+
+impl Renamed for Panicked {
+    fn rename(&mut self, by: &Renaming) {
+        self.who.rename(by);
+    }
+}
+
+impl LedgerRole for Panicked {
+    fn copy(&self) -> Arc<dyn LedgerRole> {
+        Arc::new(self.clone())
+    }
+
+    fn order(&self, other: &dyn Any) -> Ordering {
+        order(self, other)
+    }
+
+    fn catch(&self) -> Option<Catch> {
+        None
+    }
+
+    fn observe(&mut self, _: Process, _: u64, _: Seen<'_, AnyProblem>) {}
+
+    fn crashed(&mut self, _: Process, _: u64) {}
+
+    fn restarted(&mut self, _: Process, _: u64) {}
+
+    fn complete(&self, _: &dyn Fn(Process) -> bool) -> bool {
+        true
+    }
+
+    fn decision(&self, _: Process) -> Option<(AnyOutput, u64)> {
+        None
+    }
+
+    fn guarded(&self, _: Option<Catch>) -> AnyLedger {
+        Erased(self.copy())
+    }
+}
+
+impl Requirement<AnyProblem> {
+    /// The requirement [`NO_PANIC`]. It must be judged wherever a configuration has a guard, since
+    /// no other requirement objects to a run with a panic.
+    pub fn no_panic() -> Self {
+        let judge = |ledger: &AnyLedger, _: &_| match ledger.0.as_any().downcast_ref() {
+            None => Ok(()),
+            Some(Panicked { who, panic: Panic(text), in_ledger }) => Err(Breach {
+                witnesses: Vec::from([*who]),
+                text: match in_ledger {
+                    true => format!("the ledger, on an event of {who}, {text}"),
+                    false => format!("{who} {text}"),
+                },
+            }),
+        };
+        Self {
+            name: NO_PANIC,
+            aliases: &[],
+            text: "no handler panics or fails an assertion",
+            source: "",
+            class: Class::Safety,
+            judge: Judge::Standard(Arc::new(judge)),
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! What the ledger and the monitors see of a run.
+
+use quorate_kernel::{Class, Deceit, End, Ledger, LedgerOf, Process, ProcessSet};
+
+use crate::arena::Arena;
+use crate::monitor::{Monitor, Suffix};
+use crate::plan::Plan;
+use crate::simulation::Simulation;
+
+/// A monitor for each requirement that the end of a run does not decide.
+pub(super) fn monitors<P: Deceit>(arena: &Arena<'_, P>, plan: &Plan) -> Vec<Monitor> {
+    let all = arena.requirements.iter().enumerate();
+    let loops = |class| class == Class::Persistence && plan.circle.is_some();
+    let watched = all.filter(|(_, one)| !one.is_standard() || loops(one.class));
+    watched.map(|(place, _)| Monitor::new(place, arena.group.size())).collect()
+}
+
+impl<P: Deceit> Simulation<'_, P> {
+    /// Enters an event of a process into the ledger.
+    #[inline]
+    pub(crate) fn observe(&mut self, who: Process, event: impl FnOnce(&mut LedgerOf<P>, u64)) {
+        let before = (!self.monitors.is_empty()).then(|| self.ledger.clone());
+        event(&mut self.ledger, self.now);
+        if let Some(before) = before {
+            self.is_unjudged = true;
+            self.judge_moment((before != self.ledger).then_some(who));
+        }
+    }
+
+    #[cold]
+    pub(crate) fn judge_moment(&mut self, who: Option<Process>) {
+        let end = self.end(true);
+        for monitor in &mut self.monitors {
+            monitor.moment(&self.arena.requirements[monitor.place], (&self.ledger, &end), who);
+        }
+    }
+
+    /// Judges the run so far, if the ledger has seen anything since the last time.
+    #[inline]
+    pub(crate) fn judge_prefix(&mut self) {
+        if std::mem::take(&mut self.is_unjudged) {
+            let end = self.end(false);
+            for monitor in &mut self.monitors {
+                monitor.step(&self.arena.requirements[monitor.place], &self.ledger, &end);
+            }
+        }
+    }
+
+    /// True if a process is correct, as far as one can say now.
+    fn owed(&self, who: Process) -> bool {
+        let node = &self.nodes[who.index()];
+        let back = node.life == 0 || self.plan.conditions.restarts;
+        let omits = self.plan.omitting.iter().any(|one| one.process == who)
+            || self.plan.faulty.contains(&who);
+        let is_up = node.host.is_up() || !node.has_booted;
+        is_up && back && !omits && !self.traitors.contains(who)
+    }
+
+    pub(crate) fn look_whether_complete(&mut self) {
+        let complete = self.ledger.complete(&|who| self.owed(who));
+        self.complete_at = complete.then_some(self.now);
+    }
+
+    /// The end of the run, if it ended now.
+    fn end(&self, settled: bool) -> End {
+        let group = self.arena.group;
+        End {
+            group,
+            faulty: group.processes().filter(|who| !self.owed(*who)).collect::<ProcessSet>(),
+            liars: self.traitors.clone(),
+            settled,
+            deadline: self.arena.deadline_ticks.unwrap_or(u64::MAX),
+            calm_from: self.plan.calm_from,
+            over_at: self.now,
+            lost: self.outcome.lost,
+        }
+    }
+
+    /// Ends the run. It is `quiet` if nothing was left to happen, and `cut` if it met a limit.
+    pub(crate) fn finish(&mut self, quiet: bool, cut: bool) {
+        let plan = self.plan;
+        let timed_out = !cut && self.now >= plan.owed_by(self.arena.calm_ticks);
+        let returned = self.image.as_ref().is_some_and(|image| *image == self.image_now());
+        self.suffix = match plan.circle {
+            Some(from) if returned => Some(Suffix::Loop(from)),
+            _ if quiet || !timed_out => None,
+            _ => Some(Suffix::Since(plan.calm_from.midpoint(self.now))),
+        };
+        if !self.monitors.is_empty() {
+            self.judge_moment(None);
+        }
+        let end = self.end(quiet || timed_out || returned);
+        self.outcome.conclude(|who| end.correct(who));
+        (self.outcome.end, self.outcome.quiet, self.outcome.cut) = (end, quiet, cut);
+        self.outcome.digest = self.digest.take().map(super::digest::Digest::finish);
+    }
+}
