@@ -63,7 +63,7 @@ pub(crate) fn scope_text(
         let crashes = orders.bounds().crashes;
         all.push(format!("at most {crashes} crash{}", if crashes == 1 { "" } else { "es" }));
     }
-    if scope.links == Links::Lossy && !scope.any_number {
+    if scope.links == Links::Lossy && !scope.any_number && found.broken.is_empty() {
         all.push("no duplicates".into());
     }
     if found.cut_off.tosses {

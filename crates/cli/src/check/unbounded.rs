@@ -13,7 +13,7 @@ use quorate_protocols::Search;
 
 use super::given::{Given, line_of};
 use super::sizes;
-use crate::engine::demands::left_out_note;
+use crate::engine::demands::{left_out_note, rank};
 use crate::engine::network::NetworkRunner;
 use crate::failure::Failure;
 use crate::input::args::{BoundArgs, CheckArgs, ExperimentArgs, LiarWord, SearchWord};
@@ -73,12 +73,15 @@ pub(crate) fn check(
     }
     let until = asked.budget.map(|budget| Instant::now() + budget);
     // Where a random run breaks something at once, a search is made only for a shorter run.
-    let is_broken = stage.breaks_at_once(until);
+    let broken = stage.first_violation(until);
+    let is_broken = broken.is_some();
     let mut searched = None;
     if asked.card.search.ends && asked.group.n <= SEARCHED_MAX {
         let states_max = is_broken.then_some(SHORTER_STATES);
         let found = search(args, asked, read, &Given { is_narrow: true, states_max, ..*given })?;
-        if found.report.verdict == Verdict::Violated {
+        // What the protocol promises is shown before what it does not.
+        let shown = found.report.decisive().map(|line| rank(asked, line.name, line.promised));
+        if shown.is_some_and(|shown| broken.is_none_or(|broken| shown <= broken.max(1))) {
             return Ok(stage.with_all_lines(found.report));
         }
         searched = Some(found).filter(|found| !is_broken || found.report.is_complete());
@@ -285,15 +288,16 @@ impl Report {
 }
 
 impl NetworkRunner<'_> {
-    /// True if one of the first random runs violates a requirement.
-    fn breaks_at_once(&self, until: Option<Instant>) -> bool {
+    /// The lowest [`rank`] of the requirements that the first random runs violate, if they do.
+    fn first_violation(&self, until: Option<Instant>) -> Option<u8> {
         let (runner, mut events) = (self.place.runner(), FIRST_EVENTS);
-        (0..FIRST_RUNS).any(|run| {
+        let violated = (0..FIRST_RUNS).flat_map(|run| {
             let plan = runner.plan(self.experiment.seed.wrapping_add(run));
             let judged = runner.run_until(&plan, events, until);
             events = events.saturating_sub(judged.outcome.events);
-            !judged.breaches.is_empty()
-        })
+            judged.breaches.into_iter().map(|(place, _)| self.demands[place])
+        });
+        violated.map(|demand| rank(self.experiment, demand.name, demand.promised)).min()
     }
 
     /// A report with a line for every requirement, also for those that were not looked at.

@@ -170,7 +170,8 @@ impl<'g, 's> Circles<'g, 's> {
         let case = self.case(states[0]);
         let (label, leaky) = (self.component[states[0] as usize], std::mem::take(&mut self.leaky));
         let mut lasso = None;
-        for process in 0..self.expander.tables.source().group_size() {
+        let n = self.expander.tables.source().group_size();
+        for process in 0..n {
             self.starved = Some((requirement, process));
             let mut work = self.split(states);
             while let Some(part) = work.pop().filter(|_| lasso.is_none()) {
