@@ -23,6 +23,7 @@ pub struct Binary {
     pub protocol: Box<dyn Configured>,
     settings: Vec<(String, String)>,
     group: Group,
+    domain: Domain,
     delay_ticks: u64,
     /// Who is asked for what, and when, besides what all are given.
     pub beside: Vec<(u64, Process, Value)>,
@@ -30,9 +31,14 @@ pub struct Binary {
     pub given: Option<Vec<Option<Value>>>,
 }
 
-/// A setup of a group for two values.
-fn setup(group: Group, settings: &[(String, String)], delay_ticks: u64) -> Setup<'_> {
-    Setup { settings, delay_ticks, ..Setup::of(group, Domain::BINARY) }
+/// The setup of a group.
+fn setup(
+    group: Group,
+    domain: Domain,
+    settings: &[(String, String)],
+    delay_ticks: u64,
+) -> Setup<'_> {
+    Setup { settings, delay_ticks, ..Setup::of(group, domain) }
 }
 
 impl Workload<AnyProtocol> for Binary {
@@ -48,7 +54,7 @@ impl Workload<AnyProtocol> for Binary {
     }
 
     fn requests(&self, _: &AnyConfig, inputs: &[Option<Value>]) -> Vec<(u64, Process, AnyDatum)> {
-        let setup = setup(self.group, &self.settings, self.delay_ticks);
+        let setup = setup(self.group, self.domain, &self.settings, self.delay_ticks);
         let made = |inputs: &[Option<Value>]| self.protocol.requests(&setup, inputs);
         let mut all = made(inputs);
         // What is asked for whatever the values are is asked once.
@@ -80,8 +86,21 @@ pub fn instance(
     settings: &[(String, String)],
     names: &[&str],
 ) -> Result<Instance, String> {
+    instance_over(Domain::BINARY, card, group, conditions, settings, names)
+}
+
+/// Sets a protocol up as [`instance`] does, for any number of values. Inputs that are not given
+/// are still zeros and ones.
+pub(crate) fn instance_over(
+    domain: Domain,
+    card: &Card,
+    group: Group,
+    conditions: Conditions,
+    settings: &[(String, String)],
+    names: &[&str],
+) -> Result<Instance, String> {
     let delay_ticks = conditions.delay_ticks;
-    let protocol = (code_of(card)?.configure)(&setup(group, settings, delay_ticks))?;
+    let protocol = (code_of(card)?.configure)(&setup(group, domain, settings, delay_ticks))?;
     let config = protocol.config().clone();
     let known = AnyProtocol::requirements(&config).into_iter();
     let requirements = known.filter(|one| names.contains(&one.name)).collect();
@@ -96,7 +115,7 @@ pub fn instance(
     let deadline_ticks = protocol.deadline_ticks(group);
     let (card, settings) = (card.clone(), settings.to_vec());
     let (beside, given) = (Vec::new(), None);
-    let workload = Binary { card, protocol, settings, group, delay_ticks, beside, given };
+    let workload = Binary { card, protocol, settings, group, domain, delay_ticks, beside, given };
     Ok(Instance { group, config, requirements, deadline_ticks, swarm, workload, flaw: Flaw::None })
 }
 

@@ -3,15 +3,15 @@
 use quorate_checker::network::{Order, Orders, Scope, all_inputs, ask};
 use quorate_checker::{Budget, Progress};
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Faults, Group, Process, ProcessSet, Protocol, Value};
+use quorate_kernel::{Domain, Faults, Group, Process, ProcessSet, Protocol, Value};
 use quorate_protocols::Card;
 use quorate_protocols::museum::{Happening, Room, Way};
-use quorate_simulator::{EVENTS_MAX, Plan, Recorder, Runner, Sweep};
+use quorate_simulator::{EVENTS_MAX, Fate, Letter, Plan, Recorder, Runner, Sweep};
 use quorate_world::{Conditions, FaultEvent, Names};
 
 use super::told::{lines, names_of};
 use super::{MEMORY, Query, Reply, Shortest, named, settings};
-use crate::hosted::{Instance, instance, runner};
+use crate::hosted::{Instance, instance_over, runner};
 
 const TICKS_PER_MS: u64 = 1_000;
 
@@ -29,7 +29,8 @@ pub(super) fn ask_network(card: &Card, query: Query<'_>) -> Result<Reply, String
             conditions.delay_ticks = ms * TICKS_PER_MS;
         }
     }
-    let mut instance = instance(card, group, conditions, &settings(room), &[])?;
+    let domain = Domain { size: room.values };
+    let mut instance = instance_over(domain, card, group, conditions, &settings(room), &[])?;
     instance.requirements = named(AnyProtocol::requirements(&instance.config), requirements)?;
     instance.workload.given = room.inputs();
     instance.flaw = flaw;
@@ -71,6 +72,11 @@ fn happen(instance: &mut Instance, happens: &[Happening]) {
             }
             Happening::Delay { ms } => {
                 said.delay_ticks = Some((ms * TICKS_PER_MS, ms * TICKS_PER_MS));
+            }
+            Happening::Message { link: (from, to), number, ms } => {
+                let letter = Letter { from: Process(from), to: Process(to), number };
+                let fate = ms.map_or(Fate::Lost, |ms| Fate::Arrives(ms * TICKS_PER_MS));
+                said.fates.insert(letter, fate);
             }
         }
     }

@@ -224,7 +224,7 @@ const LATTICE: Hall = Hall {
     rooms: &[ALONE, SETS_3],
     exhibits: &[
         Exhibit::new("one-round", ALONE, "termination", 2),
-        Exhibit::new("accepts-any", SETS_3, "comparability", 304),
+        Exhibit::new("accepts-any", SETS_3, "comparability", 1),
         Exhibit::new("without-1a", SETS_3, "termination", 1),
         Exhibit::new("without-1b", SETS_3, "termination", 1),
         Exhibit::new("without-2a", SETS_3, "termination", 1),

@@ -72,9 +72,28 @@ pub enum Happening {
         /// How long.
         ms: u64,
     },
+    /// One message is delayed or lost. A reliable link loses it only if one of its ends crashes.
+    Message {
+        /// The sender and the receiver.
+        link: (u16, u16),
+        /// The number of the message on that link; the first has the number 0.
+        number: u32,
+        /// Its delay, or `None` if it is lost.
+        ms: Option<u64>,
+    },
 }
 
 impl Happening {
+    /// The message of this number from one process to another is lost.
+    pub const fn lost(from: u16, to: u16, number: u32) -> Self {
+        Self::Message { link: (from, to), number, ms: None }
+    }
+
+    /// The message of this number from one process to another takes so many ms.
+    pub const fn late(from: u16, to: u16, number: u32, ms: u64) -> Self {
+        Self::Message { link: (from, to), number, ms: Some(ms) }
+    }
+
     /// The option of the command line that says so, and its words.
     fn option(&self) -> Vec<(&'static str, String)> {
         let names = |all: &[u16]| {
@@ -93,6 +112,10 @@ impl Happening {
             Self::Gone { process, ms } => vec![("crash", format!("p{process}@{ms}ms"))],
             Self::Ask { process, ms, value } => vec![("ask", format!("p{process}@{ms}ms={value}"))],
             Self::Delay { ms } => vec![("delay", format!("{ms}ms"))],
+            Self::Message { link: (from, to), number, ms } => {
+                let fate = ms.map_or("lost".into(), |ms| format!("{ms}ms"));
+                vec![("message", format!("'p{from}>p{to}#{number}={fate}'"))]
+            }
         }
     }
 }
@@ -242,7 +265,9 @@ impl Room {
             if timing != card.timing {
                 say("timing", &timing.word());
             }
-            if links != card.links {
+            // The program takes links for lossy if a message is lost and no kind of link is named.
+            let loses = |one: &Happening| matches!(one, Happening::Message { ms: None, .. });
+            if links != card.links || self.happens.iter().any(loses) {
                 say("links", &links.word());
             }
         }
