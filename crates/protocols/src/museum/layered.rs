@@ -24,6 +24,47 @@ const OVER_COINS: Room =
     Room::sweep((3, 1), Faults::Crash, Timing::Asynchronous, Links::Reliable, 600).given("0,1,1");
 const LATE_COPIES: Room =
     Room::sweep((3, 1), Faults::Crash, Timing::Asynchronous, Links::Reliable, 8000).given("1,-,-");
+/// p1 misses the decision of instance 0 from p0, which crashes, and gets Paxos's decision of
+/// instance 1 early. The step that takes the decision of instance 0 from p2 then follows the rule
+/// `told` too. Without the rule that whole step is left out, and nobody tells p1 again.
+const EARLY_DECISION: Room =
+    Room::sweep((3, 1), Faults::Crash, Timing::Partial, Links::Reliable, 600)
+        .given("0,1,1")
+        .happening(&[
+            Happening::Delay { ms: 5 },
+            Happening::Gone { process: 0, ms: 48 },
+            Happening::lost(0, 1, 5),
+            Happening::lost(0, 1, 6),
+            Happening::Cut { from: &[2], to: &[1], both: false, ms: (30, 60) },
+        ]);
+/// The same over Ben-Or's consensus, whose rule 4 takes a decision. Here p0 lags, and p2 crashes.
+const EARLY_DECISION_COINS: Room =
+    Room::sweep((3, 1), Faults::Crash, Timing::Asynchronous, Links::Reliable, 600)
+        .given("0,1,1")
+        .happening(&[
+            Happening::Delay { ms: 5 },
+            Happening::Gone { process: 2, ms: 52 },
+            Happening::Cut { from: &[2], to: &[0], both: false, ms: (1, 53) },
+            Happening::Cut { from: &[1], to: &[0], both: false, ms: (9, 54) },
+        ]);
+/// p1 proposes its own message, and crashes before any copy of it has reached another process.
+const ONLY_COPY: Room = Room::sweep((3, 1), Faults::Crash, Timing::Partial, Links::Reliable, 100)
+    .given("1,1,-")
+    .happening(&[
+        Happening::Delay { ms: 5 },
+        Happening::Gone { process: 1, ms: 100 },
+        Happening::lost(1, 0, 0),
+        Happening::lost(1, 2, 0),
+    ]);
+/// p0 decides and crashes, and only p1 hears of it. If p1 takes the decision by rule T4, it ends
+/// its instance of the consensus before that has decided, so the consensus relays nothing to p2.
+const ONE_IS_TOLD: Room =
+    Room::sweep((3, 1), Faults::Crash, Timing::Asynchronous, Links::Reliable, 1500)
+        .given("0,1,1")
+        .happening(&[
+            Happening::Gone { process: 0, ms: 40 },
+            Happening::Cut { from: &[0], to: &[2], both: false, ms: (0, 50) },
+        ]);
 const BEATS_2: Room =
     Room::sweep((2, 1), Faults::Crash, Timing::Synchronous, Links::Reliable, 2000).given("1,1");
 const BEATS_3: Room =
@@ -35,7 +76,7 @@ const FIRST_READY: Room =
 
 const CONSENSUS_ORDER: Hall = Hall {
     protocol: "consensus-order",
-    rooms: &[OVER_PARTIAL, OVER_PARTIAL_4, LATE_COPIES],
+    rooms: &[OVER_PARTIAL, LATE_COPIES, EARLY_DECISION],
     exhibits: &[
         Exhibit::new("ids-only", OVER_PARTIAL, "agreement", 250),
         Exhibit::new("identifiers", LATE_COPIES, "uniform-agreement", 7374),
@@ -57,7 +98,7 @@ const CONSENSUS_ORDER: Hall = Hall {
         Exhibit::new("without-2b", OVER_PARTIAL, "validity", 1),
         Exhibit::costs("without-nack", OVER_PARTIAL, Figure::Ticks, 193362, 193827),
         Exhibit::new("without-learn", OVER_PARTIAL, "validity", 1),
-        Exhibit::costs("without-told", OVER_PARTIAL_4, Figure::Ticks, 244358, 245913),
+        Exhibit::new("without-told", EARLY_DECISION, "validity", 19),
         Exhibit::new("without-retry", OVER_PARTIAL, "validity", 2),
         Exhibit::holds(
             "without-ask",
@@ -76,16 +117,10 @@ const CONSENSUS_ORDER: Hall = Hall {
 
 const CONSENSUS_ORDER_CHANDRA_TOUEG: Hall = Hall {
     protocol: "consensus-order-chandra-toueg",
-    rooms: &[OVER_PARTIAL, OVER_PARTIAL_4],
+    rooms: &[OVER_PARTIAL, OVER_PARTIAL_4, ONLY_COPY],
     exhibits: &[
         Exhibit::new("ids-only", OVER_PARTIAL_4, "agreement", 58),
-        Exhibit::holds(
-            "identifiers",
-            OVER_PARTIAL,
-            "uniform-agreement",
-            "A process takes part once a message has come to it. In the runs that were drawn a \
-                copy of the right one was there in time.",
-        ),
+        Exhibit::new("identifiers", ONLY_COPY, "uniform-agreement", 1),
         Exhibit::new("proposes-blindly", OVER_PARTIAL, "validity", 13),
         Exhibit::holds(
             "tells-nobody",
@@ -118,7 +153,7 @@ const CONSENSUS_ORDER_CHANDRA_TOUEG: Hall = Hall {
 
 const CONSENSUS_ORDER_BEN_OR: Hall = Hall {
     protocol: "consensus-order-ben-or",
-    rooms: &[OVER_COINS, LATE_COPIES],
+    rooms: &[OVER_COINS, LATE_COPIES, ONE_IS_TOLD, EARLY_DECISION_COINS],
     exhibits: &[
         Exhibit::new("ids-only", OVER_COINS, "agreement", 10),
         Exhibit::new("identifiers", LATE_COPIES, "uniform-agreement", 1721),
@@ -129,12 +164,7 @@ const CONSENSUS_ORDER_BEN_OR: Hall = Hall {
             "agreement",
             "The consensus below tells its decision itself.",
         ),
-        Exhibit::holds(
-            "takes-it-quietly",
-            OVER_COINS,
-            "agreement",
-            "The consensus below passes its decision on itself.",
-        ),
+        Exhibit::new("takes-it-quietly", ONE_IS_TOLD, "agreement", 17),
         Exhibit::new("without-t1", OVER_COINS, "validity", 1),
         Exhibit::new("without-t2", OVER_COINS, "validity", 1),
         Exhibit::new("without-t3", OVER_COINS, "validity", 1),
@@ -150,13 +180,13 @@ const CONSENSUS_ORDER_BEN_OR: Hall = Hall {
         Exhibit::new("without-3a", OVER_COINS, "validity", 1),
         Exhibit::new("without-3b", OVER_COINS, "validity", 2),
         Exhibit::new("without-3c", OVER_COINS, "validity", 2),
-        Exhibit::costs("without-4", OVER_COINS, Figure::Ticks, 87507, 91152),
+        Exhibit::new("without-4", EARLY_DECISION_COINS, "agreement", 19),
     ],
 };
 
 const CONSENSUS_FROM_ORDER: Hall = Hall {
     protocol: "consensus-from-order",
-    rooms: &[OVER_PARTIAL],
+    rooms: &[OVER_PARTIAL, EARLY_DECISION],
     exhibits: &[
         Exhibit::new("own-first", OVER_PARTIAL, "uniform-agreement", 1),
         Exhibit::new("without-c1", OVER_PARTIAL, "termination", 1),
@@ -176,7 +206,7 @@ const CONSENSUS_FROM_ORDER: Hall = Hall {
         Exhibit::new("without-2b", OVER_PARTIAL, "termination", 1),
         Exhibit::costs("without-nack", OVER_PARTIAL, Figure::Ticks, 95847, 97569),
         Exhibit::new("without-learn", OVER_PARTIAL, "termination", 1),
-        Exhibit::costs("without-told", OVER_PARTIAL, Figure::Ticks, 95847, 98719),
+        Exhibit::new("without-told", EARLY_DECISION, "termination", 19),
         Exhibit::new("without-retry", OVER_PARTIAL, "termination", 2),
         Exhibit::holds(
             "without-ask",

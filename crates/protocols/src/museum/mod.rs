@@ -11,6 +11,7 @@ mod consensus;
 mod exhibit;
 mod layered;
 mod log;
+mod multi_paxos;
 mod multicast;
 mod raft_core;
 mod replication;
@@ -25,6 +26,7 @@ const HALLS: &[&[Hall]] = &[
     composed::HALLS,
     consensus::HALLS,
     views::HALLS,
+    multi_paxos::HALLS,
     log::HALLS,
     raft_core::HALLS,
     replication::HALLS,
