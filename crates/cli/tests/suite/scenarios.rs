@@ -83,6 +83,17 @@ const IN_TIME: &[(&str, &str)] = &[
     ("viewstamped-forgets", "log-agreement"),
     ("viewstamped-remembers", ""),
     ("raft-unheard-leader-leaves", ""),
+    ("lattice-crashed-refuser", ""),
+    ("lattice-overtaken-proposal", ""),
+    ("ben-or-byzantine-split", ""),
+];
+
+/// A file in which everything holds, a mutant, and how the same schedule ends with that mutant.
+const WITH_MUTANT: &[(&str, &str, &str)] = &[
+    ("lattice-crashed-refuser", "trusts-refusal", "p1 proposed 0, and has decided no set"),
+    ("lattice-overtaken-proposal", "holds-last-arrived", "p1 proposed 1, and has decided no set"),
+    ("ben-or-byzantine-split", "majority-of-received", "p0 decided 1 and p1 decided 0"),
+    ("ben-or-byzantine-split", "at-least-half", "p0 decided 1 and p1 decided 0"),
 ];
 
 /// The files of runs in time that go on for as long as they are let.
@@ -136,6 +147,15 @@ fn scenarios_in_time_break_what_they_say() {
         let line = json["reproduce"].as_str().expect("there is a line to reproduce it");
         let again = pasted(&format!("{line} --format json"));
         assert_eq!(again.json()["processes"], json["processes"], "{name}: {line}");
+    }
+}
+
+#[test]
+fn schedules_that_a_protocol_withstands_break_its_mutants() {
+    for (name, mutant, shown) in WITH_MUTANT {
+        let said = quorate(&format!("run {} --mutant {mutant} --expect violated", path(name)));
+        assert_eq!((said.code, said.err.as_str()), (0, ""), "{name}: {said:#?}");
+        assert!(said.out.contains(shown), "{name} with {mutant}: {}", said.out);
     }
 }
 

@@ -82,10 +82,8 @@ impl Listed for BenOrByzantine {
     const ROUNDS: &'static str = "1 if all agree, else 2^(n-1) + 1 expected at most";
     const MESSAGES: &'static str = ben_or::MESSAGES;
 
-    /// All but the first two: n > 5f leaves so much room that no run was found in which half of the
-    /// reports, or more than half of those that came, are too few.
     fn mutants() -> Vec<Mutant> {
-        ben_or::MUTANTS[2..].to_vec()
+        ben_or::MUTANTS.to_vec()
     }
 
     fn rules() -> Vec<Rule> {

@@ -8,9 +8,13 @@
 //! contain it. Two majorities share an acceptor, so of two sets that are accepted one contains the
 //! other. Whoever is refused learns what it lacks, and asks again.
 //!
-//! What differs: the source has liars, so that values are broadcast reliably against them, and an
-//! acceptor looks only at values that came so. Here nobody lies. The check is kept, because the
-//! published error is in it: it has to be made value by value.
+//! A proposal or a refusal is held back until each of its values was disclosed to the receiver.
+//! The published error is in this check: it has to be made value by value. Termination needs the
+//! check of refusals even without Byzantine faults. An acceptor that crashes may be the only
+//! process that knows a value, and no correct acceptor would answer a proposal with that value.
+//!
+//! What differs: the source tolerates Byzantine faults, and discloses values by Byzantine reliable
+//! broadcast. Here processes only crash, and each relays the disclosures that it receives.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -35,7 +39,8 @@ rules! {
     ACCEPT = "2a": "accept a set that contains the last one accepted, if each of its values was \
         added in some round";
     REFUSE = "2b": "otherwise send back what the set lacks";
-    REFINE = "2c": "a set was refused: add what it lacks, and propose the new one";
+    REFINE = "2c": "a set was refused: once each value of the refusal is known to be added in some \
+        round, add what the set lacks, and propose the new one";
     DECIDE = "3": "a majority has accepted the set: decide it";
 }
 
@@ -43,6 +48,10 @@ mutants! {
     ONE_ROUND = "one-round" breaks ACCEPT: "looks only at sets whose values were all added in the \
         same round", "Di Luna, Anceaume, Querzoni 2020; found by Rodriguez 2026";
     ANY_SET = "accepts-any" breaks ACCEPT: "accepts a set that lacks values of the last one", "";
+    ANY_REFUSAL = "trusts-refusal" breaks REFINE: "adds the values of a refusal at once, although \
+        a crash may have lost their disclosure", "";
+    LAST_ARRIVED = "holds-last-arrived" breaks ACCEPT: "holds back only the proposal of a process \
+        that arrived last, although it may be an older one", "";
 }
 
 /// The configuration; it never changes.
@@ -131,11 +140,13 @@ pub struct Lattice {
     number: u32,
     /// The last set accepted.
     accepted: Set,
-    /// The last proposal of each process with a value that is not known yet.
+    /// The newest proposal of each process with a value that is not known yet.
     later: BTreeMap<Process, (u32, Set)>,
+    /// The refusals of the current proposal that have a value that is not known yet.
+    refusals: BTreeSet<Set>,
 }
 
-inspect!(Lattice { round, stage, waiting, added, number, accepted, later });
+inspect!(Lattice { round, stage, waiting, added, number, accepted, later, refusals });
 
 type Cx<'a> = Context<'a, Lattice>;
 
@@ -167,6 +178,7 @@ impl Lattice {
         for (from, (number, set)) in core::mem::take(&mut self.later) {
             self.on_propose(from, number, set, cx);
         }
+        self.refine(cx);
         self.begin(cx);
         let all = &self.added[&round];
         let enough = cx.group.size() - usize::from(cx.group.f);
@@ -180,6 +192,7 @@ impl Lattice {
     fn propose(&mut self, set: Set, cx: &mut Cx<'_>) {
         cx.cite(PROPOSE);
         self.number += 1;
+        self.refusals.clear();
         cx.broadcast(Message::Propose(self.number, set.clone()));
         self.stage = Stage::Proposing(set, ProcessSet::new());
     }
@@ -196,7 +209,11 @@ impl Lattice {
 
     fn on_propose(&mut self, from: Process, number: u32, set: Set, cx: &mut Cx<'_>) {
         if !self.is_known(&set, cx) {
-            self.later.insert(from, (number, set));
+            // Links may reorder messages, and the proposer counts only answers to its newest set.
+            let is_newest = self.later.get(&from).is_none_or(|(held, _)| *held < number);
+            if is_newest || cx.is_flawed(LAST_ARRIVED) {
+                self.later.insert(from, (number, set));
+            }
             return;
         }
         if self.accepted.is_subset(&set) || cx.is_flawed(ANY_SET) {
@@ -216,16 +233,28 @@ impl Lattice {
             cx.cite(DECIDE);
             cx.output(core::mem::take(set));
             self.stage = Stage::Idle;
+            self.refusals.clear();
             self.begin(cx);
         }
     }
 
     fn on_refuse(&mut self, more: Set, cx: &mut Cx<'_>) {
-        let Stage::Proposing(set, _) = &mut self.stage else { return };
+        if matches!(self.stage, Stage::Proposing(..)) {
+            self.refusals.insert(more);
+            self.refine(cx);
+        }
+    }
+
+    /// Proposes a larger set if all values of some refusal are known.
+    ///
+    /// A correct acceptor has relayed each value of its refusal, so that refusal does not wait for
+    /// ever.
+    fn refine(&mut self, cx: &mut Cx<'_>) {
+        let Stage::Proposing(set, _) = &self.stage else { return };
+        let is_safe = |more: &&Set| self.is_known(more, cx) || cx.is_flawed(ANY_REFUSAL);
+        let Some(more) = self.refusals.iter().find(is_safe) else { return };
         cx.cite(REFINE);
-        let mut set = core::mem::take(set);
-        set.extend(more);
-        self.propose(set, cx);
+        self.propose(set | more, cx);
     }
 }
 
@@ -278,7 +307,9 @@ impl Listed for Lattice {
     const NOTES: &'static str = "It needs no bound on delays and no luck, although consensus does: \
         the processes need not decide the same. That is enough for counters, sets and snapshots, \
         where the order of changes does not matter. With --set each=TIMES each process proposes \
-        as many values, one after the other: its input first, then the values that follow it.";
+        as many values, one after the other: its input first, then the values that follow it. \
+        The mutants trusts-refusal and holds-last-arrived were errors of this implementation. \
+        The Quint specification of the published repair has neither.";
     const TIMING: Timing = Timing::Asynchronous;
     const FAULTS: Faults = Faults::Crash;
     const SEARCH: Search = Search::NONE;

@@ -49,10 +49,14 @@ const LATTICE: Erratum = Erratum {
         them, and nothing is decided any more.",
     repair: "Each value has to be one that was added in some round.",
     found: "Carlos Rodriguez, 2026, while he modelled it in Quint.",
-    note: "One process is enough. Nobody lies here, and values are passed on by who hears them.",
+    note: "One process is enough. Nobody lies here, and values are passed on by who hears them. \
+        A proposer must check a refusal in the same way: see the mutant trusts-refusal. The Quint \
+        specification of the repair does so. It was read and not run, and the paper's pseudocode \
+        was not compared.",
     sources: &[
         "Di Luna, Anceaume, Querzoni, Byzantine generalized lattice agreement, IPDPS 2020",
         "quint.sh, Generalized lattice agreement, 2026",
+        "github.com/informalsystems/generalised-byzantine-lattice-agreement, commit 2221513",
     ],
     cases: &[Case::mutant("lattice-agreement", "one-round", 2).in_source("2 nodes, 27 steps")],
 };

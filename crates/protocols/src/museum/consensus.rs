@@ -2,7 +2,7 @@
 
 use quorate_kernel::{Faults, Links, Timing};
 
-use super::exhibit::{Exhibit, Figure, Hall, Room};
+use super::exhibit::{Exhibit, Figure, Hall, Happening, Room};
 
 /// The halls, in the order of the catalogue.
 pub(super) const HALLS: &[Hall] = &[BEN_OR, BEN_OR_BYZANTINE, CHANDRA_TOUEG, MMR, PAXOS, LATTICE];
@@ -27,6 +27,9 @@ const BEN_OR_6: Room =
 const BEN_OR_6_LOSSY: Room =
     Room::sweep((6, 1), Faults::Byzantine, Timing::Asynchronous, Links::Lossy, 20_000)
         .given("0,1,1,0,0,1");
+const BEN_OR_7: Room =
+    Room::sweep((7, 1), Faults::Byzantine, Timing::Asynchronous, Links::Reliable, 200)
+        .given("0,0,0,1,1,1,0");
 const ROTATING: Room = Room::network(3, 1, Faults::Crash, Timing::Asynchronous, Links::Lossy)
     .given("0,1,0")
     .up_to(2)
@@ -95,8 +98,22 @@ const BEN_OR: Hall = Hall {
 
 const BEN_OR_BYZANTINE: Hall = Hall {
     protocol: "ben-or-byzantine",
-    rooms: &[BEN_OR_6, BEN_OR_6_LOSSY],
+    rooms: &[BEN_OR_6, BEN_OR_6_LOSSY, BEN_OR_7],
     exhibits: &[
+        Exhibit::holds(
+            "majority-of-received",
+            BEN_OR_7,
+            "agreement",
+            "It breaks agreement by five lies that random runs do not meet. \
+                scenarios/ben-or-byzantine-split.toml with this mutant is such a run.",
+        ),
+        Exhibit::holds(
+            "at-least-half",
+            BEN_OR_7,
+            "agreement",
+            "It breaks agreement by five lies that random runs do not meet. \
+                scenarios/ben-or-byzantine-split.toml with this mutant is such a run.",
+        ),
         Exhibit::new("decide-at-one-less", BEN_OR_6_LOSSY, "agreement", 17_625),
         Exhibit::new("tosses-anyway", BEN_OR_6, "agreement", 119),
         Exhibit::new("leaves-in-silence", BEN_OR_6, "termination", 1),
@@ -218,13 +235,38 @@ const SETS_3: Room =
     Room::sweep((3, 1), Faults::Crash, Timing::Asynchronous, Links::Reliable, 2000)
         .given("0,1,2")
         .values(3);
+/// The story is in scenarios/lattice-crashed-refuser.toml.
+const CRASHED_REFUSER: Room =
+    Room::sweep((3, 1), Faults::Crash, Timing::Asynchronous, Links::Reliable, 200)
+        .given("0,0,1")
+        .happening(&[
+            Happening::Delay { ms: 5 },
+            Happening::Gone { process: 2, ms: 16 },
+            Happening::lost(2, 0, 0),
+            Happening::lost(2, 1, 0),
+            Happening::late(0, 1, 2, 30),
+        ]);
+/// The story is in scenarios/lattice-overtaken-proposal.toml.
+const OVERTAKEN_PROPOSAL: Room =
+    Room::sweep((3, 1), Faults::Crash, Timing::Asynchronous, Links::Reliable, 200)
+        .given("0,1,2")
+        .values(3)
+        .happening(&[
+            Happening::Delay { ms: 5 },
+            Happening::Gone { process: 2, ms: 16 },
+            Happening::late(1, 0, 0, 50),
+            Happening::late(1, 0, 1, 30),
+            Happening::late(2, 0, 2, 50),
+        ]);
 
 const LATTICE: Hall = Hall {
     protocol: "lattice-agreement",
-    rooms: &[ALONE, SETS_3],
+    rooms: &[ALONE, SETS_3, CRASHED_REFUSER, OVERTAKEN_PROPOSAL],
     exhibits: &[
         Exhibit::new("one-round", ALONE, "termination", 2),
         Exhibit::new("accepts-any", SETS_3, "comparability", 1),
+        Exhibit::new("trusts-refusal", CRASHED_REFUSER, "termination", 1),
+        Exhibit::new("holds-last-arrived", OVERTAKEN_PROPOSAL, "termination", 1),
         Exhibit::new("without-1a", SETS_3, "termination", 1),
         Exhibit::new("without-1b", SETS_3, "termination", 1),
         Exhibit::new("without-2a", SETS_3, "termination", 1),
