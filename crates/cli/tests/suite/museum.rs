@@ -1,5 +1,7 @@
 //! Protocols with something wrong on purpose: `--mutant`, `list --museum`, and their traces.
 
+use serde_json::Value as Json;
+
 use crate::program::{folder, quorate, words};
 
 #[test]
@@ -95,6 +97,7 @@ fn listed_commands_show_what_they_say() {
         ("paxos", "ignores-report"),
         ("causal", "others-forgotten"),
         ("two-generals", "ready-alone"),
+        ("lattice-agreement", "trusts-refusal"),
     ] {
         let piece = pieces.iter().find(|p| p["protocol"] == protocol && p["mutant"] == mutant);
         let exhibit = &piece.expect("it is listed")["exhibits"][0];
@@ -102,10 +105,52 @@ fn listed_commands_show_what_they_say() {
         let line = line.strip_prefix("quorate ").expect("it is one of the program's");
         let trace = folder("mutant-listed").join("listed.jsonl").display().to_string();
         let came = quorate(&format!("{line} --trace {trace} --format json")).json();
-        let violated = |one: &serde_json::Value| {
-            one["name"] == exhibit["breaks"] && one["verdict"] == "violated"
-        };
+        let violated =
+            |one: &Json| one["name"] == exhibit["breaks"] && one["verdict"] == "violated";
         let all = came["requirements"].as_array().expect("requirements are judged");
         assert!(all.iter().any(violated), "{line}: {came:#}");
     }
+}
+
+/// The mutants of which no exhibit breaks a requirement, each with its protocol.
+fn harmless() -> Vec<(String, String)> {
+    let json = quorate("list --museum --format json").json();
+    let pieces = json["pieces"].as_array().expect("there are pieces");
+    let is_harmless = |piece: &&Json| {
+        let exhibits = piece["exhibits"].as_array().expect("a piece is shown");
+        exhibits.iter().all(|exhibit| exhibit["breaks"].is_null())
+    };
+    let name = |json: &Json| json.as_str().expect("it is a name").to_string();
+    let names = |piece: &Json| (name(&piece["protocol"]), name(&piece["mutant"]));
+    pieces.iter().filter(is_harmless).map(names).collect()
+}
+
+/// Asserts that a command finds no violation in any mutant that the museum calls harmless.
+fn assert_harmless(command: &str) {
+    let all = harmless();
+    assert!(!all.is_empty(), "the museum calls no mutant harmless");
+    let mut wrong = Vec::new();
+    for (protocol, mutant) in all {
+        let line = format!("{command} {protocol} --mutant {mutant} --quiet");
+        let said = quorate(&line);
+        if said.code != 0 {
+            wrong
+                .push(format!("quorate {line}: exit code {}\n{}{}", said.code, said.out, said.err));
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// An exhibit has fixed inputs and often one requirement. Here all that is promised is judged.
+#[test]
+fn harmless_mutants_withstand_some_random_runs() {
+    assert_harmless("sweep --runs 200");
+}
+
+/// Seven mutants were once called harmless after at most 600 runs. Each broke a requirement in
+/// fewer than one of 1,000 runs, which a plain `check` finds.
+#[test]
+#[ignore = "slow: a search and up to 40,000 random runs for each harmless mutant"]
+fn harmless_mutants_withstand_a_plain_check() {
+    assert_harmless("check");
 }
