@@ -13,15 +13,14 @@ fn run(line: &[&str]) -> Said {
 /// Three keys, one of them in the past; the last write came after the backup, and a client has seen
 /// its revision. In the new group it is told that this revision is compacted.
 #[test]
+#[ignore = "needs etcdctl"]
 fn a_new_group_goes_on_from_a_backup() {
     let folder = tempfile::tempdir().expect("there is room");
     let at = |name: &str| folder.path().join(name).display().to_string();
     let (file, new) = (at("store.db"), at("new"));
     let group = Group::start("up raft --nodes 3", &folder.path().join("old"));
     let client = group.processes[0].2.clone();
-    if etcdctl(&group, &["put", "greeting", "hello"]).is_none() {
-        return;
-    }
+    etcdctl(&group, &["put", "greeting", "hello"]);
     etcdctl(&group, &["put", "greeting", "again"]);
     let saved = run(&["backup", "--from", &client, &file]);
     assert_eq!(saved.out, format!("{file} has 1 key at revision 3\n"), "{}", saved.err);
@@ -32,7 +31,7 @@ fn a_new_group_goes_on_from_a_backup() {
     assert!(restored.out.contains("from revision 1000000003"), "{}", restored.out);
     let group = Group::start("up raft --nodes 3", Path::new(&new));
     let got = etcdctl(&group, &["get", "greeting", "--print-value-only"]);
-    assert_eq!(got.as_deref(), Some("again\n"));
+    assert_eq!(got, "again\n");
     let watch = std::process::Command::new("etcdctl")
         .env("ETCDCTL_API", "3")
         .args(["--endpoints", &group.processes[0].2, "watch", "late", "--rev=5"])

@@ -3,21 +3,17 @@
 use std::path::Path;
 
 use crate::program::{folder, pasted, quorate, refused, words};
-use crate::say;
 
-/// The nodes that the tests of `quorate-drive` have; nothing if there is no Python.
-fn node(name: &str) -> Option<String> {
-    if std::process::Command::new("python3").arg("--version").output().is_err() {
-        say("skipped: there is no python3");
-        return None;
-    }
+/// The nodes that the tests of `quorate-drive` have. They are written in Python.
+fn node(name: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../drive/tests/nodes").join(name);
-    Some(path.display().to_string())
+    path.display().to_string()
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn a_run_that_fails_is_made_simple_and_made_again() {
-    let Some(node) = node("broadcast.py") else { return };
+    let node = node("broadcast.py");
     let at = folder("drives");
     let [saved, picture] = ["run.json", "run.svg"].map(|name| at.join(name).display().to_string());
     let asked = "drive -w broadcast --nodes 3 --requests 20 --loss 20 --budget 5m";
@@ -42,8 +38,9 @@ fn a_run_that_fails_is_made_simple_and_made_again() {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn the_lines_that_are_named_are_those_of_the_history() {
-    let Some(node) = node("primary.py") else { return };
+    let node = node("primary.py");
     let history = folder("drives-history").join("history.jsonl").display().to_string();
     let asked = "drive -w lin-kv --nodes 3 --duplicates 50 --budget 0s --history";
     let mut line: Vec<&str> = asked.split(' ').collect();

@@ -7,7 +7,6 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::program::{quorate, words};
-use crate::say;
 
 /// How long anything may take at most: it never does, unless something is wrong.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
@@ -120,23 +119,20 @@ impl Drop for Group {
 }
 
 /// Runs `etcdctl` against a group until that succeeds: whether a leader that is gone has done what
-/// it was asked is not always known. Nothing where it is not installed.
-pub(crate) fn etcdctl(group: &Group, line: &[&str]) -> Option<String> {
+/// it was asked is not always known.
+pub(crate) fn etcdctl(group: &Group, line: &[&str]) -> String {
     let endpoints: Vec<&str> = group.processes.iter().map(|(_, _, at)| at.as_str()).collect();
     let until = Instant::now() + PATIENCE;
     loop {
-        let run = Command::new("etcdctl")
+        let out = Command::new("etcdctl")
             .env("ETCDCTL_API", "3")
             .arg(format!("--endpoints={}", endpoints.join(",")))
             .args(line)
-            .output();
-        let Ok(out) = run else {
-            say("skipped: etcdctl is not installed");
-            return None;
-        };
+            .output()
+            .expect("etcdctl is installed");
         let text = String::from_utf8_lossy(&out.stdout).into_owned();
         if out.status.success() {
-            return Some(text);
+            return text;
         }
         let why = String::from_utf8_lossy(&out.stderr);
         assert!(Instant::now() < until, "{line:?}: {text}{why}");
@@ -148,11 +144,11 @@ fn keeps_what_it_acknowledged(protocol: &str) {
     let folder = tempfile::tempdir().expect("there is room");
     let mut group = Group::start(&format!("up {protocol} --nodes 3"), folder.path());
     assert_eq!(group.processes.len(), 3, "three processes are told of");
-    let Some(put) = etcdctl(&group, &["put", "greeting", "hello"]) else { return };
+    let put = etcdctl(&group, &["put", "greeting", "hello"]);
     assert_eq!(put, "OK\n");
     let leads = group.kill_leader();
     let got = etcdctl(&group, &["get", "greeting", "--print-value-only"]);
-    assert_eq!(got.as_deref(), Some("hello\n"));
+    assert_eq!(got, "hello\n");
     etcdctl(&group, &["put", "after", "the fall"]);
     let mut back = group.back(leads);
     let said = group.agrees();
@@ -163,26 +159,34 @@ fn keeps_what_it_acknowledged(protocol: &str) {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn raft_keeps_what_it_acknowledged() {
     keeps_what_it_acknowledged("raft");
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn multi_paxos_keeps_what_it_acknowledged() {
     keeps_what_it_acknowledged("multi-paxos");
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn a_group_that_was_kept_has_its_keys() {
+    let folder = tempfile::tempdir().expect("there is room");
+    let group = Group::start("up raft --nodes 3", folder.path());
+    etcdctl(&group, &["put", "greeting", "hello"]);
+    drop(group);
+    let group = Group::start("up raft --nodes 3", folder.path());
+    assert_eq!(etcdctl(&group, &["get", "greeting", "--print-value-only"]), "hello\n");
 }
 
 #[test]
 fn a_group_that_was_kept_is_found_again() {
     let folder = tempfile::tempdir().expect("there is room");
     let group = Group::start("up raft --nodes 3", folder.path());
-    let here = etcdctl(&group, &["put", "greeting", "hello"]).is_some();
     drop(group);
-    let group = Group::start("up raft --nodes 3", folder.path());
-    if here {
-        let got = etcdctl(&group, &["get", "greeting", "--print-value-only"]);
-        assert_eq!(got.as_deref(), Some("hello\n"));
-    }
+    let _group = Group::start("up raft --nodes 3", folder.path());
     let kept = folder.path().display().to_string();
     let traced = words(&["up", "raft", "--keep", &kept, "--trace", "t.jsonl"]);
     assert_eq!(traced.code, 2);
@@ -195,31 +199,32 @@ fn a_group_that_was_kept_is_found_again() {
 /// A lease, a lock and a watch go on while the leader hands over and is killed: the key of the
 /// lease is there as long as it is renewed, and goes after that.
 #[test]
+#[ignore = "needs etcdctl"]
 fn leases_and_leaders_change_hands() {
     let folder = tempfile::tempdir().expect("there is room");
     let mut group = Group::start("up raft --nodes 3", folder.path());
-    let Some(granted) = etcdctl(&group, &["lease", "grant", "2"]) else { return };
+    let granted = etcdctl(&group, &["lease", "grant", "2"]);
     let lease = granted.split(' ').nth(1).expect("it names the lease").to_owned();
     etcdctl(&group, &["put", "mortal", "x", &format!("--lease={lease}")]);
-    let status = etcdctl(&group, &["endpoint", "status"]).expect("it is there");
+    let status = etcdctl(&group, &["endpoint", "status"]);
     let follows = status.lines().find(|line| line.contains("false, false")).expect("one follows");
     let (address, rest) = follows.split_once(", ").expect("it has an address");
     let next = rest.split(", ").next().expect("it has a number").to_owned();
     group.processes.iter_mut().for_each(|process| process.1 = process.2 == address);
-    let moved = etcdctl(&group, &["move-leader", &next]).expect("it is there");
+    let moved = etcdctl(&group, &["move-leader", &next]);
     assert!(moved.contains(&format!("to {next}")), "{moved}");
-    assert_eq!(etcdctl(&group, &["defrag"]).expect("it is there").lines().count(), 3);
+    assert_eq!(etcdctl(&group, &["defrag"]).lines().count(), 3);
     let renew = |group: &Group| {
         let renewed = etcdctl(group, &["lease", "keep-alive", "--once", &lease]);
-        assert!(renewed.expect("it is there").contains("keepalived with TTL(2)"));
+        assert!(renewed.contains("keepalived with TTL(2)"));
     };
     renew(&group);
     group.kill_leader();
     renew(&group);
     let read = || etcdctl(&group, &["get", "mortal", "--print-value-only"]);
-    assert_eq!(read().as_deref(), Some("x\n"));
+    assert_eq!(read(), "x\n");
     let until = Instant::now() + PATIENCE;
-    while read().as_deref() != Some("") {
+    while !read().is_empty() {
         assert!(Instant::now() < until, "the lease does not end");
         std::thread::sleep(Duration::from_millis(100));
     }

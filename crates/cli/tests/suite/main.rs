@@ -38,9 +38,3 @@ mod traced;
 mod upgrades;
 mod users;
 mod verdicts;
-
-/// Says something in the output of the tests.
-#[allow(clippy::print_stdout)]
-fn say(text: &str) {
-    println!("{text}");
-}

@@ -25,7 +25,7 @@ fn until(what: &str, holds: impl Fn() -> bool) {
 
 /// The identifier of the member with a name.
 fn member(group: &Group, name: &str) -> Option<String> {
-    let all = etcdctl(group, &["member", "list"]).expect("it is there");
+    let all = etcdctl(group, &["member", "list"]);
     let line = all.lines().find(|line| line.contains(&format!(", {name}, ")))?;
     Some(line.split(", ").next().expect("it has one").into())
 }
@@ -44,12 +44,11 @@ impl Drop for Joined {
 /// p3 are a majority, so nothing that was confirmed is lost, and writes go on. When p2 comes back
 /// with its old data it is told that it is no member, and ends.
 #[test]
+#[ignore = "needs etcdctl"]
 fn a_dead_member_is_replaced() {
     let folder = tempfile::tempdir().expect("there is room");
     let mut group = Group::start("up raft --nodes 3", folder.path());
-    if etcdctl(&group, &["put", "greeting", "hello"]).is_none() {
-        return;
-    }
+    etcdctl(&group, &["put", "greeting", "hello"]);
     until("the members are in the list", || member(&group, "p2").is_some());
     let dead = member(&group, "p2").expect("it is a member");
     kill(group.processes[2].0);
@@ -86,7 +85,7 @@ fn a_dead_member_is_replaced() {
     group.processes.swap_remove(2);
     etcdctl(&group, &["put", "after", "p1 and p2"]);
     let got = etcdctl(&group, &["get", "greeting", "--print-value-only"]);
-    assert_eq!(got.as_deref(), Some("hello\n"));
+    assert_eq!(got, "hello\n");
     let mut back = Joined(serve(2));
     let ended = back.0.wait().expect("it ends by itself");
     assert!(ended.success(), "a member that was removed ends as it should: {ended}");

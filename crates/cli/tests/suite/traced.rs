@@ -21,9 +21,7 @@ fn writes_what_it_does(protocol: &str) {
     let group = Group::start(&line, &folder.path().join("group"));
     for round in 0..3 {
         let key = format!("key{round}");
-        if etcdctl(&group, &["put", &key, &"value".repeat(200)]).is_none() {
-            return;
-        }
+        etcdctl(&group, &["put", &key, &"value".repeat(200)]);
     }
     drop(group);
     let parts = parts(&whole);
@@ -66,6 +64,7 @@ fn refuses(parts: &[String], changed: &str, event: &str) {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn a_group_with_a_store_writes_what_it_does() {
     writes_what_it_does("raft");
     writes_what_it_does("multi-paxos");
@@ -91,9 +90,7 @@ fn goes_on(protocol: &str) {
     let line = format!("up {protocol} --nodes 3 --set snapshot=20 --trace {whole}");
     let kept = folder.path().join("group");
     let mut group = Group::start(&line, &kept);
-    if etcdctl(&group, &["put", "before", "value"]).is_none() {
-        return;
-    }
+    etcdctl(&group, &["put", "before", "value"]);
     put(&group, "first", 15);
     for line in [
         &["get", "first", "--prefix"][..],
@@ -261,11 +258,13 @@ fn is_refused_without_its_part(part: &str, kept: &Path, line: &str) {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn raft_goes_on_with_its_trace() {
     goes_on("raft");
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn multi_paxos_goes_on_with_its_trace() {
     goes_on("multi-paxos");
 }

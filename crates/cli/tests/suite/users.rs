@@ -6,6 +6,7 @@ use crate::program::words;
 /// ann shows a certificate, bob a password. The leader is killed: both are known all the same, and
 /// the process that comes back has the same users.
 #[test]
+#[ignore = "needs etcdctl"]
 fn users_outlive_the_leader() {
     let folder = tempfile::tempdir().expect("there is room");
     let keys = folder.path().join("keys").display().to_string();
@@ -31,11 +32,9 @@ fn users_outlive_the_leader() {
         "user grant-role bob r",
         "auth enable",
     ] {
-        if by(&group, "root", asked).is_none() {
-            return;
-        }
+        by(&group, "root", asked);
     }
-    assert_eq!(by(&group, "ann", "put a 1").as_deref(), Some("OK\n"));
+    assert_eq!(by(&group, "ann", "put a 1"), "OK\n");
     // The hash of everything is for root.
     let at: Vec<&str> = group.processes.iter().map(|(.., at)| &**at).collect();
     let status = |user: &str| {
@@ -51,12 +50,12 @@ fn users_outlive_the_leader() {
     }
     let leads = group.kill_leader();
     let bob = "--user=bob:secret get a --print-value-only";
-    assert_eq!(by(&group, "ann", bob).as_deref(), Some("1\n"));
+    assert_eq!(by(&group, "ann", bob), "1\n");
     let mut back = group.back(leads);
     let alone = vec![group.processes[leads].clone()];
     let others = std::mem::replace(&mut group.processes, alone);
-    assert_eq!(by(&group, "ann", "get a --print-value-only").as_deref(), Some("1\n"));
-    assert_eq!(by(&group, "root", "user list").as_deref(), Some("ann\nbob\nroot\n"));
+    assert_eq!(by(&group, "ann", "get a --print-value-only"), "1\n");
+    assert_eq!(by(&group, "root", "user list"), "ann\nbob\nroot\n");
     group.processes = others;
     back.kill().and_then(|()| back.wait()).expect("it was started here");
 }

@@ -1,22 +1,14 @@
-//! Nodes as real processes. They are written in Python: where there is none, the tests say that
-//! they are skipped.
+//! Nodes as real processes. They are written in Python.
 
 mod mistakes;
 
-use std::io::Write;
 use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use quorate_drive::{Options, Outcome, Plan, Program, Verdict, Workload, run, shrink};
 
-/// A node of the folder `tests/nodes`, with its options; nothing if there is no Python.
-fn node(words: &str) -> Option<Program> {
-    if Command::new("python3").arg("--version").output().is_err() {
-        // Past what the test program keeps to itself.
-        let _ = writeln!(std::io::stderr(), "skipped: there is no python3");
-        return None;
-    }
+/// A node of the folder `tests/nodes`, with its options.
+fn node(words: &str) -> Program {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/nodes");
     let mut words = words.split(' ');
     let script = folder.join(words.next().unwrap_or_default()).display().to_string();
@@ -24,7 +16,7 @@ fn node(words: &str) -> Option<Program> {
         .into_iter()
         .chain(words.map(String::from))
         .collect();
-    Some(Program { command, log: None })
+    Program { command, log: None }
 }
 
 fn options(workload: Workload) -> Options {
@@ -53,16 +45,18 @@ fn failing(program: &Program, options: &Options) -> Option<Outcome> {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn nodes_that_echo_do_what_they_should() {
-    let Some(program) = node("echo.py") else { return };
+    let program = node("echo.py");
     let outcome = run(&program, &Plan::new(&options(Workload::Echo))).expect("the nodes work");
     assert_eq!((outcome.verdict, outcome.answered), (Verdict::Holds, 40));
     assert!(!outcome.used_timers);
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn a_seed_gives_the_same_messages_again() {
-    let Some(program) = node("broadcast.py") else { return };
+    let program = node("broadcast.py");
     let options = Options { loss: 0.1, twice: 0.1, cuts: 1, ..options(Workload::Broadcast) };
     let [first, second] =
         [0, 1].map(|_| run(&program, &Plan::new(&options)).expect("the nodes work"));
@@ -74,8 +68,9 @@ fn a_seed_gives_the_same_messages_again() {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn one_lost_message_is_enough_for_a_broadcast_that_does_not_repeat() {
-    let Some(program) = node("broadcast.py") else { return };
+    let program = node("broadcast.py");
     let options = Options { requests: 20, loss: 0.1, ..options(Workload::Broadcast) };
     let failed = failing(&program, &options).expect("some message is lost");
     let least = shrink(&program, failed, Duration::from_secs(600));
@@ -85,21 +80,23 @@ fn one_lost_message_is_enough_for_a_broadcast_that_does_not_repeat() {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn a_store_is_linearizable_unless_it_answers_too_early_or_from_a_copy() {
-    let Some(program) = node("store.py") else { return };
+    let program = node("store.py");
     let options = options(Workload::LinKv);
     let outcome = run(&program, &Plan::new(&options)).expect("the nodes work");
     assert_eq!(outcome.verdict, Verdict::Holds);
     for mistake in ["--early", "--copy"] {
-        let program = node(&format!("store.py {mistake}")).expect("there is Python");
+        let program = node(&format!("store.py {mistake}"));
         let failed = failing(&program, &options);
         assert!(failed.is_some(), "{mistake} was not noticed");
     }
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn nodes_come_back_after_a_crash_and_after_a_pause() {
-    let Some(program) = node("store.py") else { return };
+    let program = node("store.py");
     let options = Options { crashes: 2, pauses: 2, ..options(Workload::LinKv) };
     let [first, second] =
         [0, 1].map(|_| run(&program, &Plan::new(&options)).expect("the nodes work"));
@@ -107,7 +104,7 @@ fn nodes_come_back_after_a_crash_and_after_a_pause() {
     let greetings = first.messages.matches("\"init\"").count();
     assert!(greetings > 3, "each node is greeted when it starts: {greetings}");
     // What a node had only in its memory is gone.
-    let program = node("broadcast.py").expect("there is Python");
+    let program = node("broadcast.py");
     let options = Options { workload: Workload::Broadcast, pauses: 0, ..options };
     let outcome = run(&program, &Plan::new(&options)).expect("the nodes work");
     assert!(outcome.wrong().expect("something is lost").says.contains("never got"));
@@ -135,8 +132,9 @@ fn verdict(program: &Program, options: &Options) -> Verdict {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn each_mistake_of_a_primary_needs_its_fault() {
-    let Some(right) = node("primary.py") else { return };
+    let right = node("primary.py");
     let calm = Options { requests: 100, ..options(Workload::LinKv) };
     let time = Some(Duration::from_secs(20));
     for (mistake, faulty) in [
@@ -144,7 +142,7 @@ fn each_mistake_of_a_primary_needs_its_fault() {
         ("--twice", Options { twice: 0.5, ..calm.clone() }),
         ("--takeover", Options { pauses: 4, time, ..calm.clone() }),
     ] {
-        let wrong = node(&format!("primary.py {mistake}")).expect("there is Python");
+        let wrong = node(&format!("primary.py {mistake}"));
         assert_eq!(verdict(&wrong, &calm), Verdict::Holds, "{mistake} without faults");
         let failed = failing(&wrong, &faulty).expect(mistake);
         let same = Options { seed: failed.plan.seed, ..faulty };
@@ -155,15 +153,17 @@ fn each_mistake_of_a_primary_needs_its_fault() {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn nodes_with_timers_get_the_time_to_repeat_what_was_lost() {
-    let Some(program) = node("broadcast.py --again") else { return };
+    let program = node("broadcast.py --again");
     let options = Options { loss: 0.5, pauses: 2, ..options(Workload::Broadcast) };
     assert_eq!(verdict(&program, &options), Verdict::Holds);
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn each_anomaly_of_logs_is_named() {
-    let Some(program) = node("logs.py") else { return };
+    let program = node("logs.py");
     let options = |nodes| Options { nodes, ..options(Workload::Kafka) };
     assert_eq!(verdict(&program, &options(1)), Verdict::Holds);
     for (nodes, mistake, named) in [
@@ -173,16 +173,17 @@ fn each_anomaly_of_logs_is_named() {
         (1, "--all", "goes back"),
         (1, "--commits", "nobody committed"),
     ] {
-        let program = node(&format!("logs.py {mistake}")).expect("there is Python");
+        let program = node(&format!("logs.py {mistake}"));
         let failed = failing(&program, &options(nodes)).expect(named);
         assert!(failed.wrong().is_some_and(|wrong| wrong.says.contains(named)), "{named}");
     }
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn no_workload_holds_for_a_node_that_does_no_work() {
-    let Some(refuses) = node(r#"fixed.py {"type":"error","code":11}"#) else { return };
-    let empty = node(r#"fixed.py {"type":"read_ok"}"#).expect("there is Python");
+    let refuses = node(r#"fixed.py {"type":"error","code":11}"#);
+    let empty = node(r#"fixed.py {"type":"read_ok"}"#);
     for (name, workload) in Workload::ALL {
         let options = Options { nodes: 1, ..options(workload) };
         assert!(matches!(verdict(&refuses, &options), Verdict::Inconclusive(_)), "{name}");

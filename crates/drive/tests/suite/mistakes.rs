@@ -9,8 +9,8 @@ use crate::{failing, node, options, verdict};
 /// Checks that a mistake does not show under partitions, but with at most five of these faults,
 /// and in ten of ten replays. The node without the mistake withstands the same run.
 fn is_caught(script: &str, mistake: &str, faulty: &Options) {
-    let Some(right) = node(script) else { return };
-    let wrong = node(&format!("{script} {mistake}")).expect("there is Python");
+    let right = node(script);
+    let wrong = node(&format!("{script} {mistake}"));
     let only_cuts = Options { cuts: 4, twice: 0.0, crashes: 0, pauses: 0, ..faulty.clone() };
     assert_eq!(verdict(&wrong, &only_cuts), Verdict::Holds, "under partitions");
 
@@ -33,27 +33,32 @@ fn store(seconds: u64) -> Options {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn an_answer_before_the_write() {
     is_caught("primary.py", "--late", &Options { crashes: 4, ..store(20) });
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn a_request_that_is_applied_twice() {
     is_caught("primary.py", "--twice", &Options { twice: 0.5, time: None, ..store(0) });
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn a_read_by_an_old_leader() {
     is_caught("lease.py", "--local", &Options { nodes: 2, requests: 100, pauses: 4, ..store(6) });
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn an_answer_that_is_counted_twice() {
     let faulty = Options { nodes: 5, requests: 60, twice: 0.5, cuts: 2, ..store(20) };
     is_caught("quorum.py", "--counts", &faulty);
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn a_counter_that_is_not_stored() {
     is_caught("ids.py", "--forgets", &Options { crashes: 4, ..options(Workload::UniqueIds) });
 }

@@ -468,9 +468,10 @@ fn hostile_texts_take_time_in_proportion_to_their_length() {
 }
 
 #[test]
+#[ignore = "needs recorded histories"]
 fn recorded_histories_are_read_whole() {
     for name in ["etcd", "kv", "reports"] {
-        for file in recorded::folder(name).into_iter().flatten() {
+        for file in recorded::folder(name) {
             let text = recorded::text(&file);
             if file.extension().is_some_and(|extension| extension == "md") {
                 continue;

@@ -1,7 +1,6 @@
 //! Histories that were recorded, with the verdicts that are known of them.
 
 use std::fs;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use quorate_history::{Doubt, Initial, Limits, Object, Promise, Question, Shows, Value, Verdict};
@@ -11,18 +10,16 @@ use crate::{history, judged, witness};
 /// Of the even ones.
 const LINEARIZABLE: [u32; 11] = [2, 18, 38, 48, 56, 76, 80, 92, 98, 100, 102];
 
-pub(crate) fn folder(name: &str) -> Option<Vec<PathBuf>> {
+/// The files of one collection. They are kept outside the repository.
+pub(crate) fn folder(name: &str) -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let found = root.join("../../../shared/data/histories").join(name);
-    if !found.is_dir() {
-        // Past what the test program keeps to itself.
-        let _ = writeln!(std::io::stderr(), "skipped: there is no {}", found.display());
-        return None;
-    }
-    let files = fs::read_dir(found).expect("the folder can be read");
+    assert!(found.is_dir(), "there is no {}", found.display());
+    let files = fs::read_dir(&found).expect("the folder can be read");
     let mut files: Vec<PathBuf> = files.map(|file| file.expect("an entry").path()).collect();
     files.sort();
-    Some(files)
+    assert!(!files.is_empty(), "{} is empty", found.display());
+    files
 }
 
 pub(crate) fn text(file: &Path) -> String {
@@ -30,8 +27,9 @@ pub(crate) fn text(file: &Path) -> String {
 }
 
 #[test]
+#[ignore = "needs recorded histories"]
 fn registers_of_etcd_are_judged_as_is_known() {
-    let Some(files) = folder("etcd") else { return };
+    let files = folder("etcd");
     for file in &files {
         let name = file.file_stem().expect("a name").to_string_lossy();
         let number: u32 = name.trim_start_matches("etcd_").parse().expect("a number");
@@ -49,8 +47,9 @@ fn registers_of_etcd_are_judged_as_is_known() {
 }
 
 #[test]
+#[ignore = "needs recorded histories"]
 fn stores_are_judged_as_their_names_say() {
-    let Some(files) = folder("kv") else { return };
+    let files = folder("kv");
     for file in &files {
         let name = file.file_stem().expect("a name").to_string_lossy();
         let judgement = judged(&text(file), None);
@@ -81,8 +80,9 @@ fn answer(text: &str, initial: Initial) -> &'static str {
 }
 
 #[test]
+#[ignore = "needs recorded histories"]
 fn histories_that_testers_bring_have_their_right_answers() {
-    let Some(files) = folder("reports") else { return };
+    let files = folder("reports");
     let known = [
         ("01-canonical-raft-begins-at-0.edn", "begins unknown"),
         ("03-jepsen-log-of-2018-form.log", "holds"),

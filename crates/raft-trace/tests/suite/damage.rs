@@ -287,12 +287,13 @@ fn events(text: &str) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "needs recorded traces"]
 fn each_damage_is_found() {
     damage_everywhere(11);
 }
 
 #[test]
-#[ignore = "some 70,000 damaged runs: `cargo test -p quorate-raft-trace -- --ignored`"]
+#[ignore = "slow: some 70,000 damaged runs, made from the recorded traces"]
 fn each_damage_is_found_wherever_it_can_be() {
     damage_everywhere(1);
 }
@@ -334,7 +335,7 @@ fn damage_everywhere(every: usize) {
             }
         }
     }
-    assert!(found.is_empty() || found.len() == ALL.len(), "some damage has no place");
+    assert_eq!(found.len(), ALL.len(), "some damage has no place");
     let mut report = String::new();
     for (name, (count, missed)) in &found {
         report.push_str(&format!("{name}: {count} places, {} missed\n", missed.len()));
@@ -365,6 +366,7 @@ fn needed(events: &[Value], at: usize) -> Option<usize> {
 }
 
 #[test]
+#[ignore = "needs recorded traces"]
 fn no_majority_lacks_a_vote_or_an_acknowledgement() {
     for path in files() {
         let events = events(&text(&path));
@@ -383,6 +385,7 @@ fn no_majority_lacks_a_vote_or_an_acknowledgement() {
 }
 
 #[test]
+#[ignore = "needs recorded traces"]
 fn nobody_votes_for_a_candidate_whose_log_is_behind() {
     let mut places = 0;
     for path in files() {
@@ -408,5 +411,5 @@ fn nobody_votes_for_a_candidate_whose_log_is_behind() {
             run.push(at, event).expect("a correct run");
         }
     }
-    assert!(places > 20 || files().is_empty(), "{places} places");
+    assert!(places > 20, "{places} places");
 }

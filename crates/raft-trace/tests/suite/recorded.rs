@@ -2,30 +2,27 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{Cursor, Read, Write};
+use std::io::{Cursor, Read};
 use std::path::{Path, PathBuf};
 
 use flate2::read::GzDecoder;
 use quorate_raft_trace::{Checker, Outcome, Source, Summary, judge};
 
-/// The recorded runs; nothing if they are not on this machine. `QUORATE_TRACES` names another
+/// The recorded runs, which are kept outside the repository. `QUORATE_TRACES` names another
 /// folder.
 pub(crate) fn files() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let other = std::env::var_os("QUORATE_TRACES").map(PathBuf::from);
     let folder = other.unwrap_or_else(|| root.join("../../../shared/data/traces"));
-    if !folder.is_dir() {
-        // Past what the test program keeps to itself.
-        let _ = writeln!(std::io::stderr(), "skipped: there is no {}", folder.display());
-        return Vec::new();
-    }
-    let files = fs::read_dir(folder).expect("the folder can be read");
+    assert!(folder.is_dir(), "there is no {}", folder.display());
+    let files = fs::read_dir(&folder).expect("the folder can be read");
     let mut files: Vec<PathBuf> = files.map(|file| file.expect("an entry").path()).collect();
     let is_log = |file: &PathBuf| {
         file.extension().is_some_and(|ending| ending == "gz" || ending == "ndjson")
     };
     files.retain(is_log);
     files.sort();
+    assert!(!files.is_empty(), "{} has no log", folder.display());
     files
 }
 
@@ -65,6 +62,7 @@ fn expect_no_alarm(what: &str, path: &Path, logs: Vec<String>) -> Summary {
 }
 
 #[test]
+#[ignore = "needs recorded traces"]
 fn a_run_may_be_in_several_files() {
     for path in files() {
         let text = text(&path);
@@ -80,6 +78,7 @@ fn a_run_may_be_in_several_files() {
 }
 
 #[test]
+#[ignore = "needs recorded traces"]
 fn what_a_log_lacks_raises_no_alarm() {
     for path in files() {
         let text = text(&path);
@@ -109,6 +108,7 @@ fn what_a_log_lacks_raises_no_alarm() {
 }
 
 #[test]
+#[ignore = "needs recorded traces"]
 fn correct_runs_raise_no_alarm() {
     for path in files() {
         let source = Source::new(File::open(&path).expect("a file"), 0).expect("it can be read");

@@ -41,11 +41,11 @@ async fn health(url: &str, query: &str) -> (String, String) {
 }
 
 /// All that a server says of an alarm that somebody raises.
-async fn told(url: &str) -> Option<Vec<String>> {
+async fn told(url: &str) -> Vec<String> {
     let mut client = MaintenanceClient::connect(url.to_string()).await.expect("it listens");
     let status = client.status(StatusRequest::default()).await.expect("it answers").into_inner();
     let member_id = status.header.expect("there is one").member_id;
-    let mut all = vec![etcdctl(place(url), "put a 0", "")?.out];
+    let mut all = vec![etcdctl(place(url), "put a 0", "").out];
     for (action, alarm, member_id) in [
         (AlarmAction::Deactivate, AlarmType::Nospace, member_id),
         (AlarmAction::Activate, AlarmType::Nospace, member_id),
@@ -65,21 +65,17 @@ async fn told(url: &str) -> Option<Vec<String>> {
         all.push(format!("{:?}", health(url, query).await));
     }
     for (words, input) in SESSION {
-        all.push(format!("etcdctl {words}: {:?}", etcdctl(place(url), words, input)?));
+        all.push(format!("etcdctl {words}: {:?}", etcdctl(place(url), words, input)));
     }
-    Some(all.into_iter().map(|one| one.replace(&member_id.to_string(), "ID")).collect())
+    all.into_iter().map(|one| one.replace(&member_id.to_string(), "ID")).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcd, etcdctl"]
 async fn an_alarm_holds_up_what_etcd_holds_up() {
-    let Some(etcd) = Etcd::start().await else {
-        return eprintln!("skipped: etcd is not installed here");
-    };
+    let etcd = Etcd::start().await.expect("etcd is installed");
     let running = Running::start(Trouble::default()).await;
     let (ours, theirs) = (told(&running.url).await, told(&etcd.url).await);
-    let (Some(ours), Some(theirs)) = (ours, theirs) else {
-        return eprintln!("skipped: etcdctl is not installed here");
-    };
     for (ours, theirs) in ours.iter().zip(&theirs) {
         assert_eq!(ours, theirs);
     }

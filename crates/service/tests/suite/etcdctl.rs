@@ -1,6 +1,6 @@
 //! The server as etcdctl sees it.
 
-use std::io::{ErrorKind, Write};
+use std::io::Write;
 use std::process::{Command, Stdio};
 
 use quorate_service::Unavailable;
@@ -21,9 +21,9 @@ pub(crate) fn place(url: &str) -> &str {
     url.strip_prefix("http://").expect("it is a URL")
 }
 
-/// Runs it; `None` if it is not installed here.
-pub(crate) fn etcdctl(url: &str, words: &str, input: &str) -> Option<Said> {
-    let started = Command::new("etcdctl")
+/// Runs etcdctl, which must be installed.
+pub(crate) fn etcdctl(url: &str, words: &str, input: &str) -> Said {
+    let mut running = Command::new("etcdctl")
         .env_clear()
         .envs(std::env::vars_os().filter(|(name, _)| name == "PATH"))
         .envs([("ETCDCTL_API", "3"), ("ETCDCTL_ENDPOINTS", url)])
@@ -31,11 +31,8 @@ pub(crate) fn etcdctl(url: &str, words: &str, input: &str) -> Option<Said> {
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
-        .spawn();
-    let mut running = match started {
-        Err(error) if error.kind() == ErrorKind::NotFound => return None,
-        started => started.expect("etcdctl can be started"),
-    };
+        .spawn()
+        .expect("etcdctl is installed");
     let mut stdin = running.stdin.take().expect("it is piped");
     stdin.write_all(input.as_bytes()).expect("it reads");
     drop(stdin);
@@ -44,7 +41,7 @@ pub(crate) fn etcdctl(url: &str, words: &str, input: &str) -> Option<Said> {
     // What it logs has a time and a name drawn at random.
     let complaint = text(done.stderr);
     let complaints = complaint.lines().filter(|line| !line.starts_with('{'));
-    Some(Said { out: text(done.stdout), complaint: complaints.collect::<Vec<_>>().join("\n") })
+    Said { out: text(done.stdout), complaint: complaints.collect::<Vec<_>>().join("\n") }
 }
 
 /// The words, what is typed, what is printed, and what is complained of.
@@ -162,20 +159,15 @@ compares:\nsuccess requests (get, put, del):\nfailure requests (get, put, del):\
 SUCCESS\n\nOK\n\nb\n2\n";
 const COMPACTED: &str = "Error: etcdserver: mvcc: required revision has been compacted";
 
-/// True if etcdctl is there.
-fn session(url: &str) -> bool {
-    SESSION.iter().all(|(words, input, out, complaint)| {
-        let Some(said) = etcdctl(url, words, input) else {
-            eprintln!("skipped: etcdctl is not installed here");
-            return false;
-        };
+fn session(url: &str) {
+    for (words, input, out, complaint) in SESSION {
         let expected = Said { out: (*out).into(), complaint: (*complaint).into() };
-        assert_eq!(said, expected, "etcdctl {words}");
-        true
-    })
+        assert_eq!(etcdctl(url, words, input), expected, "etcdctl {words}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcdctl"]
 async fn etcdctl_reads_and_writes() {
     let running = Running::start(Trouble::default()).await;
     session(place(&running.url));
@@ -184,18 +176,17 @@ async fn etcdctl_reads_and_writes() {
 
 /// So what is expected above is what etcd does.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcd, etcdctl"]
 async fn etcd_itself_is_read_and_written_so() {
-    match Etcd::start().await {
-        Some(etcd) => drop(session(place(&etcd.url))),
-        None => eprintln!("skipped: etcd is not installed here"),
-    }
+    let etcd = Etcd::start().await.expect("etcd is installed");
+    session(place(&etcd.url));
 }
 
 /// What each says, without what is drawn at random or counted by a clock.
-fn leases(url: &str) -> Option<Vec<Said>> {
+fn leases(url: &str) -> Vec<Said> {
     let (mut id, mut all) = (String::new(), Vec::new());
     for (words, input) in LEASES {
-        let mut said = etcdctl(url, &words.replace("ID", &id), input)?;
+        let mut said = etcdctl(url, &words.replace("ID", &id), input);
         if words.starts_with("lease grant") {
             id = said.out.split(' ').nth(1).expect("it names the lease").into();
         }
@@ -209,19 +200,14 @@ fn leases(url: &str) -> Option<Vec<Said>> {
         said.out = told.collect::<Vec<_>>().join("\n");
         all.push(said);
     }
-    Some(all)
+    all
 }
 
 /// Has a session with etcd and with a server here, and compares what is said.
-async fn look_alike(words: &[(&str, &str)], session: impl Fn(&str) -> Option<Vec<Said>>) {
-    let Some(etcd) = Etcd::start().await else {
-        return eprintln!("skipped: etcd is not installed here");
-    };
+async fn look_alike(words: &[(&str, &str)], session: impl Fn(&str) -> Vec<Said>) {
+    let etcd = Etcd::start().await.expect("etcd is installed");
     let running = Running::start(Trouble::default()).await;
     let (ours, theirs) = (session(place(&running.url)), session(place(&etcd.url)));
-    let (Some(ours), Some(theirs)) = (ours, theirs) else {
-        return eprintln!("skipped: etcdctl is not installed here");
-    };
     for (((words, _), ours), theirs) in words.iter().zip(ours).zip(theirs) {
         assert_eq!(ours, theirs, "etcdctl {words}");
     }
@@ -229,15 +215,17 @@ async fn look_alike(words: &[(&str, &str)], session: impl Fn(&str) -> Option<Vec
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcd, etcdctl"]
 async fn leases_watches_and_locks_look_as_those_of_etcd() {
     look_alike(LEASES, leases).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcd, etcdctl"]
 async fn users_look_as_those_of_etcd() {
     let session = |url: &str| {
         let each = USERS.iter().map(|(words, input)| etcdctl(url, words, input));
-        each.collect::<Option<Vec<_>>>()
+        each.collect()
     };
     look_alike(USERS, session).await;
 }
@@ -247,13 +235,12 @@ fn json_of(said: &Said) -> Json {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcdctl"]
 async fn etcdctl_sees_the_members_and_that_they_are_well() {
     let running = Running::start(Trouble::default()).await;
     let url = place(&running.url);
-    let Some(said) = etcdctl(url, "endpoint status -w json", "") else {
-        return eprintln!("skipped: etcdctl is not installed here");
-    };
-    let ask = |words| etcdctl(url, words, "").expect("it was there a moment ago");
+    let said = etcdctl(url, "endpoint status -w json", "");
+    let ask = |words| etcdctl(url, words, "");
     let header =
         json!({ "cluster_id": CLUSTER, "member_id": MEMBER, "revision": 1, "raft_term": 2 });
     let status = json!({
@@ -279,12 +266,11 @@ async fn etcdctl_sees_the_members_and_that_they_are_well() {
 
 /// It asks single members by their URLs, and names them by these.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcdctl"]
 async fn etcdctl_asks_members_by_their_urls() {
     let running = Running::start(Trouble::default()).await;
     for words in ["endpoint status", "endpoint hashkv", "endpoint status --cluster"] {
-        let Some(said) = etcdctl(&running.url, words, "") else {
-            return eprintln!("skipped: etcdctl is not installed here");
-        };
+        let said = etcdctl(&running.url, words, "");
         assert!(said.out.starts_with(&running.url), "etcdctl {words}: {said:?}");
         assert_eq!(said.complaint, "", "etcdctl {words}");
     }
@@ -294,16 +280,15 @@ async fn etcdctl_asks_members_by_their_urls() {
 
 /// It does not try again a write that may be done.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcdctl"]
 async fn etcdctl_hears_that_a_write_may_be_done() {
     for why in [Unavailable::TimedOut, Unavailable::LeaderFailed, Unavailable::Stopped] {
         let refuses = Some(why);
         let trouble = Trouble { refuses, leaderless: true, ..Trouble::default() };
         let running = Running::start(trouble).await;
-        let Some(status) = etcdctl(place(&running.url), "endpoint status", "") else {
-            return eprintln!("skipped: etcdctl is not installed here");
-        };
+        let status = etcdctl(place(&running.url), "endpoint status", "");
         assert!(status.out.ends_with(", etcdserver: no leader\n"), "{status:?}");
-        let said = etcdctl(place(&running.url), "put a 1", "").expect("it was there");
+        let said = etcdctl(place(&running.url), "put a 1", "");
         assert_eq!(said.complaint, format!("Error: {why}"));
         assert_eq!(running.asked(), 1);
         running.stop().await;
@@ -311,15 +296,14 @@ async fn etcdctl_hears_that_a_write_may_be_done() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcdctl"]
 async fn etcdctl_hears_at_once_of_what_is_missing() {
     let running = Running::start(Trouble::default()).await;
     for (words, missing) in [
         ("member remove 1", "removing a member is not offered by this server"),
         ("member promote 1", "promoting a learner is not offered by this server"),
     ] {
-        let Some(said) = etcdctl(place(&running.url), words, "") else {
-            return eprintln!("skipped: etcdctl is not installed here");
-        };
+        let said = etcdctl(place(&running.url), words, "");
         assert!(said.complaint.contains(missing), "etcdctl {words}: {said:?}");
     }
     running.stop().await;

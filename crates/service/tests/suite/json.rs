@@ -109,10 +109,9 @@ const REQUESTS: &[(&str, &str)] = &[
 ];
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn json_is_answered_as_etcd_answers_it() {
-    let Some(etcd) = Etcd::start().await else {
-        return eprintln!("skipped: etcd is not installed here");
-    };
+    let etcd = Etcd::start().await.expect("etcd is installed");
     let running = Running::start(Trouble::default()).await;
     for (path, body) in REQUESTS {
         let ours = post(&running.url, path, body).await;

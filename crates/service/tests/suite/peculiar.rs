@@ -11,21 +11,19 @@ use crate::beside::{self, Asked, Server};
 use crate::etcd::Etcd;
 use crate::local::{Running, Trouble};
 
-/// Both, with nothing in them; `None` and a line where etcd is not installed.
-async fn both() -> Option<(Running, Server, Etcd, Server)> {
-    let Some(etcd) = Etcd::start().await else {
-        eprintln!("skipped: etcd is not installed here");
-        return None;
-    };
+/// Both, with nothing in them.
+async fn both() -> (Running, Server, Etcd, Server) {
+    let etcd = Etcd::start().await.expect("etcd is installed");
     let running = Running::start(Trouble::default()).await;
     let ours = Server::connect(&running.url).await.expect("it listens");
     let theirs = Server::connect(&etcd.url).await.expect("it listens");
-    Some((running, ours, etcd, theirs))
+    (running, ours, etcd, theirs)
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn random_requests_are_answered_as_etcd_answers_them() {
-    let Some((running, mut ours, _etcd, mut theirs)) = both().await else { return };
+    let (running, mut ours, _etcd, mut theirs) = both().await;
     let count = beside::compare(&mut ours, &mut theirs, 1, 3000).await;
     let count = count.unwrap_or_else(|otherwise| panic!("{otherwise}"));
     assert!(count.refused > 300 && count.hashes > 30 && count.events > 500, "{count:?}");
@@ -125,8 +123,9 @@ fn changes() -> Vec<Asked> {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn peculiar_requests_are_answered_as_etcd_answers_them() {
-    let Some((running, mut ours, _etcd, mut theirs)) = both().await else { return };
+    let (running, mut ours, _etcd, mut theirs) = both().await;
     let first = vec![Asked::Put(put(b"a", b"1")), Asked::Put(put(b"b", b""))];
     let (changes, hash) = (changes(), Asked::Hash(HashKvRequest::default()));
     for asked in [first, compares(), ranges(), changes, ranges(), vec![hash]].concat() {

@@ -12,11 +12,11 @@ use crate::local::{Running, Trouble};
 
 /// Puts, removes, compacts and grants leases, the same at each server: with 300 keys, so that there
 /// are more pages than one.
-fn fill(url: &str) -> Option<()> {
+fn fill(url: &str) {
     for at in 0..12 {
         let key = |one| 100 + 5 * one + at % 5;
         let puts: Vec<String> = (0..60).map(|one| format!("put k{} {at}\n", key(one))).collect();
-        etcdctl(url, "txn -i", &format!("\n{}\n\n", puts.concat()))?;
+        etcdctl(url, "txn -i", &format!("\n{}\n\n", puts.concat()));
     }
     let large = "x".repeat(200_000);
     for (words, input) in [
@@ -32,15 +32,14 @@ fn fill(url: &str) -> Option<()> {
         ("role grant-permission orders readwrite orders/ --prefix=true", ""),
         ("user grant-role ann orders", ""),
     ] {
-        let said = etcdctl(url, words, input)?;
+        let said = etcdctl(url, words, input);
         assert_eq!(said.complaint, "", "etcdctl {words}");
     }
-    Some(())
 }
 
 /// What a server answers about all that it has: revision, hash, compaction, keys and leases.
 fn told(url: &str) -> Vec<String> {
-    let ask = |words| etcdctl(url, words, "").expect("it was there").out;
+    let ask = |words| etcdctl(url, words, "").out;
     let hash: Json = serde_json::from_str(&ask("endpoint hashkv -w json")).expect("it is JSON");
     let hash = &hash[0]["HashKV"];
     let number = |of: &Json| of.to_string();
@@ -58,56 +57,50 @@ fn told(url: &str) -> Vec<String> {
 
 fn save(url: &str, to: &Path) {
     let words = format!("snapshot save {}", to.display());
-    let said = etcdctl(url, &words, "").expect("it was there");
+    let said = etcdctl(url, &words, "");
     assert_eq!(said.out, format!("Snapshot saved at {}\n", to.display()), "{said:?}");
 }
 
 /// etcdctl checks a snapshot of ours, and a real etcd that begins with it answers the same.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcd, etcdctl"]
 async fn etcd_goes_on_from_a_snapshot_of_ours() {
     let running = Running::start(Trouble::default()).await;
     let url = place(&running.url);
-    if fill(url).is_none() {
-        return eprintln!("skipped: etcdctl is not installed here");
-    }
+    fill(url);
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("ours.db");
     save(url, &file);
     let words = format!("snapshot status {}", file.display());
-    let status = etcdctl(url, &words, "").expect("it was there");
+    let status = etcdctl(url, &words, "");
     assert!(status.out.contains(", 18, "), "the revision is not there: {status:?}");
     let restored = |data: &Path| {
         let words = format!("snapshot restore {} --data-dir {}", file.display(), data.display());
-        assert_eq!(etcdctl(url, &words, "").expect("it was there").complaint, "");
+        assert_eq!(etcdctl(url, &words, "").complaint, "");
     };
-    let Some(etcd) = Etcd::start_with(restored).await else {
-        return eprintln!("skipped: etcd is not installed here");
-    };
+    let etcd = Etcd::start_with(restored).await.expect("etcd is installed");
     assert_eq!(told(place(&etcd.url)), told(url));
     // It can change what it has: pages are merged and split.
     for words in ["del k --prefix", "compaction 19", "put a b"] {
-        assert_eq!(etcdctl(place(&etcd.url), words, "").expect("it was there").complaint, "");
+        assert_eq!(etcdctl(place(&etcd.url), words, "").complaint, "");
     }
-    etcdctl(place(&etcd.url), "defrag", "").expect("it was there");
+    etcdctl(place(&etcd.url), "defrag", "");
     // Ann has kept her password.
     for words in ["user add root:its", "auth enable", "--user ann:hers put orders/1 new"] {
-        assert_eq!(etcdctl(place(&etcd.url), words, "").expect("it was there").complaint, "");
+        assert_eq!(etcdctl(place(&etcd.url), words, "").complaint, "");
     }
     let words = "--user root:its get a";
-    assert_eq!(etcdctl(place(&etcd.url), words, "").expect("it was there").out, "a\nb\n");
+    assert_eq!(etcdctl(place(&etcd.url), words, "").out, "a\nb\n");
     running.stop().await;
 }
 
 /// A store that is read from etcd's snapshot has the same hash, and answers the same.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcd, etcdctl"]
 async fn a_snapshot_of_etcd_is_read() {
-    let Some(etcd) = Etcd::start().await else {
-        return eprintln!("skipped: etcd is not installed here");
-    };
+    let etcd = Etcd::start().await.expect("etcd is installed");
     let url = place(&etcd.url);
-    if fill(url).is_none() {
-        return eprintln!("skipped: etcdctl is not installed here");
-    }
+    fill(url);
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("theirs.db");
     save(url, &file);

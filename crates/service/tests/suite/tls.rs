@@ -64,6 +64,7 @@ async fn add_ann(channel: Channel) {
 /// ann shows her certificate and no password. She is let in by her rights, and nobody is who shows
 /// none; the same holds for JSON.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcdctl, curl"]
 async fn a_certificate_names_a_user() {
     let folder = tempfile::tempdir().expect("there is room for a folder");
     let (running, address, channel) = start(folder.path()).await;
@@ -72,30 +73,26 @@ async fn a_certificate_names_a_user() {
     let shown = format!("--cert {at}/ann.pem --key {at}/ann.key");
     for url in [&address, &running.url] {
         let ask = |words: &str| etcdctl(url, &format!("--cacert {at}/clients.pem {words}"), "");
-        let Some(said) = ask(&format!("{shown} put a 1")) else {
-            return eprintln!("skipped: etcdctl is not installed here");
-        };
+        let said = ask(&format!("{shown} put a 1"));
         assert_eq!((&*said.out, &*said.complaint), ("OK\n", ""));
-        let denied = ask(&format!("{shown} put b 1")).expect("it was there");
+        let denied = ask(&format!("{shown} put b 1"));
         assert_eq!(denied.complaint, "Error: etcdserver: permission denied");
-        let status = ask(&format!("{shown} endpoint status")).expect("it was there");
+        let status = ask(&format!("{shown} endpoint status"));
         assert!(status.out.starts_with(&**url), "{status:?}");
     }
     let words = format!("--cacert {at}/clients.pem --command-timeout=1s get a");
-    let refused = etcdctl(&address, &words, "").expect("it was there");
+    let refused = etcdctl(&address, &words, "");
     assert!(refused.complaint.starts_with("Error: context deadline"), "{refused:?}");
     let curl = |words: &str| {
         let all = format!("-s --cacert {at}/clients.pem {words}");
-        Command::new("curl").args(all.split(' ')).output().ok()
+        Command::new("curl").args(all.split(' ')).output().expect("curl is installed")
     };
     let range = format!("{shown} https://{address}/v3/kv/range -d {{\"key\":\"YQ==\"}}");
-    let Some(said) = curl(&range) else {
-        return eprintln!("skipped: curl is not installed here");
-    };
+    let said = curl(&range);
     let text = String::from_utf8_lossy(&said.stdout).into_owned();
     assert!(text.contains(r#""value":"MQ==""#), "{text}");
-    let health = curl(&format!("{shown} https://{address}/health")).expect("it was there");
+    let health = curl(&format!("{shown} https://{address}/health"));
     assert_eq!(health.stdout, br#"{"health":"true"}"#);
-    assert!(!curl(&format!("https://{address}/health")).expect("it was there").status.success());
+    assert!(!curl(&format!("https://{address}/health")).status.success());
     running.stop().await;
 }

@@ -248,10 +248,9 @@ async fn compare(ours: &mut Side, theirs: &mut Side, seed: u64, requests: u32) -
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcd"]
 async fn users_are_answered_as_by_etcd() {
-    let Some(etcd) = Etcd::start().await else {
-        return eprintln!("skipped: etcd is not installed here");
-    };
+    let etcd = Etcd::start().await.expect("etcd is installed");
     let running = Running::start(Trouble::default()).await;
     let requests = std::env::var("QUORATE_REQUESTS").ok().and_then(|many| many.parse().ok());
     let (mut ours, mut theirs) =

@@ -1,6 +1,5 @@
 //! The store beside what etcd 3.4.23 answered to the same requests, and beside a model that keeps
 //! every state.
-#![allow(clippy::print_stderr)]
 
 mod answers;
 mod archived;
@@ -38,14 +37,14 @@ fn it_answers_as_etcd_does() {
     assert!(replay(RECORDED) > 500);
 }
 
-/// A longer recording, where there is one.
+/// A longer recording, as `peers/etcd/record.py` makes it.
 #[test]
+#[ignore = "needs QUORATE_ETCD_RECORDED"]
 fn it_answers_as_etcd_does_for_long() {
-    let Some(path) = std::env::var_os("QUORATE_ETCD_RECORDED") else {
-        return eprintln!("skipped: QUORATE_ETCD_RECORDED names no recording");
-    };
+    let path =
+        std::env::var_os("QUORATE_ETCD_RECORDED").expect("QUORATE_ETCD_RECORDED names a recording");
     let recorded = std::fs::read_to_string(&path).expect("the recording can be read");
-    eprintln!("{} requests answered alike", replay(&recorded));
+    assert!(replay(&recorded) > 0, "the recording is empty");
 }
 
 /// To keep the value of a key that is not there: etcd refuses that too.

@@ -15,8 +15,9 @@ fn judged(file: &Path, initial: &Initial) -> Findings {
 }
 
 #[test]
+#[ignore = "needs recorded histories"]
 fn reports_have_their_right_answers() {
-    let Some(files) = folder("reports") else { return };
+    let files = folder("reports");
     let file = |name: &str| {
         let found = files.iter().find(|file| file.ends_with(name));
         found.unwrap_or_else(|| panic!("there is no {name}"))
