@@ -210,3 +210,6 @@ impl<'t> Run<'t> {
         require(send.at.unwrap_or(0) >= since || goes_on, "it must arrive, and never does")
     }
 }
+
+#[cfg(test)]
+mod tests;

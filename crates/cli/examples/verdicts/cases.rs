@@ -237,8 +237,8 @@ small! { Strict {} = "strict", Service<true>, &["not-all"];
     message(_, _) {}
 }
 
-const TOKEN: Value = Value(0);
-const WISH: Value = Value(1);
+pub(crate) const TOKEN: Value = Value(0);
+pub(crate) const WISH: Value = Value(1);
 
 // Right: a token goes round for ever. Its holder is served, and asks again some time later.
 small! { Token { wants: bool } = "token", Service<false>, &["served"];

@@ -7,6 +7,7 @@
 mod small;
 mod abd;
 mod cases;
+mod kinds;
 #[cfg(test)]
 mod tests;
 
@@ -32,6 +33,12 @@ fn main() -> ExitCode {
         .protocol::<cases::Token>()
         .protocol::<abd::Abd>()
         .protocol::<abd::AbdTimes>()
+        .protocol::<kinds::Starves>()
+        .protocol::<kinds::Slow>()
+        .protocol::<kinds::Trusts>()
+        .protocol::<kinds::Thrice>()
+        .protocol::<kinds::Erratic>()
         .rounds::<cases::Alike>()
+        .rounds::<kinds::Minimum>()
         .run()
 }

@@ -10,7 +10,7 @@ use quorate_validator::{Ending, validate};
 use quorate_world::{Manner, Script};
 
 use super::liars::undeclared_note;
-use crate::engine::demands::left_out_note;
+use crate::engine::demands::{NEVER_PROMISED, left_out_note, rank};
 use crate::engine::rounds::{
     CHECK_BUDGET, RoundsRunner, SEARCHED_MAX, Told, deviations, exposed, given, values,
 };
@@ -266,7 +266,12 @@ impl RoundsRunner<'_> {
         requirement: usize,
         report: &mut Report,
     ) -> Result<(), Failure> {
-        let this_run = reproduce::shown(self.experiment, run);
+        // A single run is judged by what the protocol never promises only if that is asked for.
+        let (mut experiment, name) = (self.experiment.clone(), self.requirements[requirement].name);
+        if experiment.require.is_empty() && rank(&experiment, name, false) == NEVER_PROMISED {
+            experiment.require = vec![name.into()];
+        }
+        let this_run = reproduce::shown(&experiment, run);
         let told = self.verified(run, requirement, &report.reproduce)?;
         self.explain(&told, report);
         report.primary = Some(requirement);

@@ -81,6 +81,9 @@ pub(crate) fn demanded(
     Ok(Demanded { requirements, unpromised, left_out })
 }
 
+/// The [`rank`] of a requirement that the protocol promises in no model.
+pub(crate) const NEVER_PROMISED: u8 = 3;
+
 /// The place of a violated requirement in the order in which they are shown, lowest first: a panic,
 /// what is promised here, what is promised in some other model, and the rest of the problem.
 pub(crate) fn rank(experiment: &Experiment, name: &str, is_promised: bool) -> u8 {
@@ -89,7 +92,7 @@ pub(crate) fn rank(experiment: &Experiment, name: &str, is_promised: bool) -> u8
         _ if name == NO_PANIC => 0,
         (true, _) => 1,
         (false, true) => 2,
-        (false, false) => 3,
+        (false, false) => NEVER_PROMISED,
     }
 }
 

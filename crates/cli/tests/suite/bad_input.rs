@@ -81,7 +81,7 @@ const LINES: &[(&str, &[&str])] = &[
     ("run paxos --omit p0@1:p1", &["names no message", "p0>p1#2"]),
     ("run paxos --lie 'p0>p1#0'", &["p0>p1#2=WORD"]),
     ("run paxos --lie 'p0>p1#99=x'", &["there is no message p0>p1#99"]),
-    ("run paxos --lie 'p0>p1#0=x'", &["no other word"]),
+    ("run paxos --lie 'p0>p1#0=x'", &["cannot say \"x\"", "it can say prepare 1.0"]),
     ("run paxos --omit 'p0>p1#0' --omit 'p1>p0#0'", &["-f 2"]),
     ("run paxos --omit 'p0>p1#0' --crash p1@1ms", &["one kind"]),
     ("run paxos --faulty p1 --faulty p2", &["-f 2"]),

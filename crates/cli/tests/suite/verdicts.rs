@@ -1,6 +1,6 @@
 //! Known results, by command and exit code, and that what is printed can be run again.
 
-use crate::program::{Said, pasted, quorate};
+use crate::program::{Said, folder, pasted, quorate};
 
 /// A search: command, exit code, verdict, and the requirement that decides.
 const CHECKS: &[(&str, i32, &str, &str)] = &[
@@ -188,4 +188,35 @@ fn a_flip_without_a_bit_falls_on_one_that_there_is() {
 fn a_size_that_nobody_named_fits_the_protocol() {
     let said = quorate("run two-generals -f 1 --format json");
     assert_eq!((said.code, said.json()["n"].as_u64()), (0, Some(2)), "{said:#?}");
+}
+
+/// Each of these had a wrong verdict, a misleading one, or none.
+#[test]
+fn verdicts_on_a_network_say_first_what_breaks() {
+    let lying = "check two-phase-commit -n 3 -f 1 --faults byzantine --timing asynchronous \
+                 --timers 0 --require uniform-agreement";
+    for (line, code, beginning) in [
+        ("check b-multicast -f 1", 10, "violated (not promised here): agreement"),
+        ("check sequencer -f 1", 12, "violated (not promised here): validity"),
+        ("check paxos -n 4 -f 2", 12, "violated: termination"),
+        ("check chandra-toueg --mutant without-trust", 12, "violated: termination"),
+        (lying, 10, "violated (not promised here): uniform-agreement"),
+        ("sweep b-multicast --fifo --require fifo -f 0 --set each=2", 0, "no-violation"),
+        ("sweep b-multicast --fifo --require fifo -f 1 --set each=2", 0, "no-violation"),
+    ] {
+        let said = quorate(&format!("{line} -q"));
+        assert!(said.code == code && said.out.starts_with(beginning), "{line}: {said:#?}");
+    }
+}
+
+/// The run that is found loses messages because their sender crashes. The simplest run that was
+/// shown had the losses without the crash.
+#[test]
+fn a_minimised_run_loses_no_message_between_correct_processes() {
+    let file = folder("minimised").join("run.jsonl");
+    let asked = "sweep lattice-agreement --mutant trusts-refusal --runs 200000 -q";
+    let said = quorate(&format!("{asked} --trace {}", file.display()));
+    assert_eq!(said.code, 12, "{said:#?}");
+    let trace = std::fs::read_to_string(file).expect("the trace is there");
+    assert!(trace.contains(r#""event":"crash""#), "{trace}");
 }

@@ -1,6 +1,6 @@
 //! Things by number, nearly all of which stand in a row.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
@@ -12,7 +12,7 @@ use quorate_kernel::{Bits, Coded, Domain, Garbled, Reader, Renamed, Renaming, Wr
 pub struct Slots<T> {
     /// The number of the first in the row.
     first: u64,
-    row: Vec<T>,
+    row: VecDeque<T>,
     /// What does not stand in the row: before it, or after a gap. A number that is far off takes
     /// no more room than another.
     apart: BTreeMap<u64, T>,
@@ -20,7 +20,7 @@ pub struct Slots<T> {
 
 impl<T> Default for Slots<T> {
     fn default() -> Self {
-        Self { first: 1, row: Vec::new(), apart: BTreeMap::new() }
+        Self { first: 1, row: VecDeque::new(), apart: BTreeMap::new() }
     }
 }
 
@@ -75,7 +75,7 @@ impl<T> Slots<T> {
         match self.place(number) {
             Some(place) if place < self.row.len() => self.row[place] = thing,
             Some(place) if place == self.row.len() => {
-                self.row.push(thing);
+                self.row.push_back(thing);
                 if !self.apart.is_empty() {
                     self.close_up();
                 }
@@ -103,7 +103,7 @@ impl<T> Slots<T> {
     /// Lengthens the row by what was apart and follows it now.
     fn close_up(&mut self) {
         while let Some(thing) = self.apart.remove(&self.next()) {
-            self.row.push(thing);
+            self.row.push_back(thing);
         }
     }
 
@@ -120,13 +120,13 @@ impl<T> Slots<T> {
 impl<T: Coded> Coded for Slots<T> {
     fn encode(&self, to: &mut Writer<'_>) {
         self.first.encode(to);
-        self.row.encode(to);
+        to.all(self.row.iter());
         self.apart.encode(to);
     }
 
     fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
-        let (first, row, apart) = Coded::decode(from)?;
-        let read = Self { first, row, apart };
+        let (first, row, apart): (u64, Vec<T>, _) = Coded::decode(from)?;
+        let read = Self { first, row: row.into(), apart };
         let next = read.first.checked_add(read.row.len() as u64).ok_or(Garbled)?;
         let between = read.apart.range(read.first..=next).next().is_some();
         if between { Err(Garbled) } else { Ok(read) }
@@ -135,7 +135,7 @@ impl<T: Coded> Coded for Slots<T> {
 
 impl<T: Renamed> Renamed for Slots<T> {
     fn rename(&mut self, by: &Renaming) {
-        self.row.rename(by);
+        self.row.iter_mut().for_each(|thing| thing.rename(by));
         self.apart.rename(by);
     }
 }

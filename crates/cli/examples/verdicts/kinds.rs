@@ -1,0 +1,165 @@
+//! Further examples of the kinds of wrong answers in `cases.rs`.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use quorate::prelude::*;
+
+use crate::cases::{Service, TOKEN, WISH};
+
+// Broken: a token goes round as in `token`, but the last process is never served.
+small! { Starves { wants: bool } = "starves", Service<false>, &["served"];
+    |this, cx|
+    input(_) {
+        cx.send(cx.me, WISH);
+        if cx.me == Process(0) {
+            cx.send(cx.me, TOKEN);
+        }
+    }
+    message(_, word) {
+        if word == WISH {
+            this.wants = true;
+            return cx.output(true);
+        }
+        if cx.me.0 + 1 < cx.group.n && std::mem::take(&mut this.wants) {
+            cx.output(false);
+            cx.send(cx.me, WISH);
+        }
+        cx.send(Process((cx.me.0 + 1) % cx.group.n), TOKEN);
+    }
+}
+
+// Right: decides after a timeout of a minute.
+small! { Slow {} = "slow", Consensus, &["agreement", "termination"];
+    |this, cx|
+    input(_) { cx.set_timer((), 60_000_000) }
+    message(_, _) {}
+    timer { cx.output(Value(0)) }
+}
+
+// Right unless p0 lies: all decide what p0 tells them. It cites no rule and declares no lies.
+small! { Trusts { done: bool } = "trusts", Consensus, &["agreement"];
+    |this, cx|
+    input(value) {
+        if cx.me == Process(0) {
+            cx.broadcast(value);
+        }
+    }
+    message(from, value) {
+        if from == Process(0) && !std::mem::replace(&mut this.done, true) {
+            cx.output(value);
+        }
+    }
+}
+
+// Broken on lossy links: p1 decides otherwise when the one message of p0 arrives a third time.
+small! { Thrice { copies: u8 } = "thrice", Consensus, &["agreement"];
+    |this, cx|
+    input(_) {
+        if cx.me == Process(0) {
+            cx.output(Value(0));
+            cx.send(Process(1), Value(0));
+        }
+    }
+    message(_, _) {
+        this.copies = 4.min(this.copies + 1);
+        if this.copies == 3 {
+            cx.output(Value(1));
+        }
+    }
+}
+
+/// The number of calls of a handler of `erratic`, in all runs together.
+static CALLS: AtomicU32 = AtomicU32::new(0);
+
+// No state machine: it decides its own number from the hundredth call on. The search has run each
+// local step once before that, so that it and the simulator disagree.
+small! { Erratic {} = "erratic", Consensus, &["agreement"];
+    |this, cx|
+    input(_) {
+        let is_late = CALLS.fetch_add(1, Ordering::Relaxed) >= 100;
+        cx.output(Value(if is_late { cx.me.0 } else { 0 }));
+    }
+    message(_, _) {}
+}
+
+rules! { DECIDE = "1": "decide the least value"; }
+mutants! {
+    ASSERTS = "asserts" breaks DECIDE: "takes for granted that all values come", "";
+    MISADDRESSES = "misaddresses" breaks DECIDE: "sends to a process that does not exist", "";
+}
+
+/// Right without faults: all send their values, from the last process to the first, and decide the
+/// least. p0 does so in round 1, and the others in round 2. It declares no lies.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Minimum {
+    values: BTreeSet<Value>,
+}
+
+inspect!(Minimum { values });
+
+impl Rounds for Minimum {
+    type Problem = Consensus;
+    type Config = Domain;
+    type Message = Value;
+
+    fn rounds(_: Group, _: &Domain) -> u16 {
+        2
+    }
+
+    fn domain(domain: &Domain) -> Domain {
+        *domain
+    }
+
+    fn start(input: Option<Value>, _: &View<'_, Domain>) -> Self {
+        Self { values: input.into_iter().collect() }
+    }
+
+    fn send(&self, round: u16, view: &View<'_, Domain>) -> Outgoing<Value> {
+        let Some(own) = self.values.first().filter(|_| round == 1) else {
+            return Outgoing::Nothing;
+        };
+        let n = view.group.n + u16::from(view.is_flawed(MISADDRESSES));
+        Outgoing::To((0..n).rev().map(|to| (Process(to), *own)).collect())
+    }
+
+    fn receive(
+        &mut self,
+        round: u16,
+        all: &Inbox<'_, Value>,
+        view: &View<'_, Domain>,
+    ) -> Option<Value> {
+        let is_whole = round > 1 || all.len() == view.group.size();
+        assert!(is_whole || !view.is_flawed(ASSERTS), "a value is missing");
+        self.values.extend(all.iter().map(|(_, value)| *value));
+        self.values.first().copied().filter(|_| round == 2 || view.me == Process(0))
+    }
+}
+
+impl Traitor for Minimum {
+    fn vocabulary<'a>(_: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Value> {
+        Vocabulary::none()
+    }
+}
+
+impl Listed for Minimum {
+    const NAME: &'static str = "minimum";
+    const TITLE: &'static str = "minimum";
+    const FAULTS: Faults = Faults::None;
+    const BOUND: Bound = Bound::NO_FAULT;
+    const PROMISES: &'static [&'static str] = &["agreement", "termination"];
+
+    fn rules() -> Vec<Rule> {
+        RULES.to_vec()
+    }
+
+    fn mutants() -> Vec<Mutant> {
+        MUTANTS.to_vec()
+    }
+}
+
+impl Catalogued for Minimum {
+    fn configure(setup: &Setup<'_>) -> Result<Domain, String> {
+        Ok(setup.domain)
+    }
+}
