@@ -229,7 +229,8 @@ impl Expander<'_> {
         // Where a requirement asks whether messages were lost, that is kept.
         let kept = self.base.wires.lossy && !self.scope.any_number;
         let lost = kept && !state.messages().is_empty();
-        let spent = Spent { calm: true, lost, ..Spent::default() }.pack();
+        let spent =
+            Spent { calm: true, lost, lies: self.base.spent.lies, ..Spent::default() }.pack();
         self.out.clear();
         self.out.extend_from_slice(state.seats());
         self.out.extend([state.ledger(), state.coins(), spent[0], spent[1]]);
