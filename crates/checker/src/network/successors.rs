@@ -292,12 +292,13 @@ impl<'s> Expander<'s> {
         let known = &self.tables.known[at];
         // In the calm it is counted how often a timer goes off, even one that changes nothing.
         let counted = step.kind == Kind::Timer && self.base.spent.calm && self.scope.pace.is_some();
-        if known.still && !counted && self.gone.is_empty() {
+        // A toss changes the state, since the coin then stays as it fell.
+        if known.still && !counted && self.gone.is_empty() && known.landing.tosses.is_empty() {
             let cited = known.landing.cited;
             if cited == 0 || step.kind != Kind::Deliver {
                 return sink.still(step);
             }
-            if self.before.is_empty() && known.landing.tosses.is_empty() {
+            if self.before.is_empty() {
                 self.tables.known[at].taken |= self.when();
                 return sink.stay(step, cited);
             }
