@@ -12,7 +12,7 @@ use crate::network::model::source::Model;
 use crate::network::model::transition::{
     Case, EventInfo, Image, Root, Thing, Transition, WEAK, Waiting,
 };
-use crate::network::state::HEAD;
+use crate::network::state::{Coins, HEAD};
 
 impl<P: Deceit> Model for Interner<'_, P> {
     fn undecided(&self, ledger: u32) -> u64 {
@@ -38,47 +38,12 @@ impl<P: Deceit> Model for Interner<'_, P> {
     }
 
     fn roots(&mut self) -> Vec<Root> {
-        let ledger = P::ledger(self.inquiry.config, self.inquiry.group);
-        let open = self.ledgers.insert_full((ledger, 0)).0 as u32;
+        let open = self.empty_ledger();
         if self.is_mirrored() {
             self.check_boots(open);
         }
-        let mut roots = Vec::new();
-        for beginning in 0..self.inquiry.beginnings.len() as u16 {
-            let mut partial = vec![(Vec::new(), open, Vec::new())];
-            for who in (0..self.inquiry.seats() as u16).map(Process) {
-                // Lots that only set the length of a timer lead to the same root. Their number
-                // would be multiplied for each process.
-                let (mut landings, mut met) = (self.first(who, beginning), FxHashSet::default());
-                landings.retain(|one| met.insert((one.seat, one.entry, one.sends.clone())));
-                let mut next = Vec::new();
-                for (seats, ledger, messages) in partial {
-                    for landing in &landings {
-                        let mut seats: Vec<u32> = seats.clone();
-                        seats.push(landing.seat);
-                        let ledger = self.enter(ledger, who.0, landing.entry);
-                        let mut messages: Vec<u32> = messages.clone();
-                        messages.extend_from_slice(&landing.sends);
-                        next.push((seats, ledger, messages));
-                    }
-                }
-                partial = next;
-            }
-            let lossy = self.inquiry.scope.links == Links::Lossy;
-            roots.extend(partial.into_iter().map(|(mut words, ledger, messages)| {
-                let seats = words.clone();
-                let may_stop = |who: u16| self.infos[seats[usize::from(who)] as usize].doomed;
-                words.extend([ledger, 0, 0, 0]);
-                words.extend(messages.into_iter().map(|event| {
-                    let on = self.event_infos[event as usize];
-                    let weak = lossy || may_stop(on.from) || may_stop(on.to);
-                    if weak { event | WEAK } else { event }
-                }));
-                self.put_in_order(&mut words, seats.len() + HEAD);
-                Root { beginning: usize::from(beginning), words }
-            }));
-        }
-        roots
+        let beginnings = 0..self.inquiry.beginnings.len() as u16;
+        beginnings.flat_map(|beginning| self.roots_of(beginning)).map(|(root, _)| root).collect()
     }
 
     fn land(&mut self, seat: u32, event: u32) -> Vec<Transition> {
@@ -169,7 +134,66 @@ impl<P: Deceit> Model for Interner<'_, P> {
     }
 }
 
+/// The group after some of its processes have booted.
+#[derive(Clone)]
+struct Booted {
+    seats: Vec<u32>,
+    ledger: u32,
+    coins: Coins,
+    messages: Vec<u32>,
+    /// For each process, the place of the outcome of its boot among all that are possible.
+    boots: Vec<usize>,
+}
+
 impl<P: Deceit> Interner<'_, P> {
+    /// The roots of one beginning, each with the outcomes of the boots that lead to it.
+    pub(crate) fn roots_of(&mut self, beginning: u16) -> Vec<(Root, Vec<usize>)> {
+        let (all, lossy) = (self.boot_all(beginning), self.inquiry.scope.links == Links::Lossy);
+        let root = |Booted { seats, ledger, coins, messages, boots }| {
+            let may_stop = |who: u16| self.infos[seats[usize::from(who)] as usize].doomed;
+            let mut words = [&seats[..], &[ledger, coins.0, 0, 0]].concat();
+            words.extend(messages.into_iter().map(|event| {
+                let on = self.event_infos[event as usize];
+                let weak = lossy || may_stop(on.from) || may_stop(on.to);
+                if weak { event | WEAK } else { event }
+            }));
+            self.put_in_order(&mut words, seats.len() + HEAD);
+            (Root { beginning: usize::from(beginning), words }, boots)
+        };
+        all.into_iter().map(root).collect()
+    }
+
+    /// The number of the ledger before anything happened.
+    fn empty_ledger(&mut self) -> u32 {
+        self.ledgers.insert_full((P::ledger(self.inquiry.config, self.inquiry.group), 0)).0 as u32
+    }
+
+    /// Every outcome of booting all processes in order.
+    fn boot_all(&mut self, beginning: u16) -> Vec<Booted> {
+        let ledger = self.empty_ledger();
+        let (seats, messages, boots) = Default::default();
+        let mut all = vec![Booted { seats, ledger, coins: Coins(0), messages, boots }];
+        for who in (0..self.inquiry.seats() as u16).map(Process) {
+            // Lots that only set the length of a timer lead to the same root. Their number would be
+            // multiplied for each process.
+            let (landings, mut met) = (self.first(who, beginning), FxHashSet::default());
+            let mut landings: Vec<_> = landings.iter().enumerate().collect();
+            landings.retain(|(_, one)| met.insert((one.seat, one.entry, &one.sends, &one.tosses)));
+            for before in std::mem::take(&mut all) {
+                for &(place, landing) in &landings {
+                    let Some(coins) = before.coins.with(&landing.tosses) else { continue };
+                    let ledger = self.enter(before.ledger, who.0, landing.entry);
+                    let mut after = Booted { ledger, coins, ..before.clone() };
+                    after.seats.push(landing.seat);
+                    after.messages.extend_from_slice(&landing.sends);
+                    after.boots.push(place);
+                    all.push(after);
+                }
+            }
+        }
+        all
+    }
+
     /// Sorts the messages of a root, from `head` on, as steps keep them in every other state: by
     /// link if links keep order, or else by number, and each once if they are a set.
     fn put_in_order(&self, words: &mut Vec<u32>, head: usize) {

@@ -39,10 +39,12 @@ pub(crate) fn follow<P: Deceit>(
 ) -> Shown {
     let mut seats = root.words[..roles.inquiry.seats()].to_vec();
     let mut counts = Counts { beginning: root.beginning, ..Counts::default() };
+    let mut roots = roles.roots_of(root.beginning as u16).into_iter();
+    let outcomes = roots.find(|(other, _)| other == root).map(|(_, outcomes)| outcomes);
     let mut boots = Vec::new();
     for process in (0..seats.len() as u16).map(Process) {
         let landings = roles.first(process, root.beginning as u16);
-        let booted = landings.iter().find(|landing| landing.seat == seats[process.index()]);
+        let booted = outcomes.as_ref().and_then(|all| landings.get(all[process.index()]));
         boots.push(booted.map_or_else(Done::default, |landing| {
             counts.take(roles, process.0, landing);
             done(roles, landing)
