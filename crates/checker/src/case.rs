@@ -253,6 +253,10 @@ impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
         let stopped = hits.iter().filter(|(_, hit)| hit.becomes == 0);
         let stopped = stopped.fold(0u64, |set, (who, _)| set | 1 << who.0);
         let mut ledger = node.ledger;
+        for crashing in [stopped, way.opening.setting.crashing].into_iter().filter(|set| *set != 0)
+        {
+            ledger = self.tables.crashed(ledger, round, crashing);
+        }
         let mut states = vec![0; node.states.len()];
         for (at, choice) in way.taken.iter().enumerate() {
             let Some(choice) = choice else { continue };

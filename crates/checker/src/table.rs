@@ -245,6 +245,19 @@ impl<'a, R: Traitor> Tables<'a, R> {
         after
     }
 
+    /// The ledger after some processes crashed in `round`: bit k stands for process k.
+    pub(crate) fn crashed(&mut self, ledger: u32, round: u16, who: u64) -> u32 {
+        let processes = self.arena.group.processes().filter(|p| who >> p.0 & 1 == 1);
+        processes.fold(ledger, |ledger, p| {
+            // No output has the number 0, so that it can stand for a crash.
+            *self.observed.entry((ledger, round, p.0, 0)).or_insert_with(|| {
+                let mut entry = self.ledgers.at(ledger).clone();
+                entry.crashed(p, u64::from(round));
+                self.ledgers.number(entry)
+            })
+        })
+    }
+
     /// True if the words of a traitor that has seen nothing are few enough to enumerate.
     pub(crate) fn can_list_words(
         &self,

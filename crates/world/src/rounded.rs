@@ -300,6 +300,7 @@ impl<'a, R: Traitor> Rounded<'a, R> {
             None => {
                 self.crashed.insert(process);
                 self.stopped.insert(process);
+                self.ledger.crashed(process, u64::from(self.round));
             }
         }
         Ok(())
@@ -357,8 +358,10 @@ impl<'a, R: Traitor> Rounded<'a, R> {
                 (_, edits) => self.deliver(from, out, edits.as_deref(), &plan, &mut own)?,
             }
         }
-        for crash in &plan.crashes {
-            self.crashed.insert(crash.0);
+        let crashing: ProcessSet = plan.crashes.iter().map(|(process, _)| *process).collect();
+        for process in crashing.iter() {
+            self.crashed.insert(process);
+            self.ledger.crashed(process, u64::from(self.round));
         }
         let gathered = R::gather(self.arena.config, &common);
         for to in self.arena.group.processes() {
