@@ -70,6 +70,17 @@ impl Orders {
         }
     }
 
+    /// The same orders with a step for each crash, if some process is doomed.
+    ///
+    /// A doomed process finishes each step that it takes. So no run has one whose messages left and
+    /// whose outputs were lost. The catalogue's requirements cannot tell, but others can.
+    fn with_crash_steps(&self) -> Option<Self> {
+        let doomed = self.faulty.iter().map(|(_, doomed)| doomed.len() as u8).max();
+        let crashes = self.scope.crashes + doomed.filter(|most| *most > 0)?;
+        let faulty = vec![(ProcessSet::new(), ProcessSet::new())];
+        Some(Self { scope: Scope { crashes, ..self.scope.clone() }, faulty, ..self.clone() })
+    }
+
     /// True if the question is searched in parts, one sender at a time.
     pub fn is_split(&self) -> bool {
         let splits = |inputs: &Vec<Option<Value>>| {
@@ -219,6 +230,9 @@ pub fn ask(
     saved: Option<Saved>,
     progress: &Progress,
 ) -> Told {
+    let is_standard = instance.requirements.iter().all(|one| one.is_standard());
+    let exact = if is_standard { None } else { orders.with_crash_steps() };
+    let orders = exact.as_ref().unwrap_or(orders);
     let openings = openings(instance.group, orders);
     if openings.len() > usize::from(u16::MAX) {
         let findings = Findings { stopped: Some(Stop::Beginnings), ..Findings::default() };
