@@ -396,7 +396,7 @@ impl<'a, P: Deceit> Simulation<'a, P> {
         {
             let number = self.plan.requests[place as usize].number;
             if let Some(input) = self.arena.inputs.get(number as usize) {
-                if !self.is_copy(who) {
+                if self.shows_inputs(who) {
                     self.observe(who, |ledger, now| ledger.observe(who, now, Seen::Input(input)));
                 }
                 if let Some(recorder) = &mut self.recorder {
@@ -502,16 +502,15 @@ impl<'a, P: Deceit> Simulation<'a, P> {
 
     /// The timers and the outputs of a step.
     fn release(&mut self, who: Process, released: &mut Released<'_, P>) {
-        let copy = self.is_copy(who);
+        // A traitor's handlers are the engine's way to draw lies, and no part of the model.
+        let is_observed = !self.traitors.contains(self.named(who));
         for ask in released.timers() {
             self.ask_timer(who, ask);
         }
         let mut any = false;
         for output in released.outputs() {
             any = true;
-            // A traitor's handlers are the engine's way to draw lies, and no part of the model.
-            let is_void = self.traitors.contains(who) && P::Problem::is_panic(&output);
-            if !copy && !is_void {
+            if is_observed {
                 if let Some(moments) = self.moments.as_mut()
                     && moments.ledgers.len() < Moments::<P::Problem>::MAX
                 {

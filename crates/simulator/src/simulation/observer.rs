@@ -1,6 +1,6 @@
 //! What the ledger and the monitors see of a run.
 
-use quorate_kernel::{Class, Deceit, End, Ledger, LedgerOf, Process, ProcessSet};
+use quorate_kernel::{Class, Deceit, End, Ledger, LedgerOf, Process, ProcessSet, Timing};
 
 use crate::arena::Arena;
 use crate::monitor::{Monitor, Suffix};
@@ -16,6 +16,14 @@ pub(super) fn monitors<P: Deceit>(arena: &Arena<'_, P>, plan: &Plan) -> Vec<Moni
 }
 
 impl<P: Deceit> Simulation<'_, P> {
+    /// True if the ledger sees the requests of a process. A traitor's handlers can pass requests
+    /// on, so standard requirements count them. So do timed rounds, where a traitor has an input.
+    pub(crate) fn shows_inputs(&self, who: Process) -> bool {
+        let is_standard = || self.arena.requirements.iter().all(|one| one.is_standard());
+        let in_rounds = self.plan.conditions.timing == Timing::Synchronous;
+        !self.is_copy(who) && (!self.traitors.contains(who) || in_rounds || is_standard())
+    }
+
     /// Enters an event of a process into the ledger.
     #[inline]
     pub(crate) fn observe(&mut self, who: Process, event: impl FnOnce(&mut LedgerOf<P>, u64)) {
