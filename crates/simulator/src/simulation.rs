@@ -404,9 +404,11 @@ impl<'a, P: Deceit> Simulation<'a, P> {
                 }
                 self.step(who, Occurrence::Input(input.clone()), effects);
             }
-            // After a crash within the step, the client has no answer and asks again.
-            let node = &mut self.nodes[who.index()];
-            if node.host.is_up() {
+            // After a crash within the step, the client has no answer and asks again: at the
+            // restart, unless the plan says when.
+            let (node, later) =
+                (&mut self.nodes[who.index()], &self.plan.requests[place as usize + 1..]);
+            if node.host.is_up() || later.iter().any(|asked| asked.number == number) {
                 node.waiting.pop_front();
             }
         }

@@ -51,6 +51,11 @@ impl Shown {
         for (at, one) in self.moves.iter().chain(&self.last).enumerate() {
             clock.step(one, (at as u64 + 1) * STEP_TICKS);
         }
+        clock.plan.requests.extend(self.unanswered().map(|(process, number)| Asked {
+            number,
+            at: 2 * NEVER,
+            process,
+        }));
         if let Some(circle) = self.circle {
             clock.plan.circle = Some((circle as u64 + 1) * STEP_TICKS - STEP_TICKS / 4);
         }
@@ -70,6 +75,17 @@ impl Shown {
         let deaf = if twins.is_some() || hear { &[] } else { traitors };
         clock.rest((deaf, &faulty), over.then_some(end));
         plan.sort();
+    }
+
+    /// The requests that a crash cut short, and that a restarted process has not got again.
+    fn unanswered(&self) -> impl Iterator<Item = (Process, u32)> + '_ {
+        self.moves.iter().enumerate().filter_map(|(at, one)| {
+            let What::Request { number } = one.what else { return None };
+            let later = || self.moves[at + 1..].iter().filter(|next| next.process == one.process);
+
+            let is_open = one.cut.is_some() && later().all(|next| next.what != one.what);
+            (is_open && later().next().is_some()).then_some((one.process, number))
+        })
     }
 }
 
