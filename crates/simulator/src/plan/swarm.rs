@@ -175,6 +175,10 @@ impl Swarm {
         }
         self.failures(&mut plan, first_act, &mut dice);
         self.disturbances(&mut plan, first_act, &mut dice);
+        if !self.late_requests {
+            // The requests of time 0 come before all faults.
+            plan.fault_events.iter_mut().for_each(|(at, _)| *at = (*at).max(1));
+        }
         self.said.put_in(&mut plan);
         plan.sort();
         plan.calm_from =
