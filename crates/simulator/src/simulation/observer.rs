@@ -43,10 +43,12 @@ impl<P: Deceit> Simulation<'_, P> {
         }
     }
 
-    /// Judges the run so far, if the ledger has seen anything since the last time.
+    /// Judges the run so far, if the ledger has seen anything since the last time. The first prefix
+    /// ends with the boot of the last process.
     #[inline]
     pub(crate) fn judge_prefix(&mut self) {
-        if std::mem::take(&mut self.is_unjudged) {
+        if self.is_unjudged && self.nodes.iter().all(|node| node.has_booted) {
+            self.is_unjudged = false;
             let end = self.end(false);
             for monitor in &mut self.monitors {
                 monitor.step(&self.arena.requirements[monitor.place], &self.ledger, &end);
