@@ -182,7 +182,7 @@ impl<P: Deceit> Interner<'_, P> {
             for before in std::mem::take(&mut all) {
                 for &(place, landing) in &landings {
                     let Some(coins) = before.coins.with(&landing.tosses) else { continue };
-                    let ledger = self.enter(before.ledger, who.0, landing.entry);
+                    let ledger = self.entered_at_boot(before.ledger, who, landing.entry);
                     let mut after = Booted { ledger, coins, ..before.clone() };
                     after.seats.push(landing.seat);
                     after.messages.extend_from_slice(&landing.sends);

@@ -3,7 +3,7 @@
 use quorate_kernel::{Class, Deceit, End, Ledger, LedgerOf, Process, ProcessSet, Seen};
 
 use super::{Entry, Interner};
-use crate::network::model::transition::{Case, Waiting};
+use crate::network::model::transition::{Case, Thing, Waiting};
 use crate::network::question::run::STEP_TICKS;
 
 /// A time far beyond that of any step. A ledger that is the same with it does not keep the time.
@@ -35,10 +35,14 @@ impl<P: Deceit> Interner<'_, P> {
         }
     }
 
+    /// True if all requirements are standard, so that none looks at times or at lost outputs.
+    pub(crate) fn is_standard(&self) -> bool {
+        self.inquiry.requirements.iter().all(|one| one.is_standard())
+    }
+
     /// The logical time of the step after one of this time; 0 if no requirement looks at times.
     fn after(&self, clock: u64) -> u64 {
-        let is_timeless = self.inquiry.requirements.iter().all(|one| one.is_standard());
-        if is_timeless { 0 } else { clock + STEP_TICKS }
+        if self.is_standard() { 0 } else { clock + STEP_TICKS }
     }
 
     /// The ledger after an entry of a process. The clock advances only if the ledger keeps the
@@ -59,6 +63,17 @@ impl<P: Deceit> Interner<'_, P> {
         let after = at(now);
         let clock = if now > 0 && after != at(now + MUCH_LATER) { now } else { *clock };
         self.ledgers.insert_full((after, clock)).0 as u32
+    }
+
+    /// The ledger after the first boot of a process. All boot at time 0.
+    pub(crate) fn entered_at_boot(&mut self, ledger: u32, who: Process, entry: u32) -> u32 {
+        let mut after = self.ledgers[ledger as usize].0.clone();
+        self.entries[entry as usize].iter().for_each(|entry| observe(&mut after, who, 0, entry));
+        let after = self.ledgers.insert_full((after, 0)).0 as u32;
+        if self.is_mirrored() {
+            self.make_known(Thing::Ledger, after);
+        }
+        after
     }
 
     /// True if some ledger depends on the times of steps.
