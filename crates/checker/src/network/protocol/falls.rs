@@ -23,6 +23,9 @@ impl<P: Deceit> Interner<'_, P> {
         let mut all = Vec::new();
         let mut kept = up.kept.clone();
         let mut passed = 0;
+        // A step that has stored nothing differs from a crash before it only for the ledger.
+        let is_seen =
+            !self.is_standard() && matches!(event, Event::Request { .. } | Event::Restart { .. });
         for (at, turn) in trial.turns.iter().enumerate() {
             if turn.records.is_empty() && turn.sends.iter().all(|(to, _)| *to == seat.process) {
                 continue;
@@ -30,7 +33,7 @@ impl<P: Deceit> Interner<'_, P> {
             for stored in 0..=turn.records.len() {
                 let written = stored == turn.records.len();
                 for reached in self.reaches(seat.process, turn, written) {
-                    if at == 0 && stored == 0 && reached == 0 && !turn.records.is_empty() {
+                    if at == 0 && stored == 0 && !written && !is_seen {
                         continue;
                     }
                     let cut = Cut { passed, stored: stored as u32, reached };
@@ -220,7 +223,9 @@ impl<P: Deceit> Interner<'_, P> {
         }
         let mut all = Vec::new();
         for trial in self.trials(seat.process, None, kept, Occurrence::Boot) {
-            if trial.turns.iter().all(|turn| turn.records.is_empty()) {
+            // Without records, a crash after the boot loses the same messages, unless links are strong.
+            let is_exact = !self.is_standard() || self.inquiry.scope.links == Links::Strong;
+            if !is_exact && trial.turns.iter().all(|turn| turn.records.is_empty()) {
                 continue;
             }
             let how = trial.how();

@@ -324,14 +324,15 @@ impl<P: Deceit> Interner<'_, P> {
         if self.is_copy(seat) {
             return Vec::new();
         }
-        let asked = match (event, &seat.body) {
+        let first = match (event, &seat.body) {
             (Some(Event::Request { .. }), Body::Up(up)) => {
-                Some(self.requests(seat).1[usize::from(up.kept.asked)].1.clone())
+                Some(Entry::Input(self.requests(seat).1[usize::from(up.kept.asked)].1.clone()))
             }
+            (Some(Event::Restart { .. }), _) => Some(Entry::Restarted),
             _ => None,
         };
         let outputs = turns.iter().flat_map(|turn| turn.outputs.iter().cloned());
-        asked.map(Entry::Input).into_iter().chain(outputs.map(Entry::Output)).collect()
+        first.into_iter().chain(outputs.map(Entry::Output)).collect()
     }
 
     /// A step that is done to its end.
