@@ -291,10 +291,15 @@ impl<'s> Expander<'s> {
     ) {
         let known = &self.tables.known[at];
         // In the calm it is counted how often a timer goes off, even one that changes nothing.
-        let counted = step.kind == Kind::Timer && self.base.spent.calm && self.scope.pace.is_some();
+        let is_paced = self.base.spent.calm && self.scope.pace.is_some();
+        let counted = is_paced && (step.kind == Kind::Timer || !known.landing.how.sets.is_empty());
         // A toss changes the state, since the coin then stays as it fell.
         if known.still && !counted && self.gone.is_empty() && known.landing.tosses.is_empty() {
             let cited = known.landing.cited;
+            // A lie cannot be repeated for ever if their number is bounded.
+            if step.kind == Kind::Word && self.scope.lies.is_some() {
+                return;
+            }
             if cited == 0 || step.kind != Kind::Deliver {
                 return sink.still(step);
             }
