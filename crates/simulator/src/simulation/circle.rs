@@ -1,6 +1,6 @@
 //! Whether a run has come back to where it was, so that it can go round for ever.
 
-use quorate_kernel::{Deceit, Protocol, Renamed, Renaming, engine};
+use quorate_kernel::{Deceit, Process, Protocol, Renamed, Renaming, engine};
 
 use crate::simulation::{Node, Simulation};
 
@@ -29,7 +29,10 @@ impl<P: Deceit> Simulation<'_, P> {
             timers.sort_unstable();
             Image { state: node.host.state().cloned(), stable: node.host.stable().clone(), timers }
         };
-        let mut all: Vec<Image<P>> = self.nodes.iter().map(image).collect();
+        // What a traitor's own handlers do has no bearing on its lies.
+        let counts = |who: Process| self.is_copy(who) || !self.traitors.contains(who);
+        let nodes = self.nodes.iter().zip(0..).filter(|(_, who)| counts(Process(*who)));
+        let mut all: Vec<Image<P>> = nodes.map(|(node, _)| image(node)).collect();
         if P::is_round_invariant(self.arena.config)
             && let Some(lowest) = engine::lowest(|look| all.rename(look))
         {
