@@ -67,7 +67,8 @@ impl<P: Deceit> Simulation<'_, P> {
     }
 
     pub(crate) fn look_whether_complete(&mut self) {
-        let complete = self.ledger.complete(&|who| self.owed(who));
+        // The ledger knows when its problem's requirements are met, and nothing of others.
+        let complete = self.monitors.is_empty() && self.ledger.complete(&|who| self.owed(who));
         self.complete_at = complete.then_some(self.now);
     }
 
