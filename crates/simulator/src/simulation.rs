@@ -110,6 +110,8 @@ pub(crate) struct Simulation<'a, P: Deceit> {
     /// The number of further ones that it may handle within this step.
     own_left: usize,
     used: Used,
+    /// The number of steps of silent traitors since the last step of another process.
+    silent_steps: u32,
     monitors: Vec<Monitor>,
     /// True if the monitors have not judged the run since the ledger last saw something.
     is_unjudged: bool,
@@ -187,6 +189,7 @@ impl<'a, P: Deceit> Simulation<'a, P> {
             own: VecDeque::new(),
             own_left: 0,
             used: Used::default(),
+            silent_steps: 0,
             monitors: observer::monitors(&arena, plan),
             is_unjudged: false,
             suffix: None,
@@ -422,6 +425,9 @@ impl<'a, P: Deceit> Simulation<'a, P> {
         mut occurrence: Occurrence<P>,
         effects: &mut Effects<P>,
     ) {
+        if !self.traitors.is_empty() && self.is_idle_traitor(who) {
+            return;
+        }
         self.own_left = OWN_MESSAGES_MAX;
         loop {
             match self.nodes[who.index()].armed {

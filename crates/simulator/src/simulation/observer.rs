@@ -1,11 +1,15 @@
 //! What the ledger and the monitors see of a run.
 
 use quorate_kernel::{Class, Deceit, End, Ledger, LedgerOf, Process, ProcessSet, Timing};
+use quorate_world::Manner;
 
 use crate::arena::Arena;
 use crate::monitor::{Monitor, Suffix};
 use crate::plan::Plan;
 use crate::simulation::Simulation;
+
+/// The most steps in a row that silent traitors take.
+const SILENT_STEPS_MAX: u32 = 64;
 
 /// A monitor for each requirement that the end of a run does not decide.
 pub(super) fn monitors<P: Deceit>(arena: &Arena<'_, P>, plan: &Plan) -> Vec<Monitor> {
@@ -22,6 +26,15 @@ impl<P: Deceit> Simulation<'_, P> {
         let is_standard = || self.arena.requirements.iter().all(|one| one.is_standard());
         let in_rounds = self.plan.conditions.timing == Timing::Synchronous;
         !self.is_copy(who) && (!self.traitors.contains(who) || in_rounds || is_standard())
+    }
+
+    /// Counts a step. True if it is left out, since only silent traitors have moved for long. Their
+    /// handlers affect nobody, and must not keep a complete run from ending.
+    pub(super) fn is_idle_traitor(&mut self, who: Process) -> bool {
+        let is_silent =
+            self.plan.lies.is_empty() && self.plan.traitors.contains(&(who, Manner::Silent));
+        self.silent_steps = if is_silent { self.silent_steps.saturating_add(1) } else { 0 };
+        self.silent_steps > SILENT_STEPS_MAX && self.nodes[who.index()].has_booted
     }
 
     /// Enters an event of a process into the ledger.
