@@ -38,7 +38,8 @@ impl<P: Deceit> Interner<'_, P> {
                     }
                     let cut = Cut { passed, stored: stored as u32, reached };
                     let sets = self.sets(seat.process, &trial.turns[..at]);
-                    let how = How { cut: Some(cut), sets, ..how.clone() };
+                    let lots = how.lots[..turn.lots].to_vec();
+                    let how = How { cut: Some(cut), sets, lots, ..how.clone() };
                     let mut left = kept.clone();
                     self.write(&mut left, &turn.records[..stored]);
                     let mut sends = self.sends(sender, &trial.turns[..at]).into_vec();

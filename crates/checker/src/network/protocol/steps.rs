@@ -52,6 +52,8 @@ pub(crate) struct Turn<P: Protocol> {
     pub(crate) outputs: Vec<OutputOf<P>>,
     /// The timers that were set.
     pub(crate) sets: Vec<P::Timer>,
+    /// The number of lots that the step has drawn up to the end of this handler.
+    pub(crate) lots: usize,
 }
 
 /// One way in which a step can go: the handler, and those of the messages to itself that follow.
@@ -284,7 +286,8 @@ impl<P: Deceit> Interner<'_, P> {
             if self.keeps {
                 kept.disk.extend_from_slice(&records);
             }
-            turns.push(Turn { records, sends, outputs, sets });
+            let lots = script.asked.iter().filter(|(_, _, toss)| toss.is_none()).count();
+            turns.push(Turn { records, sends, outputs, sets, lots });
         }
         let state = state.expect("a process that steps is up, or boots");
         let fresh = up.is_some_and(|up| up.fresh);
