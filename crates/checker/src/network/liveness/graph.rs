@@ -237,7 +237,8 @@ impl Graph {
             expander.expand(&words, print, &mut next);
             let fits = next.all.into_iter().find(|(step, words)| {
                 let mut words = words.clone();
-                (step.kind, step.process) == (wanted.kind, wanted.process)
+                (step.kind, step.process, step.landing)
+                    == (wanted.kind, wanted.process, wanted.landing)
                     && heights.lowered(&expander.tables, Thing::Event, step.event, height)
                         == wanted.event
                     && heights.normalise(&mut expander.tables, &mut words, n, fifo).1
