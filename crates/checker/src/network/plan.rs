@@ -160,7 +160,9 @@ impl Clock<'_> {
             let reached = reached.iter().copied().collect();
             let within = Some(CutShort { passed: *passed, stored: *stored, reached });
             let crash = FaultEvent::Crash { process: who, within, forgotten: one.forgotten };
-            self.plan.fault_events.push((before, crash));
+            self.plan
+                .fault_events
+                .push((if one.what == What::Restart { at } else { before }, crash));
         }
         self.done(who, &one.done, at);
     }

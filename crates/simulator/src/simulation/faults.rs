@@ -222,7 +222,7 @@ impl<P: Deceit> Simulation<'_, P> {
             FaultEvent::Crash { process, within: Some(cut), forgotten } => {
                 self.nodes[process.index()].armed = Some((cut.clone(), *forgotten));
             }
-            FaultEvent::Restart { process } => self.up(*process, effects),
+            FaultEvent::Restart { process } => self.up(*process, number, effects),
             FaultEvent::Pause { process, ticks } => {
                 let until = self.now.saturating_add(*ticks);
                 self.nodes[process.index()].paused_until = until;
@@ -381,7 +381,8 @@ impl<P: Deceit> Simulation<'_, P> {
         self.look_whether_complete();
     }
 
-    fn up(&mut self, who: Process, effects: &mut Effects<P>) {
+    /// Restarts a process for the fault event of this number.
+    fn up(&mut self, who: Process, number: u32, effects: &mut Effects<P>) {
         let node = &mut self.nodes[who.index()];
         // A crash that found no step to cut short does not come after the restart meant for it.
         node.armed = None;
@@ -397,6 +398,13 @@ impl<P: Deceit> Simulation<'_, P> {
             self.outcome.replays_differ = true;
         }
         let records = node.host.records();
+        // A crash within a step that follows in the same instant cuts the boot short.
+        if let Some((at, FaultEvent::Crash { process, within: Some(cut), forgotten })) =
+            self.plan.fault_events.get(number as usize + 1)
+            && (*at, *process) == (self.now, who)
+        {
+            node.armed = Some((cut.clone(), *forgotten));
+        }
         node.has_booted = false;
         if who == self.named(who) {
             self.observe(who, |ledger, now| ledger.restarted(who, now));
