@@ -58,6 +58,11 @@ impl Shown {
         }));
         if let Some(circle) = self.circle {
             clock.plan.circle = Some((circle as u64 + 1) * STEP_TICKS - STEP_TICKS / 4);
+            // In a fair run even the messages arrive that are ignored.
+            for (letter, moves) in &self.ignored {
+                let delay = *moves as u64 * STEP_TICKS + STEP_TICKS / 8 - clock.sent[letter];
+                clock.plan.fates.entry(*letter).or_insert(Fate::Arrives(delay));
+            }
         }
         for who in doomed {
             let last = self.moves.iter().rposition(|one| one.process == *who);

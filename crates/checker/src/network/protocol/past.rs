@@ -51,7 +51,7 @@ impl<P: Deceit> Interner<'_, P> {
         told
     }
 
-    fn told_past(&self, seat: u32, event: u32) -> bool {
+    pub(super) fn told_past(&self, seat: u32, event: u32) -> bool {
         match (&self.seats[seat as usize].body, &self.events[event as usize]) {
             (Body::Up(up), Event::Message { from, message, .. }) => {
                 up.state.is_past(*from, message)

@@ -1,8 +1,9 @@
 //! A run that the search found, in words that any engine understands.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use quorate_kernel::{Deceit, Process};
+use quorate_simulator::Letter;
 
 use super::{Event, Interner};
 use crate::network::model::source::Model;
@@ -50,7 +51,7 @@ pub(crate) fn follow<P: Deceit>(
             done(roles, landing)
         }));
     }
-    let mut moves = Vec::new();
+    let (mut moves, mut ignored) = (Vec::new(), BTreeMap::new());
     for step in steps.iter().chain(last) {
         let at = usize::from(step.process);
         let landing = match step.kind {
@@ -64,9 +65,12 @@ pub(crate) fn follow<P: Deceit>(
         moves.push(moved(roles, step, what, &landing));
         counts.take(roles, step.process, &landing);
         seats[at] = landing.seat;
+        for letter in counts.past(roles, &seats) {
+            ignored.entry(letter).or_insert(moves.len());
+        }
     }
     let last = moves.split_off(steps.len());
-    Shown { beginning: root.beginning, boots, moves, last, circle: None, raised: 0 }
+    Shown { beginning: root.beginning, boots, moves, last, ignored, circle: None, raised: 0 }
 }
 
 fn done<P: Deceit>(roles: &Interner<'_, P>, landing: &Transition) -> Done {
@@ -116,6 +120,19 @@ impl Counts {
             self.running.insert(*timer, *number);
             *number += 1;
         }
+    }
+
+    /// The messages on their way that the search drops, since their receivers ignore them.
+    fn past<P: Deceit>(&self, roles: &Interner<'_, P>, seats: &[u32]) -> Vec<Letter> {
+        let mut all = Vec::new();
+        for (event, numbers) in self.under_way.iter().filter(|_| roles.drops()) {
+            if let Event::Message { from, to, .. } = roles.events[*event as usize]
+                && roles.told_past(seats[to.index()], *event)
+            {
+                all.extend(numbers.iter().map(|&number| Letter { from, to, number }));
+            }
+        }
+        all
     }
 
     fn name<P: Deceit>(&mut self, roles: &Interner<'_, P>, step: &Step, seat: u32) -> What {

@@ -1,6 +1,9 @@
 //! A run that a search found, in words that any engine understands.
 
+use std::collections::BTreeMap;
+
 use quorate_kernel::Process;
+use quorate_simulator::Letter;
 
 /// The time between two steps of a run, in ticks: a millisecond.
 pub const STEP_TICKS: u64 = 1_000;
@@ -16,6 +19,9 @@ pub struct Shown {
     pub moves: Vec<Move>,
     /// The deliveries after them that change nothing, if the run may end there.
     pub last: Vec<Move>,
+    /// The messages that the search dropped since their receivers ignore them for ever, each with
+    /// the number of moves after which that is so.
+    pub ignored: BTreeMap<Letter, usize>,
     /// From which move on it goes round for ever, if it does: after the last move comes this one.
     pub circle: Option<usize>,
     /// By how much all rounds, ballots and phases are higher each time.
