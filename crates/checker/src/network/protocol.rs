@@ -7,6 +7,7 @@ mod copies;
 mod coverage;
 mod equivariance;
 mod falls;
+mod fifo;
 pub(crate) mod logged;
 pub(crate) mod mirrors;
 mod observer;

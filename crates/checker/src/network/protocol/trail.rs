@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
-use quorate_kernel::{Deceit, Process};
+use quorate_kernel::{Deceit, Links, Process};
 use quorate_simulator::Letter;
 
-use super::{Event, Interner};
+use super::fifo::{Sent, renumber};
+use super::{Body, Event, Interner};
 use crate::network::model::source::Model;
 use crate::network::model::step::{Kind, Step};
 use crate::network::model::transition::{Root, Transition};
@@ -27,6 +28,8 @@ struct Counts {
     arrived: HashMap<(u16, u16), u32>,
     /// True once a process has crashed.
     has_crashed: bool,
+    /// The messages of each link, in the order of sending.
+    links: BTreeMap<(Process, Process), Vec<Sent>>,
     /// What traitors have heard, in order, as events.
     heard: Vec<u32>,
 }
@@ -48,6 +51,7 @@ pub(crate) fn follow<P: Deceit>(
         let booted = outcomes.as_ref().and_then(|all| landings.get(all[process.index()]));
         boots.push(booted.map_or_else(Done::default, |landing| {
             counts.take(roles, process.0, landing);
+            counts.note_links(roles, (process, landing), &seats, 0);
             done(roles, landing)
         }));
     }
@@ -65,9 +69,14 @@ pub(crate) fn follow<P: Deceit>(
         moves.push(moved(roles, step, what, &landing));
         counts.take(roles, step.process, &landing);
         seats[at] = landing.seat;
+        counts.note_links(roles, (Process(step.process), &landing), &seats, moves.len());
         for letter in counts.past(roles, &seats) {
             ignored.entry(letter).or_insert(moves.len());
         }
+    }
+    let scope = &roles.inquiry.scope;
+    if scope.fifo && scope.restarts > 0 && scope.links != Links::Lossy {
+        counts.links.iter().for_each(|(link, sent)| renumber(&mut moves, *link, sent));
     }
     let last = moves.split_off(steps.len());
     Shown { beginning: root.beginning, boots, moves, last, ignored, circle: None, raised: 0 }
@@ -119,6 +128,29 @@ impl Counts {
             let number = self.settings.entry(who).or_default();
             self.running.insert(*timer, *number);
             *number += 1;
+        }
+    }
+
+    /// Notes what a process has sent in the last of so many moves, and what may be lost from then on.
+    fn note_links<P: Deceit>(
+        &mut self,
+        roles: &Interner<'_, P>,
+        (who, landing): (Process, &Transition),
+        seats: &[u32],
+        after: usize,
+    ) {
+        for &event in &landing.sends {
+            if let Event::Message { from, to, .. } = roles.events[event as usize] {
+                let is_up = matches!(roles.seats[seats[to.index()] as usize].body, Body::Up(_));
+                let weak_after = (!is_up).then_some(after);
+                self.links.entry((from, to)).or_default().push(Sent { event, after, weak_after });
+            }
+        }
+        let is_strong = roles.inquiry.scope.links == Links::Strong;
+        for ((from, to), sent) in self.links.iter_mut().filter(|_| landing.crashed) {
+            for message in sent.iter_mut().filter(|_| *to == who || *from == who && !is_strong) {
+                message.weak_after.get_or_insert(after);
+            }
         }
     }
 
