@@ -215,6 +215,7 @@ impl<'a, P: Deceit> Simulation<'a, P> {
         for who in 0..self.nodes.len() {
             self.step(Process(who as u16), Occurrence::Boot, &mut effects);
         }
+        self.judge_moment(None);
         let linger = 4 * plan.conditions.delay_ticks;
         let is_whole = plan.over_at >= plan.owed_by(self.arena.calm_ticks);
         let events_min = if is_whole { plan.events_min } else { 0 };

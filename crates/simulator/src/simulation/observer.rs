@@ -50,6 +50,9 @@ impl<P: Deceit> Simulation<'_, P> {
 
     #[cold]
     pub(crate) fn judge_moment(&mut self, who: Option<Process>) {
+        if self.monitors.is_empty() {
+            return;
+        }
         let end = self.end(true);
         for monitor in &mut self.monitors {
             monitor.moment(&self.arena.requirements[monitor.place], (&self.ledger, &end), who);
@@ -110,9 +113,7 @@ impl<P: Deceit> Simulation<'_, P> {
             _ if quiet || !timed_out => None,
             _ => Some(Suffix::Since(plan.calm_from.midpoint(self.now))),
         };
-        if !self.monitors.is_empty() {
-            self.judge_moment(None);
-        }
+        self.judge_moment(None);
         let end = self.end(quiet || timed_out || returned);
         self.outcome.conclude(|who| end.correct(who));
         (self.outcome.end, self.outcome.quiet, self.outcome.cut) = (end, quiet, cut);
