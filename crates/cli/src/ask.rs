@@ -149,13 +149,21 @@ pub(crate) fn check(catalogue: &Catalogue, args: &CheckArgs) -> Result<Asked, Fa
         if experiment.beside == Beside::Everything {
             experiment.beside = Beside::Safety;
         }
-        experiment.judge_all_outside_bound();
+        if experiment.is_outside_bound() {
+            // On a network the rest of the problem is a search of its own.
+            experiment.beside = if experiment.timed.is_some() { Beside::Everything } else { Beside::Problem };
+        }
         if let Some(timed) = experiment.timed.as_mut().filter(|_| args.bounds.restarts > Some(0)) {
             timed.conditions.restarts = true;
         }
         Ok(experiment)
     };
     let experiment = read(&args.experiment)?;
+    let (named, most) = (experiment.traitors.len(), experiment.group.f);
+    if named > most.into() {
+        let text = format!("{named} named as faulty, and at most {most} may be (raise -f)");
+        return Err(Failure::usage(text));
+    }
     let report = match experiment.timed {
         Some(_) => {
             let given = Given {
@@ -223,7 +231,9 @@ pub(crate) fn sweep(catalogue: &Catalogue, args: &SweepArgs) -> Result<Asked, Fa
         return Err(Failure::usage("a sweep needs at least one run and one thread"));
     }
     let mut experiment = read_as(catalogue, &args.experiment, args.flips, true)?;
-    experiment.judge_all_outside_bound();
+    if experiment.is_outside_bound() {
+        experiment.beside = Beside::Problem;
+    }
     let report = crate::sweep::sweep(&experiment, &orders);
     let mut report = report.map_err(|failure| blamed(&args.experiment, failure))?;
     let mut output = args.output.clone();

@@ -308,8 +308,7 @@ impl Report {
                     json!({"failures": failures, "round": round, "promised": promised})
                 })
                 .collect::<Vec<Json>>(),
-            "bounds": self.bounds,
-            "premises": self.premises,
+            "bounds": self.bounds.iter().chain(&self.premises).collect::<Vec<_>>(),
             "notes": self.notes,
             "seed": self.seed,
             "reproduce": self.reproduce,

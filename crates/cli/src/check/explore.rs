@@ -86,7 +86,9 @@ impl NetworkRunner<'_> {
         report.notes.extend(left_out_note(&self.place.left_out).filter(|_| !given.is_narrow));
         let is_assumed = self.experiment.is_own && orders.is_split();
         report.premises.extend(is_assumed.then(|| "independent senders assumed".into()));
-        self.confirm(&mut report, &orders, found, &line)?;
+        if found.kept.is_none() {
+            self.confirm(&mut report, &orders, found, &line)?;
+        }
         if given.bounds.savings {
             report.notes.extend(self.savings(&orders, found, seconds));
         }

@@ -17,7 +17,7 @@ use crate::engine::demands::{left_out_note, rank};
 use crate::engine::network::NetworkRunner;
 use crate::failure::Failure;
 use crate::input::args::{BoundArgs, CheckArgs, ExperimentArgs, LiarWord, SearchWord};
-use crate::input::experiment::Experiment;
+use crate::input::experiment::{Beside, Experiment};
 use crate::report::{Judgment, Report, Verdict, over};
 use crate::sweep::{Orders, unsettled_note};
 use crate::text::grouped;
@@ -42,8 +42,42 @@ const SHORTER_STATES: u64 = 200_000;
 /// Reads an experiment.
 pub(crate) type Read<'a> = &'a dyn Fn(&ExperimentArgs) -> Result<Experiment, Failure>;
 
-/// Answers a question on a network: within the bounds that are said, or as described above.
+/// Answers a question on a network.
+///
+/// Outside the protocol's bound, what it promises in some model is judged first. The rest of the
+/// problem is searched only if that holds, and briefly: it often needs far more states.
 pub(crate) fn check(
+    args: &CheckArgs,
+    asked: &Experiment,
+    read: Read<'_>,
+    given: &Given<'_>,
+) -> Result<Report, Failure> {
+    let mut report = answer(args, asked, read, given)?;
+    if !asked.is_outside_bound() || !asked.require.is_empty() {
+        return Ok(report);
+    }
+    let whole = Experiment { beside: Beside::Problem, ..asked.clone() };
+    let stage = NetworkRunner::new(&whole)?;
+    let is_judged = |name: &str| report.requirements.iter().any(|line| line.name == name);
+    let rest: Vec<&str> = stage.demands.iter().map(|one| one.name).filter(|name| !is_judged(name)).collect();
+    let is_plain = !args.kept.is_asked() && args.kept.hosts.is_none() && args.kept.export_runs.is_none();
+    let is_clean = matches!(report.verdict, Verdict::Proved | Verdict::NoViolation);
+    if rest.is_empty() || !is_clean || !is_plain {
+        report.notes.extend(left_out_note(&rest));
+        return Ok(report);
+    }
+    let read = |words: &ExperimentArgs| Ok(Experiment { beside: Beside::Problem, ..read(words)? });
+    let given = Given { states_max: Some(SHORTER_STATES), ..*given };
+    let all = answer(args, &whole, &read, &given)?;
+    if all.verdict != Verdict::Inconclusive {
+        return Ok(all);
+    }
+    report.notes.extend(left_out_note(&rest));
+    Ok(report)
+}
+
+/// Answers within the bounds that are said, or as the top of this file describes.
+fn answer(
     args: &CheckArgs,
     asked: &Experiment,
     read: Read<'_>,
@@ -77,7 +111,7 @@ pub(crate) fn check(
     let is_broken = broken.is_some();
     let mut searched = None;
     if asked.card.search.ends && asked.group.n <= SEARCHED_MAX {
-        let states_max = is_broken.then_some(SHORTER_STATES);
+        let states_max = is_broken.then_some(SHORTER_STATES).or(given.states_max);
         let found = search(args, asked, read, &Given { is_narrow: true, states_max, ..*given })?;
         // What the protocol promises is shown before what it does not.
         let shown = found.report.decisive().map(|line| rank(asked, line.name, line.promised));
@@ -124,6 +158,8 @@ fn search(
     if asked.card.search.links.is_none() {
         experiment.beside = asked.beside;
     }
+    // A search of one vector of inputs proves nothing. Late requests are left to the random runs.
+    experiment.is_asked_at_start = asked.inputs.is_none() && experiment.inputs.is_some();
     let stage = NetworkRunner::new(&experiment)?;
     let mut bounds = bounds(args, asked);
     let mut report = stage.explore(&Given { bounds: &bounds, ..*given })?;

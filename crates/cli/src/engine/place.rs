@@ -468,12 +468,13 @@ fn swarm(experiment: &Experiment, timed: &Timed, protocol: &dyn Configured) -> S
     conditions.flips_max = experiment.flips;
     let calm_ticks = protocol.calm_ticks(experiment.group);
     let said = timed.said(protocol.round_ticks());
+    let is_together = protocol.begins_together() || experiment.is_asked_at_start;
     let is_open = experiment.is_own && calm_ticks == Setup::CALM_TICKS && said.over_at.is_none();
     Swarm {
         group: experiment.group,
         conditions,
         traitors: (!traitors.is_empty()).then_some(traitors),
-        late_requests: !protocol.begins_together() && timed.asked.is_empty(),
+        late_requests: !is_together && timed.asked.is_empty(),
         calm_ticks,
         said: Said { events_min: if is_open { EVENTS_MIN } else { 0 }, ..said },
     }

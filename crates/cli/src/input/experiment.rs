@@ -69,6 +69,8 @@ pub(crate) struct Experiment {
     pub(crate) require: Vec<String>,
     /// What is judged besides what is promised.
     pub(crate) beside: Beside,
+    /// True if requests of time 0 come before any message, although the protocol allows late ones.
+    pub(crate) is_asked_at_start: bool,
     pub(crate) expect: Option<Expect>,
     pub(crate) budget: Option<Duration>,
     /// What holds of time and links, if it is an experiment in time.
@@ -104,15 +106,12 @@ impl Experiment {
         self.inputs.clone().unwrap_or_else(usual)
     }
 
-    /// Judges every requirement of the problem if there are more faults, or worse ones, than the
-    /// protocol is built for. What breaks there is often what it never promised.
-    pub(crate) fn judge_all_outside_bound(&mut self) {
-        let has_worse_faults = self.faults > self.card.faults && self.group.f > 0;
-        let group =
-            if self.faults == Faults::None { Group { f: 0, ..self.group } } else { self.group };
-        if has_worse_faults || !(self.card.bound.admits)(group) {
-            self.beside = Beside::Problem;
-        }
+    /// True if there are more faults, or worse ones, than the protocol is built for. Then every
+    /// requirement of the problem is judged: what breaks there is often not promised there.
+    pub(crate) fn is_outside_bound(&self) -> bool {
+        let f = if self.faults == Faults::None { 0 } else { self.group.f };
+        let has_worse_faults = self.faults > self.card.faults && f > 0;
+        has_worse_faults || !(self.card.bound.admits)(Group { f, ..self.group })
     }
 
     /// The guard of a protocol that is not of the catalogue.
@@ -155,6 +154,7 @@ impl Experiment {
                 all.push(format!("{} values, input at {who}", self.domain.size));
             }
         }
+        all.extend(self.is_asked_at_start.then(|| "requests at the start".into()));
         let defaults = self.card.parameters.iter().map(|one| (one.key, one.words[0]));
         let set = self.settings.iter().map(|(key, word)| (key.as_str(), word.as_str()));
         let parameters: BTreeMap<&str, &str> = defaults.chain(set).collect();
@@ -247,6 +247,7 @@ impl Experiment {
             mutant,
             require: words.require,
             beside,
+            is_asked_at_start: false,
             expect,
             budget: words.budget.as_deref().map(read_time).transpose()?,
             card,

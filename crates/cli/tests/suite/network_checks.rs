@@ -7,7 +7,7 @@ const TWO_PROPOSERS: &str =
 
 #[test]
 fn paxos_with_a_crash_and_a_restart_is_proved_and_says_its_bounds() {
-    for (options, states) in [("", "109,852"), (" --no-reduction", "652,301")] {
+    for (options, states) in [("", "621,623"), (" --no-reduction", "652,301")] {
         let said = quorate(&format!("{TWO_PROPOSERS}{options}"));
         assert_eq!((said.code, said.err.as_str()), (0, ""), "{said:#?}");
         assert!(said.out.starts_with(&format!("proved: all {states} states")), "{}", said.out);
@@ -58,7 +58,7 @@ const MEMBERS: &str = "-n 4 --inputs -,-,-,- --set members=3 --timing asynchrono
 /// One comes, while any process crashes and comes back, between any two steps or in one.
 #[test]
 fn a_member_that_comes_is_searched_with_a_crash() {
-    for (protocol, states) in [("raft", "70,464"), ("raft-single-server", "47,487")] {
+    for (protocol, states) in [("raft", "98,704"), ("raft-single-server", "47,487")] {
         let said = quorate(&format!(
             "check {protocol} {MEMBERS} -f 1 --set change=p0:+3 --timers 0 --crashes 1 --restarts 1"
         ));
@@ -227,7 +227,7 @@ fn with_a_bound_on_time_they_decide() {
     let asked = "check paxos -n 3 --require termination --timers 0 --crashes 1 --restarts 0";
     let said = quorate(asked);
     assert_eq!((said.code, said.err.as_str()), (0, ""), "{said:#?}");
-    assert!(said.out.starts_with("proved: all 27,432 states"), "{}", said.out);
+    assert!(said.out.starts_with("proved: all 46,656 states"), "{}", said.out);
     assert!(said.out.contains("a pending timer is overtaken by at most 2 others"), "{}", said.out);
 }
 
