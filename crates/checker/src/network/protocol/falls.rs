@@ -224,7 +224,7 @@ impl<P: Deceit> Interner<'_, P> {
         }
         let mut all = Vec::new();
         for trial in self.trials(seat.process, None, kept, Occurrence::Boot) {
-            // Without records, a crash after the boot loses the same messages, unless links are strong.
+            // Without records, a crash after the boot loses as much, unless links are strong.
             let is_exact = !self.is_standard() || self.inquiry.scope.links == Links::Strong;
             if !is_exact && trial.turns.iter().all(|turn| turn.records.is_empty()) {
                 continue;

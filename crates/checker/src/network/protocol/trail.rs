@@ -131,7 +131,7 @@ impl Counts {
         }
     }
 
-    /// Notes what a process has sent in the last of so many moves, and what may be lost from then on.
+    /// Notes what a process has sent in the last of so many moves, and what may now be lost.
     fn note_links<P: Deceit>(
         &mut self,
         roles: &Interner<'_, P>,
