@@ -6,6 +6,8 @@ mod network;
 mod probes;
 mod replay;
 mod rounds;
+#[cfg(test)]
+mod stories;
 mod tally;
 
 use std::ops::Range;
@@ -22,7 +24,7 @@ pub fn compare(seeds: Range<u64>, threads: usize) -> Tally {
     let share = |first: usize| {
         let mut tally = Tally::default();
         for seed in seeds.clone().skip(first).step_by(threads) {
-            tally.merge(compare_one(seed, None).tally);
+            tally.merge(compare_one(seed, Case::of(seed), None).tally);
         }
         tally
     };
@@ -38,14 +40,14 @@ pub fn compare(seeds: Range<u64>, threads: usize) -> Tally {
 
 /// Compares the case of one seed. Returns the protocol, the question and all answers in words.
 pub fn show(seed: u64) -> (String, Tally) {
-    let Log { text, tally, .. } = compare_one(seed, Some(String::new()));
+    let Log { text, tally, .. } = compare_one(seed, Case::of(seed), Some(String::new()));
     (text.unwrap_or_default(), tally)
 }
 
-fn compare_one(seed: u64, text: Option<String>) -> Log {
+/// Compares a case. The seed decides its probes, its searches and its random runs.
+fn compare_one(seed: u64, case: Case, text: Option<String>) -> Log {
     let mut log = Log { seed, tally: Tally::default(), text };
     log.tally.add(Count::Cases, 1);
-    let case = Case::of(seed);
     let (Case::Network(problem, _) | Case::Rounds(problem, _)) = case;
     log.note(|| format!("seed {seed}, problem {problem:?}"));
     let compare = AssertUnwindSafe(|| match problem {

@@ -15,17 +15,17 @@ use super::tally::{Count, Log};
 use crate::generator::{Machine, NetworkCase, Observed, Random};
 use crate::model::{Adversary, Infinite, NetworkQuestion, NetworkRuns, network_runs};
 
-/// The most states that the reference visits in one case.
-const STATES_MAX: usize = 800;
+/// The most states that the reference visits in most cases, and in one of 25.
+const STATES_MAX: (usize, usize) = (350, 2_500);
 
 /// How often a case with more states is made smaller before it is skipped.
-const SHRINKS_MAX: usize = 6;
+const SHRINKS_MAX: usize = 8;
 
 /// The number of random runs of each case, and the most events of each.
 const RANDOM_RUNS: (u64, u64) = (8, 60);
 
 /// The number of requirements that a protocol promises. They come first in its list.
-const PROMISES: usize = 2;
+const PROMISES: usize = 3;
 
 /// A case whose runs the reference has made.
 struct Subject<P: Observed> {
@@ -38,15 +38,16 @@ struct Subject<P: Observed> {
 }
 
 pub(super) fn compare<P: Observed>(mut case: NetworkCase, random: &mut Random, log: &mut Log) {
+    let limit = if random.percent(4) { STATES_MAX.1 } else { STATES_MAX.0 };
     for attempt in 0..=SHRINKS_MAX {
-        let Ok(runs) = network_runs::<Machine<P>>(&case.table, &case.question, STATES_MAX) else {
+        let Ok(runs) = network_runs::<Machine<P>>(&case.table, &case.question, limit) else {
             log.tally.add(Count::Shrunk, attempt == 0);
             case = case.smaller(random);
             continue;
         };
         log.note(|| format!("{case}reference: {} states", runs.states));
         log.tally.add(Count::States, runs.states);
-        let subject = Subject::new(case, runs, random);
+        let subject = Subject::new(case, runs, limit, random);
         let is_livelock = |one: &Expected| {
             one.bounded.shortest().is_none()
                 && one.unbounded.is_some_and(|verdict| verdict.infinite == Infinite::Violated)
@@ -98,7 +99,12 @@ fn probes<P: Observed>(
 }
 
 impl<P: Observed> Subject<P> {
-    fn new(case: NetworkCase, runs: NetworkRuns<Machine<P>>, random: &mut Random) -> Self {
+    fn new(
+        case: NetworkCase,
+        runs: NetworkRuns<Machine<P>>,
+        limit: usize,
+        random: &mut Random,
+    ) -> Self {
         let mut requirements = P::requirements().to_vec();
         for at in 0..PROMISES {
             let other = at + random.below(requirements.len() - at);
@@ -107,7 +113,7 @@ impl<P: Observed> Subject<P> {
         requirements.extend(probes(&case, &runs, random));
         let is_cut = runs.meets_bound && !case.question.partial;
         let question = NetworkQuestion { timers: None, ..case.question.clone() };
-        let open = is_cut.then(|| network_runs::<Machine<P>>(&case.table, &question, STATES_MAX));
+        let open = is_cut.then(|| network_runs::<Machine<P>>(&case.table, &question, limit));
         let expect = |requirement| {
             let bounded = runs.verdict(requirement);
             let unbounded = match &open {
@@ -127,17 +133,20 @@ impl<P: Observed> Subject<P> {
         orders
     }
 
-    /// Searches with each combination of the reductions. One of them also gets another order, two
+    /// Searches with each combination of the reductions. Some searches also get another order, two
     /// threads, several hosts, or only the promised requirements.
     fn against_searches(&self, random: &mut Random, log: &mut Log) {
-        let (varied, mut is_symmetric) = (random.below(4), false);
-        for reductions in 0..4 {
-            let variant = if reductions == varied { random.below(20) } else { usize::MAX };
+        let mut is_symmetric = false;
+        for (collapse, symmetry) in [(false, false), (true, true), (true, false), (false, true)] {
+            // Where no symmetry applies, the last two searches would repeat the first two.
+            if collapse != symmetry && !is_symmetric {
+                break;
+            }
+            let variant = random.below(60);
             let asked = if variant < 5 { PROMISES } else { self.requirements.len() };
             let setup = set_up(&self.case, &self.requirements[..asked]);
             let mut orders = self.orders(&setup);
-            (orders.scope.collapse, orders.scope.symmetry) =
-                (reductions & 1 > 0, reductions & 2 > 0);
+            (orders.scope.collapse, orders.scope.symmetry) = (collapse, symmetry);
             let mut hosts = 1;
             match variant {
                 5..9 => orders.order = Order::Depth,

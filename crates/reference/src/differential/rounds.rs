@@ -11,7 +11,7 @@ use crate::generator::{Observed, Random, RoundMachine, RoundsCase};
 use crate::model::{Verdict, round_runs};
 
 /// The most states that the reference visits in one case.
-const STATES_MAX: usize = 1_500;
+const STATES_MAX: usize = 1_000;
 
 pub(super) fn compare<P: Observed>(mut case: RoundsCase, random: &mut Random, log: &mut Log) {
     log.tally.add(Count::InRounds, 1);
@@ -25,10 +25,11 @@ pub(super) fn compare<P: Observed>(mut case: RoundsCase, random: &mut Random, lo
         log.note(|| format!("{case}reference: {} states", runs.states));
         log.tally.add(Count::States, runs.states);
         // The probes treat all processes alike, or a protocol's declaration would become false.
-        let probes = Probes::<P> { outcomes: &runs.outcomes, view: |ledger, _| ledger.clone() };
+        let probes =
+            Probes::<P> { outcomes: &runs.outcomes, view: |ledger, _| P::unordered(ledger) };
         let renamings = renamings(case.question.group, 0);
         let mut requirements = P::requirements().to_vec();
-        let promises = [random.below(requirements.len()), random.below(requirements.len())];
+        let promises = [(); 3].map(|()| random.below(requirements.len()));
         if !P::STANDARD || random.percent(50) {
             requirements.push(probes.fence(true));
             requirements.extend(probes.needle("needle-1", true, &renamings, random));

@@ -6,7 +6,7 @@ mod problem;
 mod random;
 mod rounds;
 mod rules;
-mod table;
+pub(crate) mod table;
 
 pub use machine::Machine;
 pub use network::NetworkCase;

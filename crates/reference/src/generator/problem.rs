@@ -24,6 +24,12 @@ pub trait Observed: Problem<Input = Value> {
         let _ = (ledger, who);
     }
 
+    /// The ledger without what depends on the order of processes within a round, as far as the
+    /// problem is one of the catalogue.
+    fn unordered(ledger: &Self::Ledger) -> Self::Ledger {
+        ledger.clone()
+    }
+
     /// The ledger with the rank of each time stamp in its place.
     fn ranked(ledger: &Self::Ledger) -> Self::Ledger {
         let mut ledger = ledger.clone();
@@ -48,6 +54,10 @@ impl Observed for Consensus {
 
     fn ledger(group: Group, _: Detail) -> Self::Ledger {
         Ledger::<Self>::open(group)
+    }
+
+    fn unordered(ledger: &Self::Ledger) -> Self::Ledger {
+        Self::Ledger { changed: ledger.changed.map(|_| Process(0)), ..ledger.clone() }
     }
 
     fn forget(ledger: &mut Self::Ledger, who: Process) {

@@ -75,6 +75,14 @@ enum Decide {
 }
 
 impl RoundTable {
+    /// All send their values to all, and decide the least.
+    #[cfg(test)]
+    pub(crate) fn one_exchange() -> Self {
+        let stages =
+            vec![Stage { send: Sending::All, update: Update::Least, decide: Decide::Again }];
+        Self { stages, values: 2, lies: 2, declares: true, deadline: 1, detail: Detail::Plain }
+    }
+
     /// True if some stage treats a process differently from the others.
     fn singles_out(&self, p: Process) -> bool {
         self.detail == Detail::Order

@@ -9,14 +9,14 @@ use super::problem::Detail;
 /// A protocol on a network. Each event is offered to all rules, in order.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Table {
-    pub(super) rules: Vec<Rule>,
+    pub(crate) rules: Vec<Rule>,
     /// The number of values.
-    pub(super) values: u16,
+    pub(crate) values: u16,
     /// The kinds of message that a traitor can send, each with any value.
-    pub(super) lies: Vec<u8>,
+    pub(crate) lies: Vec<u8>,
     /// True if the protocol declares which messages it ignores for ever.
-    pub(super) declares_past: bool,
-    pub(super) detail: Detail,
+    pub(crate) declares_past: bool,
+    pub(crate) detail: Detail,
 }
 
 impl Table {
@@ -33,17 +33,17 @@ impl Table {
 
 /// If its trigger comes and all its guards hold, a rule takes its actions in order.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Rule {
-    pub(super) trigger: Trigger,
-    pub(super) guards: Vec<Guard>,
-    pub(super) actions: Vec<Action>,
+pub(crate) struct Rule {
+    pub(crate) trigger: Trigger,
+    pub(crate) guards: Vec<Guard>,
+    pub(crate) actions: Vec<Action>,
     /// True if the rule fires at most once between two boots.
-    pub(super) once: bool,
+    pub(crate) once: bool,
 }
 
 /// A kind of event. Messages and timers are told apart by a small number.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) enum Trigger {
+pub(crate) enum Trigger {
     Boot,
     Input,
     Message(u8),
@@ -52,7 +52,7 @@ pub(super) enum Trigger {
 
 /// A condition on the state of the process and on the event.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) enum Guard {
+pub(crate) enum Guard {
     Me(Process),
     NotMe(Process),
     Phase(u8),
@@ -82,7 +82,7 @@ pub(super) enum Guard {
 
 /// A change of the state, or an effect.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) enum Action {
+pub(crate) enum Action {
     Phase(u8),
     /// Takes the value of the event.
     Adopt,
@@ -111,7 +111,7 @@ pub(super) enum Action {
 
 /// The receivers of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) enum Target {
+pub(crate) enum Target {
     All,
     Others,
     Me,

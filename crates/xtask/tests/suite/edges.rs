@@ -33,6 +33,7 @@ const FREE_OUTSIDE: &[(&str, &[&str])] = &[
     ("checker", &["kernel", "problems", "simulator", "trace", "world"]),
     ("simulator", &["kernel", "problems", "trace", "world"]),
     ("edge", &["checker", "kernel", "protocols", "simulator", "world"]),
+    ("reference", &["checker", "kernel", "problems", "simulator", "trace", "validator", "world"]),
     ("history", &[]),
     ("prover", &[]),
     ("raft-trace", &[]),
