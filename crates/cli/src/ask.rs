@@ -149,9 +149,11 @@ pub(crate) fn check(catalogue: &Catalogue, args: &CheckArgs) -> Result<Asked, Fa
         if experiment.beside == Beside::Everything {
             experiment.beside = Beside::Safety;
         }
+        experiment.is_asked_at_start = args.bounds.requests_first && experiment.timed.is_some();
         if experiment.is_outside_bound() {
             // On a network the rest of the problem is a search of its own.
-            experiment.beside = if experiment.timed.is_some() { Beside::Everything } else { Beside::Problem };
+            experiment.beside =
+                if experiment.timed.is_some() { Beside::Everything } else { Beside::Problem };
         }
         if let Some(timed) = experiment.timed.as_mut().filter(|_| args.bounds.restarts > Some(0)) {
             timed.conditions.restarts = true;

@@ -24,7 +24,8 @@ pub struct Depth {
     pub memory_bytes: u64,
 }
 
-/// Searches every run of a troupe under its conditions; `None` if the search has no word for them.
+/// Searches every run of an instance under its conditions, with the requests of time 0 first; `None`
+/// if the search cannot model them. Late requests are left to sweeps and to the differential tests.
 pub fn explored(
     instance: &Instance,
     inputs: Vec<Vec<Option<Value>>>,
@@ -60,7 +61,9 @@ pub fn explored(
         keep: None,
         hosts: None,
     };
-    Some(ask(&instance.cast(), &orders, None, &Progress::default()))
+    let mut instance = instance.cast();
+    instance.swarm.late_requests = false;
+    Some(ask(&instance, &orders, None, &Progress::default()))
 }
 
 /// The inputs of a search of a protocol: every vector of two values where each process is to hand

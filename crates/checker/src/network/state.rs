@@ -313,8 +313,8 @@ pub(crate) fn compose(
         drop_past(out, head, tables);
     }
     if wires.fifo {
-        let link = |event: &u32| {
-            let info = tables.events[(event & !WEAK) as usize];
+        let mut link = |event: &u32| {
+            let info = tables.event(*event);
             (info.from, info.to)
         };
         // The messages that were there are in order, so that few have to move.

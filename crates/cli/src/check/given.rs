@@ -32,6 +32,7 @@ pub(crate) fn line_of(experiment: &Experiment, bounds: &BoundArgs) -> String {
     }
     let flags = [
         ("once", bounds.once),
+        ("requests-first", bounds.requests_first),
         ("wide", bounds.wide),
         ("no-reduction", bounds.no_reduction),
         ("any-lots", bounds.any_lots),

@@ -59,8 +59,10 @@ pub(crate) fn check(
     let whole = Experiment { beside: Beside::Problem, ..asked.clone() };
     let stage = NetworkRunner::new(&whole)?;
     let is_judged = |name: &str| report.requirements.iter().any(|line| line.name == name);
-    let rest: Vec<&str> = stage.demands.iter().map(|one| one.name).filter(|name| !is_judged(name)).collect();
-    let is_plain = !args.kept.is_asked() && args.kept.hosts.is_none() && args.kept.export_runs.is_none();
+    let rest: Vec<&str> =
+        stage.demands.iter().map(|one| one.name).filter(|name| !is_judged(name)).collect();
+    let is_plain =
+        !args.kept.is_asked() && args.kept.hosts.is_none() && args.kept.export_runs.is_none();
     let is_clean = matches!(report.verdict, Verdict::Proved | Verdict::NoViolation);
     if rest.is_empty() || !is_clean || !is_plain {
         report.notes.extend(left_out_note(&rest));
@@ -159,9 +161,10 @@ fn search(
         experiment.beside = asked.beside;
     }
     // A search of one vector of inputs proves nothing. Late requests are left to the random runs.
-    experiment.is_asked_at_start = asked.inputs.is_none() && experiment.inputs.is_some();
+    experiment.is_asked_at_start |= asked.inputs.is_none() && experiment.inputs.is_some();
     let stage = NetworkRunner::new(&experiment)?;
-    let mut bounds = bounds(args, asked);
+    let mut bounds =
+        BoundArgs { requests_first: experiment.is_asked_at_start, ..bounds(args, asked) };
     let mut report = stage.explore(&Given { bounds: &bounds, ..*given })?;
     while asked.is_own && asked.card.search == Search::WHOLE && bounds.timers < Some(TIMERS) {
         let is_small = report.work.is_some_and(|done| done.work.states < SHORTER_STATES / 10);

@@ -101,6 +101,9 @@ pub(crate) struct BoundArgs {
     /// Deliver each message at most once over lossy links [default: any number of times]
     #[arg(long, help_heading = NETWORK)]
     pub(crate) once: bool,
+    /// Make the requests of time 0 before any message arrives [default: at any time]
+    #[arg(long, help_heading = NETWORK)]
+    pub(crate) requests_first: bool,
     /// Search every order of deliveries, also where the order makes no difference
     #[arg(long)]
     pub(crate) no_reduction: bool,

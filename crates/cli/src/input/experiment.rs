@@ -154,7 +154,7 @@ impl Experiment {
                 all.push(format!("{} values, input at {who}", self.domain.size));
             }
         }
-        all.extend(self.is_asked_at_start.then(|| "requests at the start".into()));
+        all.extend(self.is_asked_at_start.then(|| "requests first".into()));
         let defaults = self.card.parameters.iter().map(|one| (one.key, one.words[0]));
         let set = self.settings.iter().map(|(key, word)| (key.as_str(), word.as_str()));
         let parameters: BTreeMap<&str, &str> = defaults.chain(set).collect();

@@ -48,6 +48,7 @@ fn a_fault_that_the_bounds_leave_no_room_for_met_nothing() {
 #[test]
 fn every_fault_is_told_by_its_name_and_threads_change_nothing() {
     let question = "check paxos -n 3 --inputs 0,1,- --set start=all --timing asynchronous \
+                    --requests-first \
                     --timers 0 --crashes 1 --rounds 1";
     let json = coverage(&format!("{question} --threads 1"));
     let met = &json["coverage"]["met"];

@@ -2,9 +2,9 @@
 
 use crate::program::{Said, file, folder, pasted, quorate, refused};
 
-/// 621,623 states, or some thousands before 1 MB is full.
+/// 109,852 states, or some thousands before 1 MB is full.
 const QUESTION: &str = "check paxos -n 3 --inputs 0,1,- --set start=all --timing asynchronous \
-                        --timers 0 --crashes 1 --threads 1";
+                        --timers 0 --crashes 1 --requests-first --threads 1";
 
 /// What is the same however often a search was stopped.
 fn verdict(said: &Said) -> Vec<String> {
@@ -39,7 +39,7 @@ fn stopped(name: &str) -> (String, Said) {
 #[test]
 fn a_search_that_ran_out_of_memory_goes_on_to_the_same_end() {
     let whole = quorate(&format!("{QUESTION} --format json"));
-    assert_eq!(whole.json()["work"]["states"], 621_623);
+    assert_eq!(whole.json()["work"]["states"], 109_852);
     let (_, said) = stopped("kept");
     let first = said.json()["work"]["states"].as_u64().unwrap_or(0);
     assert!(first > 0 && first < 100_000, "it stops halfway: {said:#?}");

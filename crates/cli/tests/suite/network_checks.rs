@@ -7,7 +7,11 @@ const TWO_PROPOSERS: &str =
 
 #[test]
 fn paxos_with_a_crash_and_a_restart_is_proved_and_says_its_bounds() {
-    for (options, states) in [("", "621,623"), (" --no-reduction", "652,301")] {
+    for (options, states) in [
+        ("", "621,623"),
+        (" --requests-first", "109,852"),
+        (" --requests-first --no-reduction", "652,301"),
+    ] {
         let said = quorate(&format!("{TWO_PROPOSERS}{options}"));
         assert_eq!((said.code, said.err.as_str()), (0, ""), "{said:#?}");
         assert!(said.out.starts_with(&format!("proved: all {states} states")), "{}", said.out);
@@ -58,7 +62,7 @@ const MEMBERS: &str = "-n 4 --inputs -,-,-,- --set members=3 --timing asynchrono
 /// One comes, while any process crashes and comes back, between any two steps or in one.
 #[test]
 fn a_member_that_comes_is_searched_with_a_crash() {
-    for (protocol, states) in [("raft", "98,704"), ("raft-single-server", "47,487")] {
+    for (protocol, states) in [("raft", "98,704"), ("raft-single-server", "57,496")] {
         let said = quorate(&format!(
             "check {protocol} {MEMBERS} -f 1 --set change=p0:+3 --timers 0 --crashes 1 --restarts 1"
         ));
@@ -303,7 +307,7 @@ fn a_message_that_comes_too_early_and_is_ignored_is_lost() {
 /// What raft must keep in any case, as far as a search of every run gets in a test.
 const RAFT: &str = "-n 3 -f 1 --timing asynchronous --rounds 2 --require log-agreement,\
                     election-safety,log-matching,leader-completeness,monotone-commit,durability,\
-                    exactly-once,in-order";
+                    exactly-once,in-order --requests-first";
 
 #[test]
 fn three_processes_of_raft_are_searched_through_two_terms() {
@@ -313,7 +317,7 @@ fn three_processes_of_raft_are_searched_through_two_terms() {
         ("raft --inputs 1,-,- --timers 1 --crashes 0 --links reliable --fifo", "34,972"),
         (
             "raft --inputs 0,1,- --timers 0 --crashes 1 --restarts 1 --links reliable --fifo",
-            "15,771",
+            "19,181",
         ),
         (
             "raft --set witness=p2 --inputs 1,-,- --timers 1 --crashes 0 --links reliable --fifo",

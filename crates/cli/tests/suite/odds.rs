@@ -51,7 +51,10 @@ fn four_coins_agree_well_enough_with_five_eighths() {
 #[test]
 fn a_common_coin_decides_with_one_half_a_round() {
     same("mmr -n 2 -f 0 --inputs 1,1 --rounds 1 --odds 3", &["1/2", "3/4", "7/8"]);
-    same("mmr -n 2 -f 0 --inputs 0,1 --rounds 1 --odds 3", &["0", "1/2", "3/4"]);
+    same("mmr -n 2 -f 0 --inputs 0,1 --rounds 1 --odds 3 --requests-first", &["0", "1/2", "3/4"]);
+    // A process that is asked late can follow the other one, and then round 1 can be enough.
+    let (late, _) = odds("mmr -n 2 -f 0 --inputs 0,1 --rounds 1 --odds 1");
+    assert_eq!(late, [("0".into(), "1/2".into())]);
 }
 
 /// A scheduler that may leave one out of three decides whether the first round is enough.

@@ -58,7 +58,7 @@ fn the_parts_break_what_the_whole_breaks() {
 fn bracha_is_proved_for_every_sender_and_every_lie() {
     let said = quorate("check bracha -n 4");
     assert_eq!((said.code, said.err.as_str()), (0, ""), "{said:#?}");
-    assert!(said.out.starts_with("proved: all 492 states") && said.out.contains(NOTE), "{said:#?}");
+    assert!(said.out.starts_with("proved: all 146 states") && said.out.contains(NOTE), "{said:#?}");
 }
 
 /// Nobody multicasts anything, and still the traitor makes up a message.

@@ -37,7 +37,11 @@ pub(super) fn ask_network(card: &Card, query: Query<'_>) -> Result<Reply, String
     happen(&mut instance, room.happens);
     match room.way {
         Way::Sweep { runs, .. } => sweep(&instance, requirements, runs),
-        _ => search(&instance, room, told),
+        _ => {
+            // The command of the room says `--requests-first`.
+            instance.swarm.late_requests = false;
+            search(&instance, room, told)
+        }
     }
 }
 
