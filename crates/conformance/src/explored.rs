@@ -24,8 +24,8 @@ pub struct Depth {
     pub memory_bytes: u64,
 }
 
-/// Searches every run of an instance under its conditions, with the requests of time 0 first; `None`
-/// if the search cannot model them. Late requests are left to sweeps and to the differential tests.
+/// Searches every run of an instance under its conditions, with the requests of time 0 first.
+/// `None` if the search cannot model them. Sweeps and the differential tests have late requests.
 pub fn explored(
     instance: &Instance,
     inputs: Vec<Vec<Option<Value>>>,

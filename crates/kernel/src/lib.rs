@@ -26,6 +26,7 @@ mod flaws;
 mod lockstep;
 mod model;
 mod notary;
+mod part;
 mod problem;
 mod protocol;
 mod renamed;
@@ -44,10 +45,11 @@ pub use flaws::{Flaw, Mutant};
 pub use lockstep::{InRound, Lockstep, LockstepConfig};
 pub use model::{Faults, Links, Timing};
 pub use notary::Notary;
+pub use part::Part;
 pub use problem::{Breach, Class, End, Judge, Ledger, Problem, Requirement, Seen};
 pub use protocol::{
-    Context, Effects, InputOf, LedgerOf, OWN_MESSAGES_MAX, Oracle, OutputOf, Part, Protocol,
-    RecordOf, Released, Stable, TimerAsk,
+    Context, Effects, InputOf, LedgerOf, OWN_MESSAGES_MAX, Oracle, OutputOf, Protocol, RecordOf,
+    Released, Stable, TimerAsk,
 };
 pub use renamed::{Renamed, Renaming};
 pub use rounds::{Gathered, Inbox, Message, Outgoing, RoundInput, RoundOutput, Rounds, View};

@@ -24,7 +24,7 @@ pub struct Search {
     /// The number of timeouts.
     pub timers: u8,
     /// The inputs of the processes, as `--inputs` has them; the last word counts for all that
-    /// follow. Every vector of inputs is searched if it is empty.
+    /// follow. Every vector of inputs is searched if it is empty. Otherwise requests come first.
     pub inputs: &'static str,
     /// True if the last process is the only one that may be a traitor.
     pub last_lies: bool,

@@ -105,10 +105,10 @@ impl<P: Deceit, D: Workload<P>> Instance<P, D> {
         made.map(|((at, process, _), number)| Asked { number, at, process }).collect()
     }
 
-    /// Makes a run of at most `events_max` events, as far as it keeps within the bounds of a search.
+    /// Makes a run of at most `events_max` events, as far as it keeps within `bounds`.
     ///
-    /// Returns it with a plan that ends there, or `None` if it exceeds a bound at time 0. A run that
-    /// does not end by itself is a prefix: being given up proves nothing of liveness.
+    /// Returns it with a plan that ends there, or `None` if it exceeds a bound at time 0. A run
+    /// that does not end by itself is a prefix: being given up proves nothing of liveness.
     pub fn run_within(
         &self,
         mut plan: Plan,

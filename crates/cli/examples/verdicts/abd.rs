@@ -277,7 +277,8 @@ macro_rules! abd {
             fn configure(setup: &Setup<'_>) -> Result<Domain, String> {
                 Ok(setup.domain)
             }
-            /// `--set work=w,r,r` says what each process does; `--set at=1` asks all one tick after the start.
+            /// `--set work=w,r,r` says what each process does.
+            /// `--set at=1` asks all one tick after the start.
             fn requests(setup: &Setup<'_>, _: &Domain, _: &[Option<Value>]) -> Vec<Request<Op>> {
                 let mut all = Vec::new();
                 for (p, work) in

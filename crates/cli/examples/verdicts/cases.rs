@@ -149,8 +149,8 @@ small! { Floods {} = "floods", Consensus, &["agreement"];
     message(_, value) { cx.broadcast(value) }
 }
 
-/// Whoever asks is served. An output is true for a wish, and false when it is met. A `STRICT` ledger
-/// asserts that only wishes are met.
+/// Whoever asks is served. An output is true for a wish, and false when it is met. A `STRICT`
+/// ledger asserts that only wishes are met.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Service<const STRICT: bool>;
 

@@ -60,7 +60,11 @@ macro_rules! small {
                 Ok(setup.domain)
             }
 
-            fn requests(_: &Setup<'_>, _: &Domain, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
+            fn requests(
+                _: &Setup<'_>,
+                _: &Domain,
+                inputs: &[Option<Value>],
+            ) -> Vec<Request<Value>> {
                 Request::at_once(inputs.iter().copied())
             }
 

@@ -233,22 +233,7 @@ impl NetworkRunner<'_> {
         scope.any_number &= !bounds.once && !self.place.counts_losses();
         scope.rounds = experiment.rounds.filter(|_| !experiment.card.in_rounds).map(u32::from);
         let group = experiment.group;
-        let domain: Vec<Value> = experiment.domain.values().collect();
-        let proposes = |p: Process| !experiment.card.one_input || p == experiment.special;
-        let many = domain
-            .len()
-            .checked_pow(u32::from(group.n))
-            .is_none_or(|all| all > BEGINNINGS_MAX && !experiment.card.one_input);
-        let inputs = match &experiment.inputs {
-            Some(given) => vec![given.clone()],
-            None if !self.timed.asked.is_empty() => vec![place::inputs(experiment)],
-            None if many => {
-                return Err(Failure::usage(
-                    "there are too many inputs to search them all: give one with --inputs",
-                ));
-            }
-            None => all_inputs(group, &domain, &proposes),
-        };
+        let inputs = self.input_vectors()?;
         let faulty = if experiment.traitors.is_empty() {
             scope.failing(group, &conditions, self.place.watches_crashes())
         } else {
@@ -275,6 +260,27 @@ impl NetworkRunner<'_> {
             order,
             keep: None,
             hosts: None,
+        })
+    }
+
+    /// The vectors of inputs that are searched.
+    fn input_vectors(&self) -> Result<Vec<Vec<Option<Value>>>, Failure> {
+        let (experiment, group) = (self.experiment, self.experiment.group);
+        let domain: Vec<Value> = experiment.domain.values().collect();
+        let proposes = |p: Process| !experiment.card.one_input || p == experiment.special;
+        let many = domain
+            .len()
+            .checked_pow(u32::from(group.n))
+            .is_none_or(|all| all > BEGINNINGS_MAX && !experiment.card.one_input);
+        Ok(match &experiment.inputs {
+            Some(given) => vec![given.clone()],
+            None if !self.timed.asked.is_empty() => vec![place::inputs(experiment)],
+            None if many => {
+                return Err(Failure::usage(
+                    "there are too many inputs to search them all: give one with --inputs",
+                ));
+            }
+            None => all_inputs(group, &domain, &proposes),
         })
     }
 

@@ -10,10 +10,6 @@ use quorate_world::Manner;
 use super::network::NetworkRunner;
 use crate::input::written::Behaviour;
 
-/// The number of events that all runs have that make a failing run simpler: a second or two. What
-/// is shown must not depend on how fast the machine is.
-pub(crate) const MINIMISE_EVENTS: u64 = 2_000_000;
-
 /// The number of runs that are made in search of the worst that traitors can do, and of how many
 /// events.
 const WORST_RUNS: u64 = 20_000;

@@ -222,9 +222,6 @@ impl Experiment {
             (None, word) => word.map(read_expect).transpose()?,
         };
         let flipped = written.iter().filter(|(_, w)| matches!(w, Written::Flip { .. })).count();
-        if words.rounds == Some(0) {
-            return Err(Failure::usage("a run has at least one round: take --rounds 1 or more"));
-        }
         Ok(Self {
             title: words.title,
             timed,
@@ -241,7 +238,7 @@ impl Experiment {
             written,
             named,
             seed: words.seed.unwrap_or(SEED),
-            rounds: words.rounds,
+            rounds: read_rounds(words.rounds)?,
             special,
             settings,
             mutant,
@@ -255,6 +252,13 @@ impl Experiment {
             invariants,
             is_own,
         })
+    }
+}
+
+fn read_rounds(rounds: Option<u16>) -> Result<Option<u16>, Failure> {
+    match rounds {
+        Some(0) => Err(Failure::usage("a run has at least one round: take --rounds 1 or more")),
+        rounds => Ok(rounds),
     }
 }
 

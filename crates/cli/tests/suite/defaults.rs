@@ -35,7 +35,8 @@ fn a_search_within_bounds_is_no_proof_and_says_its_bounds_first() {
     let said = quorate("check paxos -q");
     assert_eq!((said.code, said.err.as_str()), (0, ""), "{said:#?}");
     assert!(said.out.starts_with("no-violation in 109,852 states and 30,000 runs"), "{}", said.out);
-    let bounds = "no timeout, 1 crash, 1 restart, lossy links, inputs 0,1,-, requests first, learn=proposer, start=all)";
+    let bounds = "no timeout, 1 crash, 1 restart, lossy links, inputs 0,1,-, requests first, \
+                  learn=proposer, start=all)";
     assert!(said.out.lines().next().is_some_and(|line| line.ends_with(bounds)), "{}", said.out);
 }
 

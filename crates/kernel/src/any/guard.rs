@@ -6,18 +6,14 @@
 
 use alloc::format;
 use alloc::string::String;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::any::Any;
-use core::cmp::Ordering;
 use core::fmt::Debug;
 
-use super::data::{Erased, order};
-use super::problem::{AnyLedger, AnyOutput, AnyProblem, LedgerRole, OutputRole};
 use super::values::AnyMessage;
 use crate::{
-    Bits, Breach, Class, Coded, Domain, Fields, Garbled, Group, Judge, Message, Process, Reader,
-    Renamed, Renaming, Requirement, Seen, Value, Vocabulary, Writer,
+    Bits, Coded, Domain, Fields, Garbled, Group, Message, Process, Reader, Renamed, Renaming,
+    Vocabulary, Writer,
 };
 
 /// The name of the requirement that no code of a protocol panics.
@@ -82,10 +78,6 @@ pub(super) fn attempt<T>(catch: Option<Catch>, work: impl FnOnce() -> T) -> Resu
 pub(super) struct Panic(pub(super) String);
 
 impl Panic {
-    pub(super) fn output(&self) -> AnyOutput {
-        Erased(Arc::new(self.clone()))
-    }
-
     /// The panic that a value is, if it is one.
     pub(super) fn of(value: &dyn Any) -> Option<&Self> {
         value.downcast_ref()
@@ -117,20 +109,6 @@ impl Coded for Panic {
 
 impl Message for Panic {}
 
-impl OutputRole for Panic {
-    fn copy(&self) -> Arc<dyn OutputRole> {
-        Arc::new(self.clone())
-    }
-
-    fn order(&self, other: &dyn Any) -> Ordering {
-        order(self, other)
-    }
-
-    fn show(&self, _: &dyn Fn(Value) -> String) -> String {
-        "panic".into()
-    }
-}
-
 /// The ledger after the first panic. Nothing more is entered.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Panicked {
@@ -143,62 +121,5 @@ pub(super) struct Panicked {
 impl Renamed for Panicked {
     fn rename(&mut self, by: &Renaming) {
         self.who.rename(by);
-    }
-}
-
-impl LedgerRole for Panicked {
-    fn copy(&self) -> Arc<dyn LedgerRole> {
-        Arc::new(self.clone())
-    }
-
-    fn order(&self, other: &dyn Any) -> Ordering {
-        order(self, other)
-    }
-
-    fn catch(&self) -> Option<Catch> {
-        None
-    }
-
-    fn observe(&mut self, _: Process, _: u64, _: Seen<'_, AnyProblem>) {}
-
-    fn crashed(&mut self, _: Process, _: u64) {}
-
-    fn restarted(&mut self, _: Process, _: u64) {}
-
-    fn complete(&self, _: &dyn Fn(Process) -> bool) -> bool {
-        true
-    }
-
-    fn decision(&self, _: Process) -> Option<(AnyOutput, u64)> {
-        None
-    }
-
-    fn guarded(&self, _: Option<Catch>) -> AnyLedger {
-        Erased(self.copy())
-    }
-}
-
-impl Requirement<AnyProblem> {
-    /// The requirement [`NO_PANIC`]. It must be judged wherever a configuration has a guard, since
-    /// no other requirement objects to a run with a panic.
-    pub fn no_panic() -> Self {
-        let judge = |ledger: &AnyLedger, _: &_| match ledger.0.as_any().downcast_ref() {
-            None => Ok(()),
-            Some(Panicked { who, panic: Panic(text), in_ledger }) => Err(Breach {
-                witnesses: Vec::from([*who]),
-                text: match in_ledger {
-                    true => format!("the ledger, on an event of {who}, {text}"),
-                    false => format!("{who} {text}"),
-                },
-            }),
-        };
-        Self {
-            name: NO_PANIC,
-            aliases: &[],
-            text: "no handler panics or fails an assertion",
-            source: "",
-            class: Class::Safety,
-            judge: Judge::Standard(Arc::new(judge)),
-        }
     }
 }

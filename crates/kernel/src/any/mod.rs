@@ -7,6 +7,7 @@
 mod config;
 mod data;
 mod guard;
+mod no_panic;
 mod problem;
 mod protocol;
 mod rounds;

@@ -141,7 +141,7 @@ const CHANDRA_TOUEG: Hall = Hall {
     rooms: &[ROTATING, ROTATING_3, ROTATING_LATE],
     exhibits: &[
         Exhibit::new("earliest-estimate", ROTATING_3, "agreement", 612),
-        Exhibit::new("half-acks", ROTATING, "uniform-agreement", 6),
+        Exhibit::new("half-acks", ROTATING, "uniform-agreement", 7),
         Exhibit::new("half-estimates", ROTATING_3, "agreement", 790),
         Exhibit::new("undated", ROTATING_LATE, "uniform-agreement", 810),
         Exhibit::new("waits-for-acks", ROTATING_3, "termination", 2),
@@ -174,7 +174,7 @@ const MMR: Hall = Hall {
                 an adversary: nobody decides for as long as it goes on, whatever the coins show.",
         ),
         Exhibit::new("one-vote-fewer", MMR_4, "agreement", 531),
-        Exhibit::new("ignores-coin", MMR_4, "agreement", 204),
+        Exhibit::new("ignores-coin", MMR_4, "agreement", 120),
         Exhibit::new("same-coin", MMR_4, "termination", 4),
         Exhibit::new("believes-one", MMR_4, "agreement", 1),
         Exhibit::new("halts-at-once", MMR_4_MANY, "termination", 5855),
@@ -218,12 +218,12 @@ const PAXOS: Hall = Hall {
         Exhibit::new("without-1b", PAXOS_3, "termination", 1),
         Exhibit::new("without-2a", PAXOS_3, "termination", 1),
         Exhibit::new("without-2b", PAXOS_3, "termination", 1),
-        Exhibit::costs("without-nack", PAXOS_ASKER, Figure::Ticks, 206713, 208879),
+        Exhibit::costs("without-nack", PAXOS_ASKER, Figure::Ticks, 206597, 208880),
         Exhibit::new("without-learn", PAXOS_3, "termination", 1),
-        Exhibit::costs("without-told", PAXOS_ASKER, Figure::Ticks, 206713, 664430),
+        Exhibit::costs("without-told", PAXOS_ASKER, Figure::Ticks, 206597, 664430),
         Exhibit::new("without-retry", PAXOS_3, "termination", 2),
         Exhibit::new("without-ask", PAXOS_3, "termination", 121),
-        Exhibit::costs("without-answer", PAXOS_ASKER, Figure::Ticks, 206713, 216282),
+        Exhibit::costs("without-answer", PAXOS_ASKER, Figure::Ticks, 206597, 216165),
     ],
 };
 

@@ -291,6 +291,9 @@ impl Room {
         for (option, words) in self.happens.iter().flat_map(Happening::option) {
             say(option, &words);
         }
+        if matches!(self.way, Way::Network { .. }) {
+            line.push_str(" --requests-first");
+        }
         line
     }
 }

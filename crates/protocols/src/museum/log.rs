@@ -21,7 +21,7 @@ pub(super) const LOG_3_FEW: Room =
 const LOG_5: Room = Room::sweep((5, 2), Faults::Crash, Timing::Partial, Links::Lossy, 1500)
     .given("0,1,1,0,1")
     .set(&[("each", "4")]);
-const READS_3: Room = Room::sweep((3, 1), Faults::Crash, Timing::Partial, Links::Lossy, 1100)
+const READS_3: Room = Room::sweep((3, 1), Faults::Crash, Timing::Partial, Links::Lossy, 2700)
     .given("0,1,1")
     .set(&[("each", "20"), ("reads", "index")]);
 /// The same where who hears no leader stands soon.
@@ -99,7 +99,7 @@ const HELD_UP: Room = staged(5, 2, Links::Reliable, 500)
 const HEIR: Room = staged(3, 1, Links::Reliable, 600)
     .given("0,1,1")
     .set(&[("each", "20"), ("reads", "lease"), ("transfer", "yes"), ("beat", "40000")])
-    .happening(&[cut(&[1, 2], &[0], (300, 500), false)]);
+    .happening(&[cut(&[1, 2], &[0], (360, 500), false)]);
 
 /// p0 has nothing to do, and then is cut off.
 const SILENCE: Room = staged(3, 1, Links::Lossy, 1000)
@@ -252,13 +252,13 @@ const RAFT: Hall = Hall {
         Exhibit::new("ignores-offer", LOG_3, "log-agreement", 2),
         Exhibit::new("ignores-offer", LOG_3, "durability", 2),
         Exhibit::new("lowest-offer", LOG_5, "log-agreement", 242),
-        Exhibit::new("cuts", LOG_3, "log-agreement", 58),
+        Exhibit::new("cuts", LOG_3, "log-agreement", 43),
         Exhibit::new("cuts", LOG_3, "monotone-commit", 4),
         Exhibit::new("answers-end", READS_3_SOON, "log-agreement", 758),
         Exhibit::new("unchecked", LOG_3, "log-agreement", 2),
         Exhibit::new("unchecked", LOG_3, "log-matching", 26),
         Exhibit::new("heeds-earlier", LOG_3_MANY, "log-agreement", 1416),
-        Exhibit::new("commits-all", READS_3, "log-agreement", 169),
+        Exhibit::new("commits-all", READS_3, "log-agreement", 363),
         Exhibit::new("any-answer", HELD_UP, "leader-completeness", 385),
         Exhibit::holds(
             "any-answer",
@@ -268,19 +268,19 @@ const RAFT: Hall = Hall {
                 is committed and stays, so that the answer is true in later terms. With five it \
                 need not be.",
         ),
-        Exhibit::costs("goes-back", SINGLY_5, Figure::Messages, 772, 5561),
+        Exhibit::costs("goes-back", SINGLY_5, Figure::Messages, 777, 5570),
         Exhibit::new("applies-again", LOG_3_MANY, "exactly-once", 1),
         Exhibit::new("counts-refusals", LOG_3, "election-safety", 58),
-        Exhibit::new("reads-at-once", READS_3, "linearizability", 1002),
-        Exhibit::new("old-round", READS_3, "linearizability", 1002),
+        Exhibit::new("reads-at-once", READS_3, "linearizability", 2670),
+        Exhibit::new("old-round", READS_3, "linearizability", 2670),
         Exhibit::new("reads-before-term", READS_3, "linearizability", 2),
         Exhibit::new("unkept-sessions", SESSIONS_3, "log-agreement", 1),
         Exhibit::new("executes-unknown", SESSIONS_3, "exactly-once", 1),
         Exhibit::new("replies-anew", SESSIONS_3, "exactly-once", 1),
-        Exhibit::new("keeps-lease", HEIR, "linearizability", 345),
-        Exhibit::new("old-lease", SILENCE, "linearizability", 878),
+        Exhibit::new("keeps-lease", HEIR, "linearizability", 335),
+        Exhibit::new("old-lease", SILENCE, "linearizability", 410),
         Exhibit::new("unstuck", HALF_CUT, "linearizability", 70),
-        Exhibit::new("unstuck-back", HALF_CUT_DOWN, "linearizability", 81),
+        Exhibit::new("unstuck-back", HALF_CUT_DOWN, "linearizability", 183),
         Exhibit::new("any-session", SWAP_5_FEW, "termination", 15),
         Exhibit::new("members-when-applied", MEMBERS_5, "termination", 10),
         Exhibit::new("undoes-more", SWAP_5, "log-agreement", 422),
@@ -289,9 +289,9 @@ const RAFT: Hall = Hall {
         Exhibit::new("no-gate", MEMBERS_5, "results", 176),
         Exhibit::new("counts-first", LATE_4, "results", 1),
         Exhibit::new("votes-empty", LEARN_4, "log-agreement", 503),
-        Exhibit::costs("heeds-removed", SWAP_5_FEW, Figure::Messages, 387, 465),
+        Exhibit::costs("heeds-removed", SWAP_5_FEW, Figure::Messages, 399, 484),
         Exhibit::costs("keeps-term", BEHIND_4, Figure::Ticks, 1549470, 2953900),
-        Exhibit::costs("stands-outside", LEARN_4, Figure::Ticks, 559989, 568152),
+        Exhibit::costs("stands-outside", LEARN_4, Figure::Ticks, 577580, 585431),
         Exhibit::costs("leads-unheard", BRIDGE_5, Figure::Ticks, 1452621, 2780842),
         Exhibit::new("blind-witness", WITNESS_3, "leader-completeness", 2),
         Exhibit::new("blind-witness", WITNESS_3, "log-agreement", 2),
@@ -324,7 +324,7 @@ const RAFT: Hall = Hall {
         Exhibit::new("without-7-install", LOG_3, "termination", 1),
         Exhibit::new("without-8-forward", LOG_3, "termination", 1),
         Exhibit::new("without-8-retry", LOG_3, "termination", 120),
-        Exhibit::costs("without-rest", LOG_3_FEW, Figure::Messages, 110, 226),
+        Exhibit::costs("without-rest", LOG_3_FEW, Figure::Messages, 110, 225),
         Exhibit::new("without-t6-4-read", READS_3, "answers", 1),
         Exhibit::new("without-t6-4-confirm", READS_3, "answers", 1),
         Exhibit::new("without-t6-4-answer", READS_3, "answers", 1),
@@ -346,13 +346,13 @@ const RAFT: Hall = Hall {
         Exhibit::new("without-6-joint", MEMBERS_5, "results", 135),
         Exhibit::new("without-6-new", MEMBERS_5, "results", 1),
         Exhibit::new("without-t4-1-one", MEMBERS_5, "results", 10),
-        Exhibit::costs("without-6-step-down", SWAP_5_FEW, Figure::Messages, 387, 407),
+        Exhibit::costs("without-6-step-down", SWAP_5_FEW, Figure::Messages, 399, 417),
         Exhibit::new("without-6-look", LEARNER_4, "termination", 828),
         Exhibit::new("without-6-anew", MEMBERS_5, "termination", 10),
         Exhibit::new("without-t6-3-ask", SESSIONS_3, "termination", 1),
         Exhibit::new("without-t6-3-register", SESSIONS_3, "termination", 1),
         Exhibit::new("without-t6-3-unknown", SESSIONS_3, "termination", 1),
-        Exhibit::costs("without-t6-3-reply", SESSIONS_3, Figure::Ticks, 261092, 261478),
+        Exhibit::costs("without-t6-3-reply", SESSIONS_3, Figure::Ticks, 261125, 261558),
         Exhibit::new("without-t6-2-quorum", LOG_3, "termination", 134),
         Exhibit::new("without-t6-4-1-lease", LEASE_3, "answers", 9),
         Exhibit::holds(
@@ -361,13 +361,13 @@ const RAFT: Hall = Hall {
             "termination",
             "The rule is to do nothing, and so is leaving it out.",
         ),
-        Exhibit::costs("without-offer", LOG_3, Figure::Ticks, 217856, 219826),
+        Exhibit::costs("without-offer", LOG_3, Figure::Ticks, 217870, 219957),
         Exhibit::new("without-bare", WITNESS_3_BACK, "termination", 1),
-        Exhibit::costs("without-adopt", LOG_3, Figure::Ticks, 217856, 226080),
+        Exhibit::costs("without-adopt", LOG_3, Figure::Ticks, 217870, 226676),
         Exhibit::costs("without-named", NAMED_5, Figure::Ticks, 1685933, 3110766),
         Exhibit::new("without-t9-6-ask", LOG_3, "termination", 1),
         Exhibit::new("without-t9-6-would", LOG_3, "termination", 1),
-        Exhibit::costs("without-shun", SWAP_5_FEW, Figure::Messages, 387, 470),
+        Exhibit::costs("without-shun", SWAP_5_FEW, Figure::Messages, 399, 478),
     ],
 };
 

@@ -60,7 +60,7 @@ const MULTI_PAXOS: Hall = Hall {
         Exhibit::new("without-2a", LOG_3, "termination", 1),
         Exhibit::new("without-2b", LOG_3, "termination", 1),
         Exhibit::new("without-learn", LOG_3, "termination", 1),
-        Exhibit::costs("without-commit", LOG_3_FEW, Figure::Ticks, 195094, 374181),
+        Exhibit::costs("without-commit", LOG_3_FEW, Figure::Ticks, 195094, 373709),
         Exhibit::new("without-apply", LOG_3, "termination", 1),
         Exhibit::new("without-snapshot", LOG_3, "termination", 15),
         Exhibit::new("without-ask", COMPACTED, "termination", 24),

@@ -24,7 +24,7 @@ const VIEWSTAMPED: Hall = Hall {
         Exhibit::new("without-4-1-3", LOG_3, "termination", 1),
         Exhibit::costs("without-4-1-4", LOG_3, Figure::Messages, 164, 175),
         Exhibit::new("without-4-1-5", LOG_3, "termination", 1),
-        Exhibit::costs("without-4-1-6", LOG_3, Figure::Ticks, 510907, 1272499),
+        Exhibit::costs("without-4-1-6", LOG_3, Figure::Ticks, 510913, 1272468),
         Exhibit::costs("without-4-1-7", LOG_3, Figure::Messages, 164, 179),
         Exhibit::new("without-4-2-1", GONE_3, "termination", 1),
         Exhibit::new("without-4-2-2", GONE_3, "termination", 1),

@@ -47,6 +47,9 @@ pub(crate) struct Lasso {
     pub(crate) circle: Vec<(u32, Step)>,
 }
 
+/// A requirement, the ledger and the case before a step, and the process and the entry of the step.
+type Moments = (usize, (u32, Case), (u16, u32));
+
 /// Looks for circles.
 pub(crate) struct Circles<'g, 's> {
     graph: &'g Graph,
@@ -59,8 +62,8 @@ pub(crate) struct Circles<'g, 's> {
     leaky: BTreeSet<(u32, u32)>,
     /// A requirement and a process: the steps that serve it are left out.
     starved: Option<(usize, usize)>,
-    /// The results of [`Circles::waiting`], by its arguments.
-    waits: FxHashMap<(usize, (u32, Case), (u16, u32)), Waiting>,
+    /// The results of [`Circles::waiting`] so far.
+    waits: FxHashMap<Moments, Waiting>,
     /// See [`Findings::unclear`](crate::network::Findings::unclear).
     pub(crate) unclear: u64,
 }

@@ -5,11 +5,14 @@ use quorate_simulator::{Minimiser, Plan};
 use quorate_validator::{Ending, validate};
 
 use super::NetworkRunner;
-use crate::engine::lies::MINIMISE_EVENTS;
 use crate::failure::Failure;
 
+/// The number of events that all runs have that make a failing run simpler: a second or two. What
+/// is shown must not depend on how fast the machine is.
+const MINIMISE_EVENTS: u64 = 2_000_000;
+
 impl NetworkRunner<'_> {
-    /// Makes the run of a plan again, and checks that it is in the model and violates a requirement.
+    /// Makes the run of a plan again, and checks that it is valid and violates a requirement.
     ///
     /// A run that is too long to record is only made again. So is one with faults that the user has
     /// scripted, which need not be in the model.
