@@ -3,6 +3,7 @@
 pub(crate) mod collapse;
 mod events;
 mod general;
+mod gst;
 pub(crate) mod offers;
 mod plain;
 mod record;
@@ -164,7 +165,8 @@ impl<'s> Expander<'s> {
             return Expanded { end: None, cut_off: self.base.cut_off };
         }
         let collapse = self.scope.collapse && roll.spies == 0;
-        let owed = match collapse && !wires.fifo && !spent.calm {
+        let puts_off = collapse && !wires.fifo && !spent.calm;
+        let owed = match puts_off {
             true => self.put_off(state, sink),
             false => self.one_by_one(state, sink),
         };
@@ -172,7 +174,7 @@ impl<'s> Expander<'s> {
             for at in members(roll.down) {
                 self.mishaps(state, at, sink);
             }
-            self.calm(state, sink);
+            self.calm(state, puts_off, sink);
         }
         let all_up = roll.down.count_ones() <= u32::from(self.scope.faulty_max);
         let done = !owed.messages && !owed.requests && !owed.timers;

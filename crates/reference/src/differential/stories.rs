@@ -223,6 +223,17 @@ fn a_process_waits_from_the_start() {
     check(Service, question(Adversary::Twins), &[on(Boot, &[Me(Process(0))], &[SetTimer(0)])]);
 }
 
+/// A message that only changes the phase arrives before GST, so a timeout after GST announces. The
+/// search put that delivery off until GST lost the message, and proved that nobody announces.
+#[test]
+fn a_silent_delivery_is_not_put_off_beyond_gst() {
+    let start = [on(Boot, &[], &[SetTimer(0)]), on(Boot, &[Me(Process(0))], &[Send(Others, 0)])];
+    let rest = [on(Message(0), &[], &[Phase(1)]), on(Timer(0), &[Guard::Phase(1)], &[Say])];
+    let (links, timers) = (Links::Lossy, Some(0));
+    let question = Question { links, timers, partial: true, ..question(Adversary::None) };
+    check(Service, question, &[start, rest].concat());
+}
+
 /// About one plan in 20,000 had a fault at time 0, before requests that come first in the model.
 #[test]
 fn no_drawn_fault_comes_before_requests_that_begin_together() {

@@ -27,9 +27,9 @@ use crate::network::model::transition::WEAK;
 use crate::network::state::State;
 
 /// The most ways to remember silent deliveries that are looked at for one local state.
-const NODES_MAX: usize = 1 << 14;
+pub(super) const NODES_MAX: usize = 1 << 14;
 /// The most deliveries that are looked at: one bit for each in the set of those made.
-const ITEMS_MAX: usize = 63;
+pub(super) const ITEMS_MAX: usize = 63;
 
 /// Something that can be delivered: a message on its way, or a word.
 #[derive(Clone, Copy)]
@@ -224,7 +224,7 @@ impl Expander<'_> {
     }
 
     /// Where a delivery leads, and the rules that fired, if it is silent and can go one way only.
-    fn silent(&mut self, seat: u32, event: u32) -> Option<(u32, u64)> {
+    pub(super) fn silent(&mut self, seat: u32, event: u32) -> Option<(u32, u64)> {
         let (from, to) = self.tables.land(seat, event);
         if to != from + 1 {
             return None;

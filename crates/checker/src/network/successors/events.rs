@@ -1,6 +1,6 @@
 //! The events of a state, each on its own.
 
-use super::offers::{Offer, Sink};
+use super::offers::Sink;
 use super::{Base, Expander, Owed};
 use crate::network::model::step::{Kind, Step};
 use crate::network::model::transition::{Mishap, WEAK};
@@ -218,35 +218,5 @@ impl Expander<'_> {
         let back = u32::from(self.scope.restarts.saturating_sub(restarts));
         let room = down < u32::from(self.scope.faulty_max) + back;
         (!calm && crashes < self.scope.crashes && room, for_good)
-    }
-
-    /// From here on nothing fails: what is on its way over lossy links has arrived or never will.
-    pub(crate) fn calm(&mut self, state: State<'_>, sink: &mut impl Sink) {
-        let down = self.base.roll.down.count_ones();
-        if !self.scope.calm || down > u32::from(self.scope.faulty_max) {
-            return;
-        }
-        // Where a requirement asks whether messages were lost, that is kept.
-        let kept = self.base.wires.lossy && !self.scope.any_number;
-        let lost = kept && !state.messages().is_empty();
-        let spent =
-            Spent { calm: true, lost, lies: self.base.spent.lies, ..Spent::default() }.pack();
-        self.out.clear();
-        self.out.extend_from_slice(state.seats());
-        self.out.extend([state.ledger(), state.coins(), spent[0], spent[1]]);
-        if !self.base.wires.lossy {
-            self.out.extend_from_slice(state.messages());
-        }
-        let words = std::mem::take(&mut self.out);
-        let next = State { words: &words, n: self.n };
-        let print = self.mask & next.print(self.scope.fifo, &mut self.tables);
-        let orbit = self.orbit(next, print);
-        let steps = [Step { kind: Kind::Calm, process: 0, event: 0, landing: 0 }];
-        let offer = Offer { print, orbit, steps: &steps, judged: None, cited: 0 };
-        sink.offer(&offer, &mut |out| {
-            out.clear();
-            out.extend_from_slice(&words);
-        });
-        self.out = words;
     }
 }
