@@ -41,6 +41,7 @@ impl Draft<'_> {
         match motif {
             0 => self.vote(),
             1 if !self.anonymous => self.coordinator(),
+            2 => self.flag(),
             1..=4 => self.free(),
             5 | 6 => self.token(),
             7 | 8 => self.heartbeat(),
@@ -89,6 +90,25 @@ impl Draft<'_> {
             self.once(Input, &[Guard::NotMe(LEADER)], &[SetTimer(0)]);
             self.once(Timer(0), &[], &[Say, Ignore(1)]);
         }
+    }
+
+    /// A message only changes what its receiver remembers, and a later event depends on that. A
+    /// search puts such deliveries off.
+    fn flag(&mut self) {
+        let (target, later) =
+            (self.target(), self.random.pick(&[Timer(0), Timer(0), Input, Message(1)]));
+        let cause = if later == Message(1) { Send(self.target(), 1) } else { SetTimer(0) };
+        let start = self.random.pick(&[Boot, Input, Input]);
+        self.once(Input, &[], &[Adopt, Send(target, 0)]);
+        self.once(start, &[], &[cause]);
+        let notes = [
+            (Action::Phase(1), Guard::Phase(1)),
+            (Hear, Guard::Heard(1)),
+            (Adopt, Guard::HasValue),
+        ];
+        let (note, guard) = self.random.pick(&notes);
+        self.always(Message(0), &[], &[note]);
+        self.once(later, &[guard], &[Say]);
     }
 
     /// Random rules only, of which each reacts to what earlier ones do.
