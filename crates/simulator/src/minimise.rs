@@ -120,7 +120,7 @@ impl<'a> Minimiser<'a> {
         let mut width = list(best).len();
         while width > 0 {
             let mut at = 0;
-            while at < list(best).len() {
+            while at < list(best).len() && !self.spent() {
                 let mut candidate = best.clone();
                 let items = list(&mut candidate);
                 items.drain(at..(at + width).min(items.len()));
@@ -223,6 +223,9 @@ impl<'a> Minimiser<'a> {
         while width > 0 && !self.spent() {
             let letters: Vec<Letter> = best.fates.keys().copied().collect();
             for chunk in letters.chunks(width) {
+                if self.spent() {
+                    return;
+                }
                 let mut candidate = best.clone();
                 candidate.fates.retain(|letter, _| chunk.binary_search(letter).is_err());
                 self.keep(best, candidate);
@@ -232,6 +235,10 @@ impl<'a> Minimiser<'a> {
         let letters: Vec<Letter> = best.fates.keys().copied().collect();
         let delay = best.conditions.delay_ticks;
         for letter in letters {
+            // To copy a plan costs as much as a run, if it has a fate for every message.
+            if self.spent() {
+                return;
+            }
             let plain = match best.fates[&letter] {
                 Fate::Arrives(ticks) => Fate::Arrives(rounded(ticks, delay)),
                 Fate::Twice(ticks, again) => {

@@ -7,6 +7,44 @@ use quorate::prelude::*;
 
 use crate::cases::{Service, TOKEN, WISH};
 
+// Broken: a process asks when its timer fires, and is never served. Meanwhile it polls without a
+// pause, so that a message is always in flight.
+small! { Polls {} = "polls", Service<false>, &["served"];
+    |this, cx|
+    input(_) {
+        if cx.me == Process(0) {
+            cx.set_timer((), 5_000);
+            cx.send(Process(1), WISH);
+        }
+    }
+    message(from, word) { cx.send(from, word) }
+    timer { cx.output(true) }
+}
+
+// Right under partial synchrony only: a reply that comes after the timeout is asked for again.
+small! { Lease { is_late: bool } = "lease", Service<false>, &["served"];
+    |this, cx|
+    input(_) {
+        if cx.me == Process(1) {
+            cx.output(true);
+            cx.send(Process(0), WISH);
+            cx.set_timer((), 100_000);
+        }
+    }
+    message(from, word) {
+        if word == WISH {
+            cx.send(from, TOKEN);
+        } else if std::mem::take(&mut this.is_late) {
+            cx.send(from, WISH);
+            cx.set_timer((), 100_000);
+        } else {
+            cx.cancel_timer(());
+            cx.output(false);
+        }
+    }
+    timer { this.is_late = true }
+}
+
 // Broken: a token goes round as in `token`, but the last process is never served.
 small! { Starves { wants: bool } = "starves", Service<false>, &["served"];
     |this, cx|

@@ -33,6 +33,8 @@ fn main() -> ExitCode {
         .protocol::<cases::Token>()
         .protocol::<abd::Abd>()
         .protocol::<abd::AbdTimes>()
+        .protocol::<kinds::Polls>()
+        .protocol::<kinds::Lease>()
         .protocol::<kinds::Starves>()
         .protocol::<kinds::Slow>()
         .protocol::<kinds::Trusts>()

@@ -49,8 +49,22 @@ fn a_counter_is_no_round() {
 }
 
 #[test]
+fn nothing_is_proved_if_endless_messages_keep_a_timer_from_firing() {
+    let searched = ask::<Polls>("check -n 2 --timing partial --timers 0");
+    says(searched, "inconclusive", &["keep a timer from firing"]);
+    says(ask::<Polls>("check -n 2 --timing partial"), "violated: served", &[]);
+}
+
+#[test]
+fn a_loop_that_needs_asynchrony_is_no_violation_under_partial_synchrony() {
+    says(ask::<Lease>("check -n 2"), "violated: served", &["asynchronous"]);
+    says(ask::<Lease>("check -n 2 --timing partial"), "no-violation", &["partial synchrony"]);
+    says(ask::<Lease>("check -n 2 --timing partial --timers 2"), "proved", &[]);
+}
+
+#[test]
 fn the_first_line_names_values_and_inputs() {
-    says(ask::<Three>("check"), "proved", &["asynchronous; 2 values, input at all)\n"]);
+    says(ask::<Three>("check"), "proved", &["asynchronous; 2 values, input at every process)\n"]);
     says(ask::<Three>("check --values 3"), "violated: agreement", &[]);
 }
 

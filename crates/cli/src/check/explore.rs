@@ -162,8 +162,15 @@ impl NetworkRunner<'_> {
             }
             (line.verdict, line.remark) = match broken {
                 Some(broken) => (Verdict::Violated, suffice(broken)),
+                None if is_swarm(order) && found.owed >> at & 1 == 1 => {
+                    (Verdict::NoViolation, "in runs that end: a swarm looks for no loops".into())
+                }
                 None if is_swarm(order) => (Verdict::NoViolation, String::new()),
                 None if !covered => (Verdict::Inconclusive, String::new()),
+                None if found.blocks_timers => {
+                    let remark = "after GST, endless messages keep a timer from firing";
+                    (Verdict::Inconclusive, remark.into())
+                }
                 None if found.unclear >> at & 1 == 1 => {
                     let remark = "somebody always waits, and the judge may hide a starving process";
                     (Verdict::Inconclusive, remark.into())
@@ -424,6 +431,13 @@ fn notes(found: &Findings, order: Order, is_narrow: bool) -> Vec<String> {
         let why = why(stop);
         notes.push(format!("The search for runs without end stopped early: {why}."));
     }
+    if found.blocks_timers {
+        notes.push(
+            "After GST a search fires a timer only when no message is in flight. Let the protocol \
+             pause before it asks again, or take --timing asynchronous or `quorate sweep`."
+                .into(),
+        );
+    }
     let cut = found.cut_off;
     let bounds = [(cut.timers, "timers"), (cut.rounds, "rounds"), (cut.tosses, "tosses")];
     let met: Vec<&str> = bounds.into_iter().filter_map(|(met, name)| met.then_some(name)).collect();
@@ -440,7 +454,8 @@ fn notes(found: &Findings, order: Order, is_narrow: bool) -> Vec<String> {
         0..10_000 => String::new(),
         states => format!("{:.1} bytes per state. ", explored.bytes as f64 / states as f64),
     };
-    notes.push(format!("{memory}Probability that a state was missed: {:.0e}.", found.omission));
+    let omission = format!("{memory}Probability that a state was missed: {:.0e}.", found.omission);
+    notes.extend((!is_swarm(order)).then_some(omission));
     notes
 }
 

@@ -148,7 +148,8 @@ fn answer(
 
 /// Searches within the bounds that the protocol names for that.
 ///
-/// A user's protocol that names none gets more timeouts, one by one, while the search stays small.
+/// What holds under asynchrony holds under partial synchrony, and needs fewer states. A violation
+/// of liveness does not carry over, so then the search is made again with GST.
 fn search(
     args: &CheckArgs,
     asked: &Experiment,
@@ -156,7 +157,26 @@ fn search(
     given: &Given<'_>,
 ) -> Result<Searched, Failure> {
     let words = narrowed(&args.experiment, asked);
-    let mut experiment = read(&words)?;
+    let found = search_in(&words, args, asked, read, given)?;
+    let is_stuck = |line: &Judgment| line.verdict == Verdict::Violated && line.class.is_liveness();
+    if words.timing == args.experiment.timing || !found.report.requirements.iter().any(is_stuck) {
+        return Ok(found);
+    }
+    let words = ExperimentArgs { timing: args.experiment.timing.clone(), ..words };
+    // The timeouts before GST are bounded, even if no run is cut off.
+    Ok(Searched { is_whole: false, ..search_in(&words, args, asked, read, given)? })
+}
+
+/// Searches the model that `words` describe. A user's protocol that names no bounds gets more
+/// timeouts, one by one, while the search stays small.
+fn search_in(
+    words: &ExperimentArgs,
+    args: &CheckArgs,
+    asked: &Experiment,
+    read: Read<'_>,
+    given: &Given<'_>,
+) -> Result<Searched, Failure> {
+    let mut experiment = read(words)?;
     if asked.card.search.links.is_none() {
         experiment.beside = asked.beside;
     }
@@ -179,7 +199,7 @@ fn search(
         }
         report = deeper;
     }
-    let is_same = words == args.experiment || words == in_asynchrony(&args.experiment, asked);
+    let is_same = *words == args.experiment || *words == in_asynchrony(&args.experiment, asked);
     let is_decided = report.requirements.iter().all(|line| line.verdict != Verdict::Inconclusive);
     let is_whole = is_same
         && !stage.timed.conditions.restarts
@@ -385,6 +405,9 @@ impl NetworkRunner<'_> {
                 grouped(runs.into()),
                 sizes::text(&groups)
             ));
+        }
+        if samples.iter().any(|(_, sample)| sample.verdict == Verdict::Inconclusive) {
+            report.notes.push("Not all random runs were made: raise --budget.".into());
         }
         let swept = samples.iter().filter_map(|(_, sample)| sample.swept.as_ref());
         report.notes.extend(unsettled_note(swept.map(|swept| swept.tally.unsettled).sum()));

@@ -150,7 +150,8 @@ impl Experiment {
             }
             None if is_asked => all.push("the requests given".into()),
             None => {
-                let who = if self.card.one_input { self.special.to_string() } else { "all".into() };
+                let special = self.card.one_input.then(|| self.special.to_string());
+                let who = special.unwrap_or_else(|| "every process".into());
                 all.push(format!("{} values, input at {who}", self.domain.size));
             }
         }

@@ -79,7 +79,8 @@ fn a_requirement_is_tested_if_another_output_would_break_it() {
 
 #[test]
 fn the_savings_are_those_of_searches_without_each_reduction() {
-    let question = "check ben-or -n 3 -f 1 --rounds 1 --timers 0 --require agreement";
+    let question =
+        "check ben-or -n 3 -f 1 --rounds 1 --timers 0 --require agreement --requests-first";
     let said = quorate(&format!("{question} --savings"));
     for option in ["--no-symmetry", "--no-reduction"] {
         let alone = quorate(&format!("{question} {option}"));

@@ -231,7 +231,7 @@ fn with_a_bound_on_time_they_decide() {
     let asked = "check paxos -n 3 --require termination --timers 0 --crashes 1 --restarts 0";
     let said = quorate(asked);
     assert_eq!((said.code, said.err.as_str()), (0, ""), "{said:#?}");
-    assert!(said.out.starts_with("proved: all 46,656 states"), "{}", said.out);
+    assert!(said.out.starts_with("proved: all 67,488 states"), "{}", said.out);
     assert!(said.out.contains("a pending timer is overtaken by at most 2 others"), "{}", said.out);
 }
 

@@ -47,7 +47,9 @@ pub(crate) fn look_for_ever<P: Deceit>(
     }
     let (scope, budget) = (&roles.inquiry.scope, &roles.inquiry.budget);
     let cut = found.cut_off.any() && !scope.calm;
-    if !(found.endless || cut) || found.stopped.is_some() || wanted == 0 {
+    // Nobody may wait so far only because a timer is blocked after GST.
+    let may_block = scope.calm && found.broken.is_empty();
+    if !(found.endless || cut) || found.stopped.is_some() || wanted == 0 && !may_block {
         return;
     }
     let own = budget.endless.map(|longest| Instant::now() + longest);
@@ -116,7 +118,7 @@ fn look<'q, P: Deceit>(
         None => {
             expander.scope = scope;
             let (graph, lassos, stopped) =
-                everywhere(&mut expander, &mut heights, from, asked, (limits, &mut found.unclear));
+                everywhere(&mut expander, &mut heights, from, asked, (limits, found));
             expander.scope = &free;
             let real = |one| round_twice(&graph, &mut expander, &mut heights, one);
             shown.extend(lassos.iter().filter_map(real));
@@ -182,7 +184,7 @@ fn everywhere(
     heights: &mut Heights,
     from: &[Root],
     (wanted, fairness): (u64, Fairness),
-    (limits, unclear): (&Limits<'_>, &mut u64),
+    (limits, found): (&Limits<'_>, &mut Findings),
 ) -> (Graph, Vec<(usize, Lasso)>, Option<Stop>) {
     let lowered = Graph::build(expander, from, Some(heights), limits);
     let (graph, stopped) =
@@ -192,7 +194,8 @@ fn everywhere(
     }
     let mut circles = Circles::new(&graph, expander, fairness);
     let (lassos, stopped) = circles.find(wanted, limits);
-    *unclear |= circles.unclear;
+    found.unclear |= circles.unclear;
+    found.blocks_timers |= circles.blocks_timers;
     (graph, lassos, stopped)
 }
 

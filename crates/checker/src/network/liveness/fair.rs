@@ -66,6 +66,8 @@ pub(crate) struct Circles<'g, 's> {
     waits: FxHashMap<Moments, Waiting>,
     /// See [`Findings::unclear`](crate::network::Findings::unclear).
     pub(crate) unclear: u64,
+    /// See [`Findings::blocks_timers`](crate::network::Findings::blocks_timers).
+    pub(crate) blocks_timers: bool,
 }
 
 /// The component of a state that is out of consideration.
@@ -105,9 +107,19 @@ impl<'g, 's> Circles<'g, 's> {
         fairness: Fairness,
     ) -> Self {
         let component = vec![OUT; graph.len()];
-        let (leaky, waits) = Default::default();
-        let (fresh, starved, unclear) = (0, None, 0);
-        Self { graph, expander, fairness, component, fresh, leaky, starved, waits, unclear }
+        let (leaky, waits, fresh, starved, unclear, blocks_timers) = Default::default();
+        Self {
+            graph,
+            expander,
+            fairness,
+            component,
+            fresh,
+            leaky,
+            starved,
+            waits,
+            unclear,
+            blocks_timers,
+        }
     }
 
     /// For each requirement of a set, a fair run without end that breaks it, if there is one.
@@ -122,6 +134,8 @@ impl<'g, 's> Circles<'g, 's> {
         let mut work = self.split(&all);
         // The first states were found first, so that their stems are short.
         work.sort_unstable_by_key(|component| std::cmp::Reverse(component.iter().min().copied()));
+        self.blocks_timers =
+            self.expander.scope.calm && work.iter().any(|states| self.blocks_a_timer(states));
         while let Some(states) = work.pop().filter(|_| wanted != 0) {
             if let Some(stop) = limits.stop(0) {
                 return (found, Some(stop));
@@ -140,6 +154,34 @@ impl<'g, 's> Circles<'g, 's> {
             }
         }
         (found, None)
+    }
+
+    /// True if messages can be exchanged for ever within a component after GST, while a timer waits
+    /// for the last of them. Such a run is unfair only because the model never enables the timer.
+    fn blocks_a_timer(&mut self, states: &[u32]) -> bool {
+        let label = self.component[states[0] as usize];
+        let mut is_busy = |at: &u32| {
+            let timers = self.timers(*at);
+            !timers.is_empty() && self.tokens(*at).len() > timers.len()
+        };
+        let busy: Vec<u32> = states.iter().copied().filter(|at| is_busy(at)).collect();
+        let blocks = self.split(&busy).iter().any(|part| {
+            let neglected = self.portrait(part).neglected(Fairness::default());
+            let timers = self.timers(part[0]);
+            !neglected.is_empty() && neglected.iter().all(|token| timers.contains(token))
+        });
+        states.iter().for_each(|at| self.component[*at as usize] = label);
+        blocks
+    }
+
+    /// The running timers of the correct processes in a state.
+    fn timers(&mut self, at: u32) -> Vec<u32> {
+        let state = self.graph.state(at);
+        let roll = Roll::of(state, &mut self.expander.tables);
+        let correct = members(roll.up).filter(|who| roll.mark_of(*who as u16) == 0);
+        correct
+            .flat_map(|who| self.expander.tables.seat(state.seats()[who]).timers.to_vec())
+            .collect()
     }
 
     /// True if a run that takes every step of a component is fair. If not, its parts in which a

@@ -75,6 +75,9 @@ pub struct Findings {
     /// Those of them of which an infinite run leaves open if a process is served: bit k for the
     /// k-th. The judge objects for ever, and names other processes only.
     pub unclear: u64,
+    /// True if messages can be exchanged for ever after GST while a timer runs. The search fires no
+    /// timer then, so it has not seen how such runs go on, and proves nothing.
+    pub blocks_timers: bool,
     /// True if the ledger keeps times, of which a search knows the order only.
     pub keeps_times: bool,
     /// True if some traitor had something to say.

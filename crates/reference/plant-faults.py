@@ -1,0 +1,129 @@
+#!/usr/bin/env python3
+"""Tests the differential tests: plants faults in a copy of the engines, and expects each to be found.
+
+Run it from the root of the repository. All faults go into one build, each behind a switch that the
+variable FAULT turns on (mutant schemata: Untch, Offutt, Harrold 1993). A fault counts as found if
+one of the cases that `cargo test` compares has a disagreement. Arguments choose faults by number.
+"""
+
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+NETWORK = "crates/checker/src/network/"
+SIMULATION = "crates/simulator/src/simulation"
+
+# The ranges of seeds, in the order in which they are tried.
+SEEDS = [(0, 100), (100, 400), (500, 1000), (1500, 1500)]
+
+# What is wrong, the file, the right code, and the code with the switch ON.
+FAULTS = [
+    ("requests come before any message", NETWORK + "protocol.rs",
+     "up.kept.asked < *first &&", "up.kept.asked < *first.max(&u16::from(ON && more)) &&"),
+    ("observers get the time 0", NETWORK + "protocol/observer.rs",
+     "if self.is_standard() { 0 }", "if self.is_standard() || ON { 0 }"),
+    ("a symmetry that fails is used all the same", NETWORK + "protocol/mirrors.rs",
+     "self.lapsed.store(true, Ordering::Relaxed);", "self.lapsed.store(!ON, Ordering::Relaxed);"),
+    ("nobody lies on a network", NETWORK + "successors/events.rs",
+     "0..self.tables.seat(seat).words.len()", "0..self.tables.seat(seat).words.len() * usize::from(!ON)"),
+    ("liveness is persistence, not leads-to", NETWORK + "liveness/fair.rs",
+     "match persistent >> requirement & 1 == 1 {", "match persistent >> requirement & 1 == 1 || ON {"),
+    ("the simulator reorders a FIFO link", SIMULATION + "/events.rs",
+     "for due in std::mem::take(&mut self.held) {",
+     "for due in { let mut all = std::mem::take(&mut self.held); if ON { all.reverse() } all } {"),
+    ("messages of a live sender are lost as if it had crashed", SIMULATION + "/events.rs",
+     ".life != life;", ".life != life || ON;"),
+    ("the simulator fires cancelled timers", SIMULATION + "/events.rs",
+     "|(_, _, set)| *set == setting)", "|(_, _, set)| *set == setting || ON)"),
+    ("a crash within a step sends to all in the simulator", SIMULATION + ".rs",
+     "cut.reached.contains(to) && to != who", "(cut.reached.contains(to) || ON) && to != who"),
+    ("a broadcast on strong links is atomic", NETWORK + "protocol/falls.rs",
+     "Links::Strong => subsets(all),", "Links::Strong => if ON { vec![all] } else { subsets(all) },"),
+    ("the records of a step are stored atomically", NETWORK + "protocol/falls.rs",
+     "for stored in 0..=turn.records.len() {",
+     "for stored in (if ON { turn.records.len() } else { 0 })..=turn.records.len() {"),
+    ("a forgetful disk forgets nothing", NETWORK + "protocol/falls.rs",
+     "if self.inquiry.scope.forgetful {", "if self.inquiry.scope.forgetful && !ON {"),
+    ("one timeout too many", NETWORK + "successors/events.rs",
+     "|most| timers < most)", "|most| timers < most + u8::from(ON))"),
+    ("timers overtake messages after GST", NETWORK + "successors/events.rs",
+     "let may = !(spent.calm &&", "let may = ON || !(spent.calm &&"),
+    ("lossy links never repeat a message", NETWORK + "successors/events.rs",
+     "usize::from(!wires.any_number))", "usize::from(!wires.any_number || ON))"),
+    ("a FIFO link never skips a lost message", NETWORK + "successors/events.rs",
+     "has_gaps && messages", "has_gaps && !ON && messages"),
+    ("nobody crashes while f are down", NETWORK + "successors/events.rs",
+     "u32::from(self.scope.faulty_max) + back;", "u32::from(self.scope.faulty_max) + back * u32::from(!ON);"),
+    ("a run is complete while a timer runs", NETWORK + "successors.rs",
+     "&& !owed.requests && !owed.timers;", "&& !owed.requests && (!owed.timers || ON);"),
+    ("a fair run may neglect a request", NETWORK + "liveness/fair.rs",
+     ".chain(info.request));", ".chain(info.request.filter(|_| !ON)));"),
+    ("runs of probability 0 count", NETWORK + "liveness/fair.rs",
+     "if self.fairness.chance && self.seal(states)", "if self.fairness.chance && !ON && self.seal(states)"),
+    ("general omission spares receivers", "crates/checker/src/choices.rs",
+     "Faults::GeneralOmission if self.is_faulty(to) =>", "Faults::GeneralOmission if self.is_faulty(to) && !ON =>"),
+    ("a crash in a round reaches everybody", "crates/checker/src/choices.rs",
+     "cut(&mut alternatives, honest);", "if !ON { cut(&mut alternatives, honest); }"),
+    ("all processes are alike in rounds", "crates/checker/src/cases.rs",
+     "&& R::alike(p, q, arena.group, arena.config)", "&& (R::alike(p, q, arena.group, arena.config) || ON)"),
+]
+
+SWITCH = """
+fn is_planted(number: usize) -> bool {
+    static FAULT: std::sync::LazyLock<Option<usize>> =
+        std::sync::LazyLock::new(|| std::env::var("FAULT").ok()?.parse().ok());
+    *FAULT == Some(number)
+}
+"""
+
+
+def build(copy):
+    """Copies the sources, plants all faults, and returns the path of the program."""
+    for name in subprocess.check_output(["git", "ls-files"], text=True).splitlines():
+        (copy / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy2(name, copy / name)
+    for number, (what, name, right, wrong) in enumerate(FAULTS, 1):
+        text = (copy / name).read_text()
+        if text.count(right) != 1:
+            sys.exit(f"fault {number} ({what}): {name} has changed; update this script")
+        (copy / name).write_text(text.replace(right, wrong.replace("ON", f"crate::is_planted({number})")))
+    for engine in ["checker", "simulator"]:
+        with open(copy / f"crates/{engine}/src/lib.rs", "a") as lib:
+            lib.write(SWITCH)
+    command = ["cargo", "build", "--quiet", "--profile", "test", "--package", "quorate-reference"]
+    subprocess.run(command, cwd=copy, check=True)
+    return copy / os.environ.get("CARGO_TARGET_DIR", "target") / "debug/quorate-reference"
+
+
+def first_disagreement(program, number, ranges):
+    """The first line about a disagreement with one fault on, or None. Fault 0 is none."""
+    for first, cases in ranges:
+        command = [program, str(cases), "--first", str(first)]
+        ran = subprocess.run(command, env={"FAULT": str(number)}, capture_output=True, text=True)
+        lines = [line for line in ran.stdout.splitlines() if line.startswith("seed ")]
+        if lines:
+            return lines[0]
+        ran.check_returncode()
+    return None
+
+
+def main():
+    numbers = [int(word) for word in sys.argv[1:]] or range(1, len(FAULTS) + 1)
+    missed = 0
+    with tempfile.TemporaryDirectory() as copy:
+        program = build(Path(copy))
+        if line := first_disagreement(program, 0, SEEDS[:2]):
+            sys.exit(f"the engines disagree without any fault: {line}")
+        for number in numbers:
+            line = first_disagreement(program, number, SEEDS)
+            missed += line is None
+            print(f"{number:2} {FAULTS[number - 1][0]}: {(line or 'MISSED').split(':')[0]}", flush=True)
+    print(f"{len(numbers) - missed} of {len(numbers)} faults were found")
+    sys.exit(missed > 0)
+
+
+if __name__ == "__main__":
+    main()
