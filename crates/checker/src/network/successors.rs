@@ -329,9 +329,13 @@ impl<'s> Expander<'s> {
     }
 
     /// The print under which a state is remembered.
+    ///
+    /// Requests that begin together come in the order of processes. No names can be exchanged until
+    /// all have come.
     pub(crate) fn orbit(&mut self, state: State<'_>, print: Fingerprint) -> Fingerprint {
         match &mut self.orbits {
             None => print,
+            Some(_) if Roll::of(state, &mut self.tables).first != 0 => print,
             Some(orbits) => orbits.print(state, print, self.scope.fifo, &mut self.tables),
         }
     }

@@ -234,6 +234,16 @@ fn a_silent_delivery_is_not_put_off_beyond_gst() {
     check(Service, question, &[start, rest].concat());
 }
 
+/// Each process decides its input. The first two disagree if the inputs are 0, 1, 0. Symmetry took
+/// these for 0, 0, 1, although the requests come in the order of processes.
+#[test]
+fn requests_that_begin_together_are_not_symmetric() {
+    let requests = vec![vec![vec![Value(0)], vec![Value(1)]]; 3];
+    let (group, begins_together) = (Group { n: 3, f: 0 }, true);
+    let question = Question { group, requests, begins_together, ..question(Adversary::None) };
+    check(Consensus, question, &[on(Input, &[], &[Adopt, Say])]);
+}
+
 /// About one plan in 20,000 had a fault at time 0, before requests that come first in the model.
 #[test]
 fn no_drawn_fault_comes_before_requests_that_begin_together() {
