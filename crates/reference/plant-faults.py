@@ -84,7 +84,7 @@ def build(copy):
     """Copies the sources, plants all faults, and returns the path of the program."""
     for name in subprocess.check_output(["git", "ls-files"], text=True).splitlines():
         (copy / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy2(name, copy / name)
+        shutil.copy2(name, copy / name, follow_symlinks=False)
     for number, (what, name, right, wrong) in enumerate(FAULTS, 1):
         text = (copy / name).read_text()
         if text.count(right) != 1:
