@@ -17,7 +17,10 @@ NETWORK = "crates/checker/src/network/"
 SIMULATION = "crates/simulator/src/simulation"
 
 # The ranges of seeds, in the order in which they are tried.
-SEEDS = [(0, 100), (100, 400), (500, 1000), (1500, 1500)]
+SEEDS = [(0, 10), (10, 90), (100, 400), (500, 1000), (1500, 1500)]
+
+# The most time for one range. It takes seconds unless a fault makes a search infinite.
+SECONDS = 300
 
 # What is wrong, the file, the right code, and the code with the switch ON.
 FAULTS = [
@@ -102,7 +105,11 @@ def first_disagreement(program, number, ranges):
     """The first line about a disagreement with one fault on, or None. Fault 0 is none."""
     for first, cases in ranges:
         command = [program, str(cases), "--first", str(first)]
-        ran = subprocess.run(command, env={"FAULT": str(number)}, capture_output=True, text=True)
+        environment = {"FAULT": str(number)}
+        try:
+            ran = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=SECONDS)
+        except subprocess.TimeoutExpired:
+            return f"no end after {SECONDS} s"
         lines = [line for line in ran.stdout.splitlines() if line.startswith("seed ")]
         if lines:
             return lines[0]
@@ -115,7 +122,7 @@ def main():
     missed = 0
     with tempfile.TemporaryDirectory() as copy:
         program = build(Path(copy))
-        if line := first_disagreement(program, 0, SEEDS[:2]):
+        if line := first_disagreement(program, 0, SEEDS[:3]):
             sys.exit(f"the engines disagree without any fault: {line}")
         for number in numbers:
             line = first_disagreement(program, number, SEEDS)

@@ -125,6 +125,7 @@ fn beginnings_that_are_the_same_but_for_names_are_one() {
     assert_eq!(broadcast(&[&[]]), (241, 66));
     assert_eq!(broadcast(&[&[0]]), (301, 38));
     assert_eq!(broadcast(&[&[1]]), (74, 42));
-    assert_eq!(broadcast(&[&[1], &[2], &[3]]), (3 * 74, 42));
-    assert_eq!(broadcast(&[&[], &[3], &[1], &[2]]), (241 + 3 * 74, 66 + 42));
+    // The three first states stay apart: no names are exchanged before the sender's request.
+    assert_eq!(broadcast(&[&[1], &[2], &[3]]), (3 * 74, 42 + 2));
+    assert_eq!(broadcast(&[&[], &[3], &[1], &[2]]), (241 + 3 * 74, 66 + 42 + 2));
 }
