@@ -17,10 +17,7 @@ NETWORK = "crates/checker/src/network/"
 SIMULATION = "crates/simulator/src/simulation"
 
 # The ranges of seeds, in the order in which they are tried.
-SEEDS = [(0, 10), (10, 90), (100, 400), (500, 1000), (1500, 1500)]
-
-# The most time for one range. It takes seconds unless a fault makes a search infinite.
-SECONDS = 300
+SEEDS = [(0, 10), (10, 20), (30, 30), (60, 40)] + [(first, 100) for first in range(100, 3000, 100)]
 
 # What is wrong, the file, the right code, and the code with the switch ON.
 FAULTS = [
@@ -72,6 +69,8 @@ FAULTS = [
      "cut(&mut alternatives, honest);", "if !ON { cut(&mut alternatives, honest); }"),
     ("all processes are alike in rounds", "crates/checker/src/cases.rs",
      "&& R::alike(p, q, arena.group, arena.config)", "&& (R::alike(p, q, arena.group, arena.config) || ON)"),
+    ("every u32 is taken for a round", NETWORK + "liveness/rounds.rs",
+     "is_declared: tables.source().is_round_invariant(),", "is_declared: tables.source().is_round_invariant() || ON,"),
 ]
 
 SWITCH = """
@@ -106,10 +105,7 @@ def first_disagreement(program, number, ranges):
     for first, cases in ranges:
         command = [program, str(cases), "--first", str(first)]
         environment = {"FAULT": str(number)}
-        try:
-            ran = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=SECONDS)
-        except subprocess.TimeoutExpired:
-            return f"no end after {SECONDS} s"
+        ran = subprocess.run(command, env=environment, capture_output=True, text=True)
         lines = [line for line in ran.stdout.splitlines() if line.startswith("seed ")]
         if lines:
             return lines[0]
@@ -122,7 +118,7 @@ def main():
     missed = 0
     with tempfile.TemporaryDirectory() as copy:
         program = build(Path(copy))
-        if line := first_disagreement(program, 0, SEEDS[:3]):
+        if line := first_disagreement(program, 0, SEEDS):
             sys.exit(f"the engines disagree without any fault: {line}")
         for number in numbers:
             line = first_disagreement(program, number, SEEDS)

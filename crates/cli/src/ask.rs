@@ -170,6 +170,7 @@ pub(crate) fn check(catalogue: &Catalogue, args: &CheckArgs) -> Result<Asked, Fa
         Some(_) => {
             let given = Given {
                 bounds: &args.bounds,
+                started: std::time::Instant::now(),
                 threads: engine::rounds::threads(args.threads),
                 memory_bytes: read_bytes(&args.memory)?,
                 kept: &args.kept,

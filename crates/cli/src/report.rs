@@ -162,6 +162,8 @@ pub(crate) struct Report {
     pub(crate) scope: String,
     /// What else limits a verdict on many runs that has no violation, for the first line.
     pub(crate) premises: Vec<String>,
+    /// Those of the premises that are named with a violation too.
+    pub(crate) circumstances: Vec<String>,
     /// The number of seeded runs that were made beside a search.
     pub(crate) sampled: u64,
     pub(crate) notes: Vec<String>,
@@ -213,6 +215,7 @@ impl Report {
             bounds: Vec::new(),
             scope: String::new(),
             premises: if command == "run" { Vec::new() } else { experiment.premises() },
+            circumstances: experiment.circumstances(),
             sampled: 0,
             notes: Vec::new(),
             turning: None,

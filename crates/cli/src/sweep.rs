@@ -174,7 +174,7 @@ impl NetworkRunner<'_> {
         let mut breach = |plan: &Plan| {
             let judged = runner.run(plan, left);
             left = left.saturating_sub(judged.outcome.events + 1);
-            judged.breaches.iter().any(|(place, _)| *place == requirement)
+            judged.violates(requirement)
         };
         let breaks = |seed: &u64| {
             let plan = runner.plan(*seed);
@@ -193,7 +193,7 @@ impl NetworkRunner<'_> {
             (rank(self.experiment, demand.name, demand.promised).max(1), *seed, *place)
         })?;
         let runner = self.place.runner();
-        let judged = runner.run(&runner.plan(seed), EVENTS_MAX);
+        let judged = runner.run_to_violation(&runner.plan(seed), requirement);
         let (_, breach) = judged.breaches.into_iter().find(|(place, _)| *place == requirement)?;
         Some(Failing { seed, requirement, breach })
     }
@@ -359,6 +359,7 @@ impl NetworkRunner<'_> {
         report.primary = Some(requirement);
         report.requirements[requirement] = Judgment { remark, ..shown };
         report.showing = Some("The simplest run found that breaks it:".into());
+        report.notes.extend(self.given_up(plan, &recorded.judged));
         let events = recorded.events.take();
         report.trace = events.map(|events| self.trace(plan, &recorded, events, line));
         if report.trace.is_none() {

@@ -104,8 +104,9 @@ pub struct End {
     pub calm_from: u64,
     /// The end of the run: the last round, or a time in ticks.
     pub over_at: u64,
-    /// The number of messages between correct processes were lost on their way.
-    pub lost: u64,
+    /// Whether a message between two correct processes was lost. It is `None` unless the problem
+    /// declares [`Problem::COUNTS_LOSSES`]. A search knows of a loss only once the run is complete.
+    pub lost: Option<bool>,
 }
 
 impl End {

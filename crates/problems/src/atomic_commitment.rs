@@ -158,7 +158,7 @@ fn commits_with_all(ledger: &CommitmentLedger, end: &End) -> Result<(), Breach> 
 
 fn aborts_with_reason(ledger: &CommitmentLedger, end: &End) -> Result<(), Breach> {
     let failed = ledger.crashed || !end.faulty.is_empty();
-    let excused = end.lost > 0 || failed || against(ledger, end).is_some();
+    let excused = end.lost == Some(true) || failed || against(ledger, end).is_some();
     let abort = AtomicCommitment::ABORT;
     match decided(ledger, end, abort).filter(|_| !excused) {
         None => Ok(()),

@@ -67,7 +67,7 @@ const REQUIREMENTS: &[Requirement<CoordinatedAttack>] = &[
         text: "if all generals are ready to attack and no message is lost, none retreats",
         source: "Lynch 1996, 5.1, validity 2",
         class: Class::Validity,
-        judge: Judge::Plain(|ledger, end| match end.lost == 0 && end.faulty.is_empty() {
+        judge: Judge::Plain(|ledger, end| match end.lost != Some(true) && end.faulty.is_empty() {
             true => decided_only(ledger, end, ATTACK),
             false => Ok(()),
         }),

@@ -35,7 +35,7 @@ pub use plan::swarm::{Said, Swarm};
 pub use plan::{Asked, Letter, Omitting, Plan, Twin};
 pub use record::{RECORDED_MAX, Recorder};
 pub use run::{Judged, Runner, fates, fingerprinted, offered, run};
-pub use simulation::EVENTS_MAX;
+pub use simulation::{EVENTS_MAX, NEVER};
 pub use sizes::{Sizes, sizes};
 pub use spread::Spread;
 pub use sweep::{Failure, Progress, Sweep, Swept, Tally};

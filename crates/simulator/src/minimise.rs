@@ -60,15 +60,14 @@ impl<'a> Minimiser<'a> {
 
     /// True if a plan's run breaks the requirement.
     fn breaks(&mut self, plan: &Plan) -> bool {
-        let judged = self.made(plan);
-        judged.breaches.iter().any(|(place, _)| *place == self.requirement) && (self.admits)(plan)
+        let judged = self.runner.run(plan, self.longest);
+        self.count(&judged);
+        judged.violates(self.requirement) && (self.admits)(plan)
     }
 
-    fn made(&mut self, plan: &Plan) -> Judged {
-        let judged = self.runner.run(plan, self.longest);
+    fn count(&mut self, judged: &Judged) {
         self.tried += 1;
         self.events += judged.outcome.events + 1;
-        judged
     }
 
     fn spent(&self) -> bool {
@@ -78,9 +77,15 @@ impl<'a> Minimiser<'a> {
     /// The simplest plan found whose run breaks the requirement.
     pub fn minimise(&mut self, plan: &Plan) -> Plan {
         let mut best = plan.clone();
-        let events = self.made(plan).outcome.events;
+        let first = self.runner.run_to_violation(plan, self.requirement);
+        self.count(&first);
+        let events = first.outcome.events;
         self.failing_max = plan.failing().len().max(plan.conditions.faulty_max.into());
         self.longest = events.saturating_mul(LONGER.0).saturating_add(LONGER.1);
+        if first.outcome.cut {
+            // Otherwise every candidate would go on to the limit.
+            self.end_early(&mut best, first.outcome.end.over_at);
+        }
         loop {
             let size = weight(&best);
             self.plain_traitors(&mut best);
@@ -97,7 +102,7 @@ impl<'a> Minimiser<'a> {
             self.drop_lots(&mut best);
             self.plain_times(&mut best);
             if self.spent() || weight(&best) >= size {
-                self.end_early(&mut best);
+                self.end_early(&mut best, u64::MAX);
                 return best;
             }
         }
@@ -138,12 +143,12 @@ impl<'a> Minimiser<'a> {
     }
 
     /// Ends the run at the moment of the violation. What is owed can be broken by an end alone, so
-    /// that such a run keeps its end.
-    fn end_early(&mut self, best: &mut Plan) {
+    /// that such a run keeps its end. The violation is known to come by the time `latest`.
+    fn end_early(&mut self, best: &mut Plan, latest: u64) {
         if self.class.is_liveness() {
             return;
         }
-        let (mut too_early, mut end) = (0, best.over_at);
+        let (mut too_early, mut end) = (0, best.over_at.min(latest));
         while too_early + 1 < end {
             let middle = too_early + (end - too_early) / 2;
             let candidate = Plan { over_at: middle, ..best.clone() };
@@ -394,6 +399,44 @@ mod tests {
         fn fates(&self, _: &Plan) -> BTreeMap<Letter, Fate> {
             BTreeMap::new()
         }
+    }
+
+    /// Runs with one event in each tick that never end, and violate safety at tick 100.
+    struct Endless;
+
+    impl Runner for Endless {
+        fn plan(&self, seed: u64) -> Plan {
+            Plan { over_at: u64::MAX / 2, ..BothCrash { faulty_max: 2 }.plan(seed) }
+        }
+
+        fn tested(&self, _: &Plan, asked: u64) -> u64 {
+            asked
+        }
+
+        fn run(&self, plan: &Plan, events_max: u64) -> Judged {
+            let (events, cut) = (plan.over_at.min(events_max), plan.over_at > events_max);
+            let breach = || (0, Breach { witnesses: Vec::new(), text: "tick 100".into() });
+            let breaches = (events >= 100).then(breach).into_iter().collect();
+            let mut outcome = Outcome::new(GROUP);
+            (outcome.events, outcome.cut, outcome.end.over_at) = (events, cut, events);
+            Judged { outcome, breaches, open: Vec::new() }
+        }
+
+        fn fingerprinted(&self, plan: &Plan) -> Judged {
+            self.run(plan, u64::MAX)
+        }
+
+        fn fates(&self, _: &Plan) -> BTreeMap<Letter, Fate> {
+            BTreeMap::new()
+        }
+    }
+
+    #[test]
+    fn a_run_that_never_ends_is_cut_at_its_violation_first() {
+        let mut minimiser = Minimiser::new(&Endless, (0, Class::Safety), 2_000_000);
+        let plan = minimiser.minimise(&Endless.plan(0));
+        assert_eq!((plan.over_at, plan.fault_events.len()), (100, 0));
+        assert!(minimiser.events < 100_000, "{} events", minimiser.events);
     }
 
     #[test]

@@ -91,8 +91,10 @@ impl Monitor {
             let began = if matches!(suffix, Suffix::Loop(_)) { *served } else { wait.first };
             began <= from && wait.latest >= from
         };
-        let waits = self.waits.iter().zip(&self.served);
-        let mut waits = waits.filter_map(|(wait, served)| Some((wait.as_ref()?, *served)));
-        waits.find(starves).map(|(wait, _)| wait.breach.clone())
+        let starving = |p: usize| Some((self.waits[p].as_ref()?, self.served[p])).filter(starves);
+        let mut breach = (0..self.waits.len()).find_map(starving)?.0.breach.clone();
+        // Others may wait at the same moment, and be served later.
+        breach.witnesses.retain(|p| p.index() < self.waits.len() && starving(p.index()).is_some());
+        Some(breach)
     }
 }

@@ -61,7 +61,7 @@ impl Outcome {
                 deadline: u64::MAX,
                 calm_from: 0,
                 over_at: 0,
-                lost: 0,
+                lost: Some(false),
             },
             quiet: false,
             cut: false,

@@ -11,11 +11,14 @@ use crate::outcome::{Moments, Outcome, Ran};
 use crate::plan::link_model::Fate;
 use crate::plan::{Letter, Plan};
 use crate::record::Recorder;
-use crate::simulation::Simulation;
+use crate::simulation::{EVENTS_MAX, Simulation};
 use crate::words::Offered;
 
 /// The number of events of a run that are looked at to see what it tests.
 const TESTED_EVENTS: u64 = 100_000;
+
+/// The number of events after which [`Runner::run_to_violation`] first looks for the violation.
+const FIRST_EVENTS: u64 = 1 << 14;
 
 /// Makes one run.
 pub fn run<P: Deceit>(arena: Arena<'_, P>, plan: &Plan, recorder: Option<Recorder>) -> Ran<P> {
@@ -89,6 +92,13 @@ pub struct Judged {
     pub open: Vec<(usize, Breach)>,
 }
 
+impl Judged {
+    /// True if the run violates the requirement at this place.
+    pub fn violates(&self, requirement: usize) -> bool {
+        self.breaches.iter().any(|(place, _)| *place == requirement)
+    }
+}
+
 /// Whatever makes runs of one protocol in one group and judges them by the same requirements: all
 /// that sweeps and minimisers need to know of a protocol.
 pub trait Runner: Sync {
@@ -102,6 +112,20 @@ pub trait Runner: Sync {
     fn run_until(&self, plan: &Plan, events_max: u64, until: Option<Instant>) -> Judged {
         let _ = until;
         self.run(plan, events_max)
+    }
+
+    /// Makes a run, but not much more of it than it takes to violate the requirement at this place.
+    ///
+    /// A run that never ends can violate safety in its first steps, and then go on for millions.
+    fn run_to_violation(&self, plan: &Plan, requirement: usize) -> Judged {
+        let mut events_max = FIRST_EVENTS;
+        loop {
+            let judged = self.run(plan, events_max);
+            if judged.violates(requirement) || !judged.outcome.cut || events_max == EVENTS_MAX {
+                return judged;
+            }
+            events_max = EVENTS_MAX.min(8 * events_max);
+        }
     }
 
     /// Makes a run with its fingerprint.

@@ -38,6 +38,9 @@ use crate::words::Offered;
 /// The number of events that a run has at most where nothing else is said.
 pub const EVENTS_MAX: u64 = 20_000_000;
 
+/// A delay, in ticks, that stands for "never": no run is prolonged for what is due so late.
+pub const NEVER: u64 = 1 << 40;
+
 /// The number of events between two looks at the clock and at the size of the queue.
 const LOOK: u64 = 1 << 10;
 
@@ -69,6 +72,8 @@ pub(crate) struct Node<P: Protocol> {
     pub(crate) host: Host<P>,
     /// Running timers, with the time and the number of their setting.
     pub(crate) timers: Vec<(P::Timer, u64, u64)>,
+    /// The receivers of its messages that were lost.
+    pub(crate) lost_to: ProcessSet,
     /// Counts crashes.
     pub(crate) life: u32,
     /// What waits for a process that is paused, until when.
@@ -102,6 +107,8 @@ pub(crate) struct Simulation<'a, P: Deceit> {
     pub(crate) settings: u64,
     pub(crate) upsets_left: usize,
     pub(crate) complete_at: Option<u64>,
+    /// See [`observer::may_end_early`].
+    may_end_early: bool,
     /// What traitors were sent, kept for signed protocols only.
     pub(crate) seen: Vec<P::Message>,
     /// What waits for a pause to end, or on reliable links for a cut to heal; the oldest first.
@@ -152,6 +159,7 @@ impl<'a, P: Deceit> Simulation<'a, P> {
         let node = |_| Node {
             host: Host::new(arena.config, keeps),
             timers: Vec::new(),
+            lost_to: ProcessSet::new(),
             life: 0,
             paused_until: 0,
             drift_ppm: 0,
@@ -185,6 +193,7 @@ impl<'a, P: Deceit> Simulation<'a, P> {
             settings: 0,
             upsets_left: plan.fault_events.len(),
             complete_at: None,
+            may_end_early: observer::may_end_early(&arena, plan),
             seen: Vec::new(),
             held: Vec::new(),
             own: VecDeque::new(),
@@ -221,10 +230,15 @@ impl<'a, P: Deceit> Simulation<'a, P> {
         let is_whole = plan.over_at >= plan.owed_by(self.arena.calm_ticks);
         let events_min = if is_whole { plan.events_min } else { 0 };
         let (mut quiet, mut cut, mut next_look) = (true, false, 0);
+        // The present time, and the number of events before it.
+        let mut instant = (0, 0);
         while let Some((at, slot)) = self.queue.next() {
-            let is_over = at > plan.over_at && self.outcome.events >= events_min;
+            let is_over = at > plan.over_at && (self.outcome.events >= events_min || at >= NEVER);
             if self.outcome.events >= next_look {
-                cut = self.meets_limit();
+                if at != instant.0 {
+                    instant = (at, self.outcome.events);
+                }
+                cut = self.meets_limit(self.outcome.events - instant.1);
                 let step = if self.arena.bounds.is_some() { 0 } else { LOOK };
                 next_look = self.arena.events_max.min(self.outcome.events + step);
             }
@@ -250,13 +264,15 @@ impl<'a, P: Deceit> Simulation<'a, P> {
     }
 
     /// True if the run must be cut off: by its events, the time, the memory, or its bounds.
+    /// `at_once` events have happened without time passing: a timer of 0 ticks can do that for ever.
     #[cold]
-    fn meets_limit(&self) -> bool {
+    fn meets_limit(&self, at_once: u64) -> bool {
         // An all-to-all exchange for each sender has n^3 messages in flight.
         let pending_max = (2 * self.nodes.len().saturating_pow(3)).clamp(1 << 18, 1 << 23);
         let looks = self.outcome.events >= LOOK;
         self.outcome.events >= self.arena.events_max
             || self.queue.len() + self.held.len() > pending_max
+            || at_once > pending_max as u64
             || self.exceeds_bounds()
             || self.arena.until.is_some_and(|until| looks && Instant::now() >= until)
     }

@@ -323,7 +323,7 @@ impl<P: Deceit> TraceChecker<'_, P> {
             deadline,
             calm_from: self.time.calm_from,
             over_at: self.time.over_at,
-            lost: self.outcome.lost,
+            lost: Some(self.outcome.lost > 0),
         };
         self.outcome.conclude(|who| !faulty.contains(who));
     }

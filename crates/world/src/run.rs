@@ -110,7 +110,7 @@ pub fn ending<R: Rounds>(
         deadline,
         calm_from: 0,
         over_at,
-        lost: 0,
+        lost: Some(false),
     }
 }
 

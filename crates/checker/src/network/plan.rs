@@ -4,13 +4,10 @@
 use std::collections::BTreeMap;
 
 use quorate_kernel::{Links, Process};
-use quorate_simulator::{Asked, Fate, Letter, Plan, Twin};
+use quorate_simulator::{Asked, Fate, Letter, NEVER, Plan, Twin};
 use quorate_world::{CutShort, FaultEvent, Manner, Word};
 
 use super::question::run::{Done, Move, STEP_TICKS, Shown, What};
-
-/// Longer than any run.
-const NEVER: u64 = 1 << 40;
 
 impl Shown {
     /// Writes the run into a plan that has its conditions and inputs: one step each millisecond.

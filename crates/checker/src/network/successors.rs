@@ -209,11 +209,17 @@ impl<'s> Expander<'s> {
         self.case(state, settled)
     }
 
-    fn case(&self, state: State<'_>, settled: bool) -> Case {
+    /// True if neither the sender of a message nor its receiver is faulty.
+    fn is_between_correct(&mut self, message: u32) -> bool {
+        let (roll, info) = (self.base.roll, self.tables.event(message & !WEAK));
+        [info.from, info.to].into_iter().all(|who| roll.is_up(who) && roll.mark_of(who) == 0)
+    }
+
+    fn case(&mut self, state: State<'_>, settled: bool) -> Case {
         let Roll { down, traitors, doomed, .. } = self.base.roll;
         // A message in flight is not lost yet. It is once the run is complete without it.
-        let is_left = || state.messages().iter().any(|event| event & WEAK != 0);
-        let lost = u32::from(state.spent().lost || settled && is_left());
+        let is_lost = |event: &u32| event & WEAK != 0 && self.is_between_correct(*event);
+        let lost = u32::from(state.spent().lost || settled && state.messages().iter().any(is_lost));
         Case { down: down | doomed, traitors, settled, lost }
     }
 

@@ -201,3 +201,42 @@ impl Catalogued for Minimum {
         Ok(setup.domain)
     }
 }
+
+// Decides its input if toss 16 of the common coin is heads, and 0 otherwise.
+small! { LateToss {} = "late-toss", Consensus, &["agreement"];
+    |this, cx|
+    input(value) {
+        let is_heads = cx.common_coin(16);
+        cx.output(if is_heads { value } else { Value(0) });
+    }
+    message(_, _) {}
+}
+
+// Decides 0, and 1 a second later.
+small! { Recants {} = "recants", Consensus, &["irrevocability"];
+    |this, cx|
+    input(_) {
+        cx.output(Value(0));
+        cx.set_timer((), 1_000_000);
+    }
+    message(_, _) {}
+    timer { cx.output(Value(1)); }
+}
+
+// Rejection sampling: draws one of four until it is not the last.
+small! { Redraws {} = "redraws", Consensus, &["agreement"];
+    |this, cx|
+    input(value) {
+        while cx.choose(4) == 3 {}
+        cx.output(value);
+    }
+    message(_, _) {}
+}
+
+// Sets a timer of no duration for ever.
+small! { Spins {} = "spins", Consensus, &["termination"];
+    |this, cx|
+    input(_) { cx.set_timer((), 0); }
+    message(_, _) {}
+    timer { cx.set_timer((), 0); }
+}

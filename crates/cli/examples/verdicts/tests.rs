@@ -177,3 +177,38 @@ fn engines_that_disagree_give_no_verdict() {
 fn no_assertion_passes_after_a_misspelt_option() {
     assert!(!ask::<Three>("check --valeus 3").is_violated());
 }
+
+#[test]
+fn nothing_is_proved_beyond_the_tosses_that_a_search_follows() {
+    says(ask::<LateToss>("check -n 2 --inputs 0,1 --require agreement"), "violated", &[]);
+    let holds = ask::<LateToss>("check -n 2 --inputs 0,0 --timers 0 --require agreement");
+    says(holds, "inconclusive", &["tosses 0 to 15"]);
+}
+
+#[test]
+fn a_run_goes_on_after_all_have_decided() {
+    for verb in ["run", "sweep --runs 20", "check"] {
+        says(ask::<Recants>(&format!("{verb} -n 2")), "violated: irrevocability", &[]);
+    }
+}
+
+#[test]
+fn a_handler_that_draws_again_and_again_leaves_the_search_inconclusive() {
+    says(ask::<Redraws>("check -n 1 --timers 0"), "inconclusive", &["more outcomes"]);
+}
+
+#[test]
+fn a_run_in_which_time_stands_still_is_cut_off() {
+    says(ask::<Spins>("run -n 1"), "inconclusive", &["cut off after 26"]);
+}
+
+#[test]
+fn a_problem_that_does_not_count_losses_is_told_of_none() {
+    let unknown = |_: &OneShot<Value, Value>, end: &End| match end.lost {
+        None => Ok(()),
+        Some(lost) => Err(Breach { witnesses: Vec::new(), text: format!("lost is {lost}") }),
+    };
+    let asked = protocol::<Trusts>().invariant("unknown", "losses are not counted", unknown);
+    says(asked.ask("check -n 3 -f 1 --faults crash --require unknown"), "proved", &[]);
+    says(asked.ask("sweep -n 3 --links lossy --runs 50 --require unknown"), "no-violation", &[]);
+}

@@ -67,7 +67,7 @@ pub(crate) fn scope_text(
         all.push("no duplicates".into());
     }
     if found.cut_off.tosses {
-        all.push("16 tosses of the coin".into());
+        all.push("tosses 0 to 15 of the coin".into());
     }
     if scope.copies > 0 {
         all.push("twins".into());

@@ -167,12 +167,17 @@ impl NetworkRunner<'_> {
                 }
                 None if is_swarm(order) => (Verdict::NoViolation, String::new()),
                 None if !covered => (Verdict::Inconclusive, String::new()),
+                None if found.cut_off.tosses => {
+                    let remark = "the search follows only tosses 0 to 15 of the common coin";
+                    (Verdict::Inconclusive, remark.into())
+                }
                 None if found.blocks_timers => {
                     let remark = "after GST, endless messages keep a timer from firing";
                     (Verdict::Inconclusive, remark.into())
                 }
                 None if found.unclear >> at & 1 == 1 => {
-                    let remark = "somebody always waits, and the judge may hide a starving process";
+                    let remark = "somebody always waits, and the judge may hide a starving process: \
+                                  let it name all who wait";
                     (Verdict::Inconclusive, remark.into())
                 }
                 None if found.owed >> at & 1 == 1 && ends_well(found) => {
@@ -356,7 +361,8 @@ impl NetworkRunner<'_> {
 
 /// The limits of a search that starts now.
 fn budget(experiment: &Experiment, given: &Given<'_>) -> Budget {
-    let end = Instant::now() + experiment.budget.unwrap_or(CHECK_BUDGET);
+    // All searches for one question share the time that the user gave.
+    let end = experiment.budget.map_or(Instant::now() + CHECK_BUDGET, |all| given.started + all);
     let endless = match experiment.budget {
         _ if given.is_narrow && experiment.is_own => Some(ENDLESS_NARROW),
         _ if given.is_narrow => Some(Duration::ZERO),

@@ -13,6 +13,8 @@ pub(crate) struct Given<'a> {
     pub(crate) is_narrow: bool,
     /// The number of states at which the search stops, since random runs can answer instead.
     pub(crate) states_max: Option<u64>,
+    /// When the question was asked. `--budget` counts from then.
+    pub(crate) started: std::time::Instant,
 }
 
 /// The command that asks the same again.

@@ -107,7 +107,7 @@ fn answer(
     if asked.card.search.ends {
         stage.refuse(given)?;
     }
-    let until = asked.budget.map(|budget| Instant::now() + budget);
+    let until = asked.budget.map(|budget| given.started + budget);
     // Where a random run breaks something at once, a search is made only for a shorter run.
     let broken = stage.first_violation(until);
     let is_broken = broken.is_some();

@@ -81,7 +81,9 @@ impl NetworkRunner<'_> {
         };
         let is_swarm = matches!(orders.order, Order::Swarm(_));
         let why = match self.timed.conditions.faults {
-            _ if found.stopped.is_some() || is_swarm => "the search had not come to it",
+            _ if found.stopped.is_some() || is_swarm || found.cut_off.tosses => {
+                "the search had not come to it"
+            }
             Faults::Byzantine if !plan.traitors.is_empty() => {
                 "its traitor sends what is not among the protocol's lies"
             }

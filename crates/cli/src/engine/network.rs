@@ -221,7 +221,7 @@ impl<'e> NetworkRunner<'e> {
         }
         report.processes = self.processes(plan, &recorded, events.as_deref());
         report.coverage = coverage_of(self.place.rules(), outcome.cited);
-        report.notes = self.notes(&recorded.judged);
+        report.notes = self.notes(plan, &recorded.judged);
         report.notes.extend(events.as_deref().and_then(leaderless));
         report.trace = events.map(|events| self.trace(plan, &recorded, events, reproduce));
         report.notes.extend(exposed(report.trace.as_ref()));
@@ -232,7 +232,7 @@ impl<'e> NetworkRunner<'e> {
     }
 
     /// What is worth saying of a run beside its verdict.
-    fn notes(&self, judged: &Came) -> Vec<String> {
+    fn notes(&self, plan: &Plan, judged: &Came) -> Vec<String> {
         let outcome = &judged.outcome;
         let mut notes = Vec::new();
         if outcome.broken > 0 {
@@ -246,6 +246,7 @@ impl<'e> NetworkRunner<'e> {
             let events = grouped(outcome.events.into());
             notes.push(format!("The run was cut off after {events} events: it may never end."));
         }
+        notes.extend(self.given_up(plan, judged));
         if !outcome.end.settled && !judged.open.is_empty() {
             notes.push(format!(
                 "The run stopped at {}. Promises that were still open then were not judged.",
@@ -253,6 +254,20 @@ impl<'e> NetworkRunner<'e> {
             ));
         }
         notes
+    }
+
+    /// The note on a user's protocol that violates liveness only if it never does what it had not
+    /// done when its run was given up.
+    pub(crate) fn given_up(&self, plan: &Plan, judged: &Came) -> Option<String> {
+        let is_live = |(place, _): &(usize, Breach)| self.demands[*place].class.is_liveness();
+        let is_guess = !judged.outcome.quiet && plan.circle.is_none() && self.experiment.is_own;
+        (is_guess && judged.breaches.iter().any(is_live)).then(|| {
+            format!(
+                "The run had not ended by {}, and is judged as if it never would. If the protocol \
+                 needs longer, raise Hosted::calm_ticks.",
+                ms_text(judged.outcome.end.over_at)
+            )
+        })
     }
 
     /// The faults of the model in a word; none if nobody may fail.

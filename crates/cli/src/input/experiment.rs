@@ -131,14 +131,23 @@ impl Experiment {
         done.map_err(panicked).and_then(|done| done).map_err(Failure::usage)
     }
 
+    /// What is assumed of links, unless they are reliable and keep no order.
+    fn links(&self) -> Vec<String> {
+        let Some(Timed { conditions, .. }) = &self.timed else { return Vec::new() };
+        let links = conditions.links;
+        let kind = (links != Links::Reliable).then(|| format!("{} links", links.word()));
+        conditions.fifo.then(|| "FIFO links".into()).into_iter().chain(kind).collect()
+    }
+
+    /// The premises that a violation may depend on: links, and the parameters that were set.
+    pub(crate) fn circumstances(&self) -> Vec<String> {
+        let set = self.settings.iter().map(|(key, word)| format!("{key}={word}"));
+        self.links().into_iter().chain(set).collect()
+    }
+
     /// The inputs, parameters and links that a verdict without a violation is limited to.
     pub(crate) fn premises(&self) -> Vec<String> {
-        let mut all = Vec::new();
-        if let Some(Timed { conditions, .. }) = &self.timed {
-            all.extend(conditions.fifo.then(|| "FIFO links".into()));
-            let links = conditions.links;
-            all.extend((links != Links::Reliable).then(|| format!("{} links", links.word())));
-        }
+        let mut all = self.links();
         let is_asked = self.timed.as_ref().is_some_and(|timed| !timed.asked.is_empty());
         match &self.inputs {
             Some(given) => {

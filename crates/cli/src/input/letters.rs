@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use quorate_kernel::{Group, Process};
 use quorate_protocols::Setup;
-use quorate_simulator::{Fate, Letter};
+use quorate_simulator::{Fate, Letter, NEVER};
 
-use super::reading::{NEVER, read_process, read_ticks, read_time_or_never, ticks_text};
+use super::reading::{read_process, read_ticks, read_time_or_never, ticks_text};
 use super::words::Words;
 use crate::failure::Failure;
 

@@ -6,6 +6,7 @@ use quorate_edge::{Catalogue, Entry};
 use quorate_kernel::{Domain, Faults, Group, Problem, Process, Value};
 use quorate_problems::{AtomicCommitment, CoordinatedAttack};
 use quorate_protocols::{Card, Piece};
+use quorate_simulator::NEVER;
 use quorate_world::{Manner, Names, Protection};
 
 use super::args::Expect;
@@ -441,9 +442,6 @@ pub(crate) fn read_shard(text: &str) -> Result<(u64, u64), Failure> {
 
 /// The longest time that a run may be asked to last: a day.
 const TICKS_MAX: u64 = 24 * 60 * 60 * 1_000_000;
-
-/// A time after which no run goes on.
-pub(crate) const NEVER: u64 = 1 << 40;
 
 /// Reads a time, or the word never.
 pub(crate) fn read_time_or_never(text: &str) -> Result<u64, Failure> {

@@ -31,10 +31,13 @@ impl Report {
                 faults => faults,
             },
         );
-        // A violation needs no premises, but the inputs that were named say which run it is.
+        // A violation names only what its run may depend on: links, and what the question has set.
         let is_limited =
             self.verdict != Verdict::Violated && matches!(self.command, "check" | "sweep");
-        let is_named = |one: &&String| !self.bounds.is_empty() && one.starts_with("inputs ");
+        let is_named = |one: &&String| {
+            self.circumstances.contains(one)
+                || !self.bounds.is_empty() && one.starts_with("inputs ")
+        };
         let premises = self.premises.iter().filter(|one| is_limited || is_named(one));
         let scope = [&self.scope].into_iter().filter(|scope| !scope.is_empty()).chain(premises);
         let model = match scope.cloned().collect::<Vec<String>>().join(", ") {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_edge::Catalogue;
 use quorate_kernel::{Links, Process, ProcessSet};
-use quorate_simulator::{Fate, Letter, Plan};
+use quorate_simulator::{Fate, Letter, NEVER, Plan};
 use quorate_trace::{Event, What};
 use quorate_world::{CutShort, FaultEvent};
 
@@ -12,7 +12,7 @@ use super::replay::{plan_of, words_in_time};
 use crate::engine::network::{self, NetworkRunner};
 use crate::input::experiment::{Beside, Experiment};
 use crate::input::letters::{fate_text, letter_text};
-use crate::input::reading::{NEVER, ticks_text};
+use crate::input::reading::ticks_text;
 use crate::input::words::Words;
 use crate::report::Report;
 

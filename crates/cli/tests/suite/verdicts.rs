@@ -209,6 +209,18 @@ fn verdicts_on_a_network_say_first_what_breaks() {
     }
 }
 
+#[test]
+fn a_message_that_never_arrives_does_not_prolong_a_run() {
+    let said = quorate("run b-multicast --message 'p0>p1#0=never'");
+    assert!(said.out.contains("1 message still on the way"), "{said:#?}");
+}
+
+#[test]
+fn a_violation_names_its_links_and_the_parameters_that_were_set() {
+    let said = quorate("check b-multicast -f 1 --fifo --set each=2 -q");
+    assert!(said.code != 0 && said.out.contains("FIFO links, each=2)"), "{said:#?}");
+}
+
 /// The run that is found loses messages because their sender crashes. The simplest run that was
 /// shown had the losses without the crash.
 #[test]

@@ -275,9 +275,13 @@ impl Requirement<AnyProblem> {
     /// The requirement of a problem, for ledgers without their type. A guarded judge that panics
     /// objects.
     pub fn of<P: Problem>(one: Requirement<P>) -> Self {
+        // Standard requirements of such problems do not look, and are judged without a copy.
+        let hides_losses = !P::COUNTS_LOSSES && !one.is_standard();
         let judge = one.judge.clone();
         one.with(move |ledger: &AnyLedger, end: &End| {
             let Some(typed) = ledger.typed() else { return Ok(()) };
+            let hidden = hides_losses.then(|| End { lost: None, ..end.clone() });
+            let end = hidden.as_ref().unwrap_or(end);
             attempt(ledger.0.catch(), || judge.judge(typed, end)).unwrap_or_else(|Panic(text)| {
                 Err(Breach { witnesses: Vec::new(), text: format!("its judge {text}") })
             })

@@ -23,7 +23,7 @@ fn end(faulty: &[Process], liars: &[Process]) -> End {
         deadline: u64::MAX,
         calm_from: 0,
         over_at: 1_000,
-        lost: 0,
+        lost: Some(false),
     }
 }
 

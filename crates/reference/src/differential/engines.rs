@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::mpsc::channel;
+use std::time::{Duration, Instant};
 
 use quorate_checker::network::{Fairness, Hosts, Order, Orders, Scope, Told, ask};
 use quorate_checker::{Budget, Progress};
@@ -107,8 +108,12 @@ pub(super) fn plain_orders(
         scope,
         inputs: product(&places),
         values: (0..lists as u16).map(Value).collect(),
-        // A search that needs this much has more states than the model.
-        budget: Budget { memory_bytes: 64 << 20, ..Budget::default() },
+        // A search takes milliseconds. One that meets these limits has more states than the model.
+        budget: Budget {
+            memory_bytes: 64 << 20,
+            deadline: Some(Instant::now() + Duration::from_secs(30)),
+            ..Budget::default()
+        },
         wide: false,
         threads: 1,
         order: Order::Breadth,

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 
+use quorate_checker::Stop;
 use quorate_checker::network::{Broken, Order, Orders};
 use quorate_kernel::{Requirement, Value};
 use quorate_simulator::{Plan, Runner, Twin};
@@ -139,7 +140,7 @@ impl<P: Observed> Subject<P> {
         let mut is_symmetric = false;
         for (collapse, symmetry) in [(false, false), (true, true), (true, false), (false, true)] {
             // Where no symmetry applies, the last two searches would repeat the first two.
-            if collapse != symmetry && !is_symmetric {
+            if collapse != symmetry && !is_symmetric || !log.tally.disagreements.is_empty() {
                 break;
             }
             let variant = random.below(60);
@@ -173,6 +174,9 @@ impl<P: Observed> Subject<P> {
             format!("{reductions}, {order:?}, {threads} threads, {hosts} hosts")
         };
         log.note(|| format!("{}: {} states, {:?}", name(), found.explored.states, found.forever));
+        if let Some(stop) = found.stopped.filter(|stop| matches!(stop, Stop::Time | Stop::Memory)) {
+            log.disagree(format!("{}: the search does not end ({stop:?})", name()));
+        }
         log.tally.add(Count::Searches, 1);
         log.tally.add(Count::Verdicts, setup.requirements.len());
         log.tally.add(Count::Violations, found.broken.len());

@@ -95,6 +95,7 @@ impl<P: Observed> Machine<P> {
             Guard::FromOther => event.from != cx.me,
             Guard::CountAtLeast(least) => self.count >= least,
             Guard::CountBelow(bound) => self.count < bound,
+            Guard::CountIs(count) => self.count == count,
             Guard::Stored => cx.stable().value.is_some(),
             Guard::Marked => cx.stable().marked,
             Guard::Choice(options) => cx.choose(options) == 0,

@@ -181,15 +181,22 @@ impl Draft<'_> {
 
     /// A counter runs up to a threshold. A run that is cut earlier looks like a loop of rounds.
     fn counter(&mut self) {
-        let limit = self.random.pick(&[3, 7, 20, 20]);
+        let limit = self.random.pick(&[3, 7, 20, 21]);
         let (trigger, again) = match self.random.percent(40) {
             true => (Timer(0), SetTimer(0)),
             false => (Message(TOKEN), Send(Target::Next, TOKEN)),
         };
         self.once(Input, &[Guard::Me(LEADER)], &[Adopt, again]);
-        self.always(trigger, &[], &[Count(limit)]);
-        self.always(trigger, &[Guard::CountBelow(limit)], &[again]);
-        self.once(trigger, &[Guard::CountAtLeast(limit)], &[Send(Target::All, 0)]);
+        if (trigger, limit) == (Timer(0), 21) {
+            // One count alone differs from all others, so that no sample of counts shows it.
+            self.always(trigger, &[], &[Count(u32::MAX)]);
+            self.once(trigger, &[Guard::CountIs(limit)], &[Send(Target::All, 0), Stop]);
+            self.always(trigger, &[], &[again]);
+        } else {
+            self.always(trigger, &[], &[Count(limit)]);
+            self.always(trigger, &[Guard::CountBelow(limit)], &[again]);
+            self.once(trigger, &[Guard::CountAtLeast(limit)], &[Send(Target::All, 0)]);
+        }
         self.once(Message(0), &[], &[Adopt, Say]);
     }
 

@@ -70,6 +70,7 @@ pub(crate) enum Guard {
     FromOther,
     CountAtLeast(u32),
     CountBelow(u32),
+    CountIs(u32),
     /// The disk holds a value.
     Stored,
     /// The disk holds the mark.

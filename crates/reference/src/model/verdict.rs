@@ -78,6 +78,6 @@ pub(crate) fn end(group: Group, faulty: &ProcessSet, byzantine: bool, settled: b
         deadline: u64::MAX,
         calm_from: 0,
         over_at: 0,
-        lost: 0,
+        lost: None,
     }
 }

@@ -205,7 +205,16 @@ fn run(card: &Card, group: Group, names: &BTreeSet<&str>, restarts: bool) -> Opt
     }
     let deadline = protocol.deadline_ticks(group).unwrap_or(u64::MAX);
     let liars = ProcessSet::new();
-    let end = End { group, faulty, liars, settled: true, deadline, calm_from, over_at, lost: 0 };
+    let end = End {
+        group,
+        faulty,
+        liars,
+        settled: true,
+        deadline,
+        calm_from,
+        over_at,
+        lost: Some(false),
+    };
     for one in AnyProtocol::requirements(protocol.config()) {
         if names.contains(one.name) {
             let judged = one.judge(&world.ledger, &end);

@@ -75,11 +75,7 @@ impl<P: Deceit> Simulation<'_, P> {
             if cause == "link" {
                 self.network.break_off(from, to);
             }
-            self.outcome.lost += 1;
-            if let Some(recorder) = &mut self.recorder {
-                recorder.lost(self.now, to, from, event, cause);
-            }
-            return;
+            return self.lose(letter, event, cause);
         }
         if self.arena.bounds.is_some() {
             self.used.repeats |= again;

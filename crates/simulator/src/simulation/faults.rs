@@ -66,7 +66,8 @@ impl<P: Deceit> Simulation<'_, P> {
         }
     }
 
-    fn lose(&mut self, letter: Letter, event: u32, cause: &str) {
+    pub(super) fn lose(&mut self, letter: Letter, event: u32, cause: &str) {
+        self.nodes[letter.from.index()].lost_to.insert(letter.to);
         self.outcome.lost += 1;
         if let Some(recorder) = &mut self.recorder {
             recorder.lost(self.now, letter.to, letter.from, event, cause);

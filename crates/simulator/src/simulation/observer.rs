@@ -1,5 +1,6 @@
 //! What the ledger and the monitors see of a run.
 
+use quorate_kernel::any::NO_PANIC;
 use quorate_kernel::{Class, Deceit, End, Ledger, LedgerOf, Process, ProcessSet, Timing};
 use quorate_world::Manner;
 
@@ -17,6 +18,14 @@ pub(super) fn monitors<P: Deceit>(arena: &Arena<'_, P>, plan: &Plan) -> Vec<Moni
     let loops = |class| class == Class::Persistence && plan.circle.is_some();
     let watched = all.filter(|(_, one)| !one.is_standard() || loops(one.class));
     watched.map(|(place, _)| Monitor::new(place, arena.group.size())).collect()
+}
+
+/// True if a run may end soon after the ledger says that it is complete.
+///
+/// The ledger knows its problem's requirements, and nothing of others. A user's protocol is also
+/// held to `no-panic`, and a timer that it leaves running may yet panic or decide again.
+pub(super) fn may_end_early<P: Deceit>(arena: &Arena<'_, P>, plan: &Plan) -> bool {
+    monitors(arena, plan).is_empty() && arena.requirements.iter().all(|one| one.name != NO_PANIC)
 }
 
 impl<P: Deceit> Simulation<'_, P> {
@@ -83,14 +92,16 @@ impl<P: Deceit> Simulation<'_, P> {
     }
 
     pub(crate) fn look_whether_complete(&mut self) {
-        // The ledger knows when its problem's requirements are met, and nothing of others.
-        let complete = self.monitors.is_empty() && self.ledger.complete(&|who| self.owed(who));
+        let complete = self.may_end_early && self.ledger.complete(&|who| self.owed(who));
         self.complete_at = complete.then_some(self.now);
     }
 
     /// The end of the run, if it ended now.
     fn end(&self, settled: bool) -> End {
         let group = self.arena.group;
+        let is_correct = |who: Process| who.index() < group.size() && self.owed(who);
+        let has_lost =
+            |from| is_correct(from) && self.nodes[from.index()].lost_to.iter().any(is_correct);
         End {
             group,
             faulty: group.processes().filter(|who| !self.owed(*who)).collect::<ProcessSet>(),
@@ -99,7 +110,7 @@ impl<P: Deceit> Simulation<'_, P> {
             deadline: self.arena.deadline_ticks.unwrap_or(u64::MAX),
             calm_from: self.plan.calm_from,
             over_at: self.now,
-            lost: self.outcome.lost,
+            lost: Some(group.processes().any(has_lost)),
         }
     }
 

@@ -31,7 +31,7 @@ impl<P: Deceit> Interner<'_, P> {
             deadline: u64::MAX,
             calm_from: 0,
             over_at: 0,
-            lost: u64::from(case.lost),
+            lost: Some(case.lost > 0),
         }
     }
 

@@ -16,6 +16,10 @@ use crate::network::model::transition::{How, Transition};
 /// The most ways in which one event can go.
 const WAYS_MAX: usize = 1 << 16;
 
+/// The most random choices of one step. A handler that draws until it likes the result can make any
+/// number of them.
+const CHOICES_MAX: usize = 256;
+
 /// Answers that were given before, then the first option; notes what else there was.
 struct Script<'a> {
     given: &'a [u32],
@@ -25,7 +29,9 @@ struct Script<'a> {
 
 impl Script<'_> {
     fn answer(&mut self, options: u32, toss: Option<u64>) -> u32 {
-        let answer = self.given.get(self.asked.len()).copied().unwrap_or(0);
+        // Beyond the limit the answers vary, so that such a handler returns.
+        let beyond = self.asked.len().saturating_sub(CHOICES_MAX) as u32;
+        let answer = self.given.get(self.asked.len()).copied().unwrap_or(beyond % options);
         self.asked.push((options, answer, toss));
         answer
     }
@@ -229,7 +235,9 @@ impl<P: Deceit> Interner<'_, P> {
                 break;
             }
             let trial = self.trial(me, up, kept, again(&occurrence), &script);
-            given = advance(&trial.asked);
+            let is_endless = trial.asked.len() > CHOICES_MAX;
+            self.is_truncated.set(self.is_truncated.get() || is_endless);
+            given = advance(&trial.asked).filter(|_| !is_endless);
             all.push(trial);
         }
         all

@@ -362,6 +362,7 @@ impl<'s> Rover<'s> {
 
     fn work(&self, expander: &mut Expander<'s>, mut own: BinaryHeap<Item>) -> Counts {
         let _leave = Leave(&self.pool);
+        expander.watch = self.watch.limits();
         let mut counts = Counts::default();
         let mut reach = Reach {
             visited: &self.visited,
@@ -392,6 +393,9 @@ impl<'s> Rover<'s> {
             }
             done += 1;
             self.expand(expander, item, &mut reach, &mut own, &mut counts);
+            if expander.stopped.is_some() {
+                break;
+            }
             if self.pool.hungry.load(Ordering::Relaxed) && own.len() > 1 {
                 self.pool.share(&mut own);
             }
@@ -413,6 +417,10 @@ impl<'s> Rover<'s> {
         self.waiting_bytes.fetch_sub(item.bytes(), Ordering::Relaxed);
         reach.successors = 0;
         let expanded = expander.expand(&item.words, item.print, reach);
+        if expander.stopped.is_some() {
+            self.watch.look(0);
+            return self.pool.close();
+        }
         counts.explored.transitions += u64::from(reach.successors);
         counts.cut_off.add(expanded.cut_off);
         if let Some((ledger, case)) = expanded.end {

@@ -163,6 +163,7 @@ impl<'s> Swarm<'s> {
     fn work(&self) {
         let mut expander = Expander::new(Tables::new(self.shared), self.scope, self.n)
             .by_orbit(self.visited.mask(), self.symmetry);
+        expander.watch = self.watch.limits();
         let mut draw = Draw {
             visited: &self.visited,
             lots: Lots(0),
@@ -218,6 +219,9 @@ impl<'s> Swarm<'s> {
             }
             (draw.successors, draw.fresh, draw.rivals, draw.chosen) = (0, false, 0, None);
             let expanded = expander.expand(&words, print, draw);
+            if expander.stopped.is_some() {
+                return !self.look(0);
+            }
             counts.explored.transitions += u64::from(draw.successors);
             counts.cut_off.add(expanded.cut_off);
             for (number, ledger, case) in draw.unjudged.drain(..) {

@@ -44,6 +44,11 @@ impl<'s, W> Watch<'s, W> {
         }
     }
 
+    /// What an expander watches, so that it can stop within one state.
+    pub(crate) fn limits(&self) -> Option<(&'s Progress, Option<Instant>)> {
+        Some((self.progress, self.found.lock().unwrap_or_else(PoisonError::into_inner).deadline))
+    }
+
     /// Notes what a state breaks, if that is news.
     #[inline]
     pub(crate) fn note(&self, broken: u64, over: bool, way: impl Fn() -> W) {

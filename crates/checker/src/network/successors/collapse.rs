@@ -86,7 +86,9 @@ impl Expander<'_> {
             let local = self.local(who, &key[2..], true);
             let local = local.or_else(|| self.local(who, &key[2..], false));
             let local = Arc::new(local.unwrap_or_default());
-            self.tables.keep_local(key, &local);
+            if self.stopped.is_none() {
+                self.tables.keep_local(key, &local);
+            }
             local
         })
     }

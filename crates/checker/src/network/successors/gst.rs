@@ -86,7 +86,9 @@ impl Expander<'_> {
             informed.iter().flat_map(|one| &one.deliveries).copied().collect();
         // Where a requirement asks whether messages were lost, that is kept.
         let kept = self.base.wires.lossy && !self.scope.any_number;
-        let lost = kept && steps.len() < state.messages().len();
+        let mut counts = |event: &u32| kept && self.is_between_correct(*event);
+        let delivered = steps.iter().filter(|step| counts(&step.event)).count();
+        let lost = delivered < state.messages().iter().filter(|event| counts(event)).count();
         let spent = Spent { calm: true, lost, lies: self.base.spent.lies, ..Spent::default() };
         let mut words = std::mem::take(&mut self.out);
         words.clear();

@@ -71,7 +71,8 @@ impl NetworkRunner<'_> {
     /// Ends a run soon after all that is owed has come, where processes that have nothing left to
     /// do go on talking: what follows shows nothing more, and breaks nothing.
     pub(crate) fn end_when_done(&self, plan: &mut Plan) {
-        if self.timed.said.over_at.is_some() || self.place.problem().1 {
+        let ends_by_itself = self.place.problem().1 && !self.experiment.is_own;
+        if self.timed.said.over_at.is_some() || ends_by_itself {
             return;
         }
         let runner = self.place.runner();

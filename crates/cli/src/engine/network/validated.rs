@@ -24,7 +24,7 @@ impl NetworkRunner<'_> {
     ) -> Result<(), String> {
         let mut recorded = self.recorded(plan);
         let name = self.demands[requirement].name;
-        if recorded.judged.breaches.iter().all(|(place, _)| *place != requirement) {
+        if !recorded.judged.violates(requirement) {
             return Err(format!(
                 "a run that was found does not violate {name} when it is replayed"
             ));
