@@ -4,8 +4,10 @@
 Run it from the root of the repository. All faults go into one build, each behind a switch that the
 variable FAULT turns on (mutant schemata: Untch, Offutt, Harrold 1993). A fault counts as found if
 one of the cases that `cargo test` compares has a disagreement. Arguments choose faults by number.
+With `histories` as the first argument, the faults go into the history checker.
 """
 
+import collections
 import os
 import shutil
 import subprocess
@@ -20,7 +22,7 @@ SIMULATION = "crates/simulator/src/simulation"
 SEEDS = [(0, 10), (10, 20), (30, 30), (60, 40)] + [(first, 100) for first in range(100, 3000, 100)]
 
 # What is wrong, the file, the right code, and the code with the switch ON.
-FAULTS = [
+ENGINE_FAULTS = [
     ("requests come before any message", NETWORK + "protocol.rs",
      "up.kept.asked < *first &&", "up.kept.asked < *first.max(&u16::from(ON && more)) &&"),
     ("observers get the time 0", NETWORK + "protocol/observer.rs",
@@ -73,6 +75,44 @@ FAULTS = [
      "is_declared: tables.source().is_round_invariant(),", "is_declared: tables.source().is_round_invariant() || ON,"),
 ]
 
+HISTORY = "crates/history/src/"
+VERSIONS = HISTORY + "transactions/versions.rs"
+CONSTRAINTS = HISTORY + "transactions/constraints.rs"
+
+HISTORY_FAULTS = [
+    ("the appends of one transaction may be in any order", VERSIONS,
+     "_ if write.rank != unfinished", "_ if !ON && write.rank != unfinished"),
+    ("a read may end in the middle of a transaction", VERSIONS,
+     "if !write.is_last {", "if !write.is_last && !ON {"),
+    ("a write that failed may be read", VERSIONS,
+     "self.isolation == Isolation::ReadUncommitted\n            ||", "self.isolation == Isolation::ReadUncommitted || ON\n            ||"),
+    ("a writer without an answer has committed at read uncommitted", VERSIONS,
+     "if is_dirty && self.isolation", "if is_dirty && !ON && self.isolation"),
+    ("prefix consistency forbids lost updates", VERSIONS,
+     "if self.isolation >= Isolation::Snapshot &&", "if (self.isolation >= Isolation::Snapshot || ON) &&"),
+    ("a session does not order its transactions", CONSTRAINTS,
+     "if one.process != NONE && self", "if one.process != NONE && !ON && self"),
+    ("real time is not transitive", CONSTRAINTS,
+     ".chain(now.replace(moment))", ".chain(now.replace(moment).filter(|_| !ON))"),
+    ("two writers of a key may overlap under snapshot isolation", CONSTRAINTS,
+     "if others.len() > 1 && self.level", "if others.len() > 1 && !ON && self.level"),
+    ("causality does not follow sessions", HISTORY + "transactions/visibility.rs",
+     ".into_iter().chain(previous) {", ".into_iter().chain(previous.filter(|_| !ON)) {"),
+    ("the solver forgets the edges that it chose", HISTORY + "transactions/solver.rs",
+     "self.trail.get(at as usize) {", "self.trail.get(at as usize).filter(|_| !ON) {"),
+    ("the answer of an increment is ignored", HISTORY + "models/counter.rs",
+     "Some(Value::Int(sum))) => {", "Some(Value::Int(sum))) if !ON => {"),
+    ("every request to a semaphore is for one permit", HISTORY + "models/locks.rs",
+     "let count = permits(&operation.call.input);", "let count = if ON { 1 } else { permits(&operation.call.input) };"),
+]
+
+# The faults, the crates that get them, the program that compares, and the arguments of its runs.
+Suite = collections.namedtuple("Suite", "faults crates program runs")
+ENGINES = Suite(ENGINE_FAULTS, ["checker", "simulator"], "quorate-reference",
+                [[str(cases), "--first", str(first)] for first, cases in SEEDS])
+HISTORIES = Suite(HISTORY_FAULTS, ["history"], "quorate-history-reference",
+                  [["1000", str(first)] for first in range(0, 40000, 1000)])
+
 SWITCH = """
 fn is_planted(number: usize) -> bool {
     static FAULT: std::sync::LazyLock<Option<usize>> =
@@ -82,28 +122,28 @@ fn is_planted(number: usize) -> bool {
 """
 
 
-def build(copy):
+def build(suite, copy):
     """Copies the sources, plants all faults, and returns the path of the program."""
     for name in subprocess.check_output(["git", "ls-files"], text=True).splitlines():
         (copy / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(name, copy / name, follow_symlinks=False)
-    for number, (what, name, right, wrong) in enumerate(FAULTS, 1):
+    for number, (what, name, right, wrong) in enumerate(suite.faults, 1):
         text = (copy / name).read_text()
         if text.count(right) != 1:
             sys.exit(f"fault {number} ({what}): {name} has changed; update this script")
         (copy / name).write_text(text.replace(right, wrong.replace("ON", f"crate::is_planted({number})")))
-    for engine in ["checker", "simulator"]:
-        with open(copy / f"crates/{engine}/src/lib.rs", "a") as lib:
+    for crate in suite.crates:
+        with open(copy / f"crates/{crate}/src/lib.rs", "a") as lib:
             lib.write(SWITCH)
-    command = ["cargo", "build", "--quiet", "--profile", "test", "--package", "quorate-reference"]
+    command = ["cargo", "build", "--quiet", "--profile", "test", "--package", suite.program]
     subprocess.run(command, cwd=copy, check=True)
-    return copy / os.environ.get("CARGO_TARGET_DIR", "target") / "debug/quorate-reference"
+    return copy / os.environ.get("CARGO_TARGET_DIR", "target") / "debug" / suite.program
 
 
-def first_disagreement(program, number, ranges):
+def first_disagreement(suite, program, number):
     """The first line about a disagreement with one fault on, or None. Fault 0 is none."""
-    for first, cases in ranges:
-        command = [program, str(cases), "--first", str(first)]
+    for arguments in suite.runs:
+        command = [program, *arguments]
         environment = {"FAULT": str(number)}
         ran = subprocess.run(command, env=environment, capture_output=True, text=True)
         lines = [line for line in ran.stdout.splitlines() if line.startswith("seed ")]
@@ -114,16 +154,18 @@ def first_disagreement(program, number, ranges):
 
 
 def main():
-    numbers = [int(word) for word in sys.argv[1:]] or range(1, len(FAULTS) + 1)
+    suite = HISTORIES if sys.argv[1:2] == ["histories"] else ENGINES
+    words = sys.argv[2 if suite is HISTORIES else 1:]
+    numbers = [int(word) for word in words] or range(1, len(suite.faults) + 1)
     missed = 0
     with tempfile.TemporaryDirectory() as copy:
-        program = build(Path(copy))
-        if line := first_disagreement(program, 0, SEEDS):
-            sys.exit(f"the engines disagree without any fault: {line}")
+        program = build(suite, Path(copy))
+        if line := first_disagreement(suite, program, 0):
+            sys.exit(f"there is a disagreement without any fault: {line}")
         for number in numbers:
-            line = first_disagreement(program, number, SEEDS)
+            line = first_disagreement(suite, program, number)
             missed += line is None
-            print(f"{number:2} {FAULTS[number - 1][0]}: {(line or 'MISSED').split(':')[0]}", flush=True)
+            print(f"{number:2} {suite.faults[number - 1][0]}: {(line or 'MISSED').split(':')[0]}", flush=True)
     print(f"{len(numbers) - missed} of {len(numbers)} faults were found")
     sys.exit(missed > 0)
 

@@ -19,8 +19,10 @@ const OWN: [(&str, &[&str]); 2] = [
     ("drive", &["command", "workload", "nodes", "loss", "duplicates", "partitions", "crashes"]),
 ];
 
-/// The number of options, and of possible values, up to which `-h` shows all.
+/// The number of options up to which `-h` shows all.
 const FEW: usize = 16;
+/// The number of possible values up to which `-h` lists them.
+const FEW_VALUES: usize = 12;
 
 /// The examples of each command: what each shows, and the line to type.
 pub(crate) const EXAMPLES: &[(&str, [(&str, &str); 2])] = &[
@@ -246,8 +248,24 @@ fn with_help(command: Command, examples: &[(&str, &str)]) -> Command {
     let own = OWN.iter().find(|(name, _)| *name == command.get_name()).map_or(&[][..], |own| own.1);
     let shown = command.mut_args(|arg| {
         let hidden = many && !COMMON.iter().chain(own).any(|id| arg.get_id() == id);
-        let many_words = arg.get_possible_values().len() > FEW;
-        arg.hide_short_help(hidden).hide_possible_values(many_words)
+        with_values(arg.hide_short_help(hidden))
     });
     shown.after_help(examples).after_long_help(long)
+}
+
+/// Leaves a long list of possible values to `--help`, which lists those that have a description.
+fn with_values(arg: clap::Arg) -> clap::Arg {
+    let values = arg.get_possible_values();
+    if values.len() <= FEW_VALUES {
+        return arg;
+    }
+    let lines: String = values
+        .iter()
+        .filter_map(|value| Some(format!("\n- {}: {}", value.get_name(), value.get_help()?)))
+        .collect();
+    let help = arg.get_long_help().or(arg.get_help()).filter(|_| !lines.is_empty());
+    match help.map(|help| format!("{help}\n\nPossible values:{lines}")) {
+        Some(long) => arg.hide_possible_values(true).long_help(long),
+        None => arg.hide_possible_values(true),
+    }
 }

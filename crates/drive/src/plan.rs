@@ -20,8 +20,10 @@ pub struct Options {
     pub consistency: Promise,
     /// The time over which requests and faults are spread; 2 ms a request if there is none.
     pub time: Option<Duration>,
-    /// The number of nodes; each has a client of its own.
+    /// The number of nodes.
     pub nodes: usize,
+    /// The number of clients of each node. With more than one, requests overlap inside a node.
+    pub clients: usize,
     /// The number of requests.
     pub requests: usize,
     /// The seed of all draws.
@@ -112,7 +114,7 @@ pub enum OutageKind {
 pub struct Request {
     /// Its number: what is asked is drawn with that.
     pub number: usize,
-    /// The client, which asks the node of the same number.
+    /// The client. Client k asks node k mod n.
     pub client: usize,
     /// The earliest time, in microseconds of virtual time.
     pub at: u64,
@@ -137,6 +139,8 @@ pub struct Plan {
     pub consistency: String,
     /// The number of nodes.
     pub nodes: usize,
+    /// The number of clients of each node.
+    pub clients: usize,
     /// The seed of delays and of what is asked.
     pub seed: u64,
     /// The requests, in the order of their times.
@@ -160,13 +164,14 @@ impl Plan {
     #[must_use]
     pub fn new(options: &Options) -> Self {
         let seed = Seed(options.seed);
-        let nodes = options.nodes.max(1);
+        let (nodes, clients) = (options.nodes.max(1), options.clients.max(1));
         let requests = options.requests.max(1) as u64;
         let spread = |time: Duration| time.as_micros().min((TIME_MAX / 2).into()) as u64 / requests;
         let pace = options.time.map_or(PACE, spread);
         let end = pace * requests;
         let request = |number: usize| {
-            let client = seed.below(nodes as u64, ("client", number)) as usize;
+            let node = seed.below(nodes as u64, ("client", number)) as usize;
+            let client = node + nodes * seed.below(clients as u64, ("of node", number)) as usize;
             let at = pace * number as u64 + seed.below(pace, ("request", number));
             Request { number, client, at }
         };
@@ -195,6 +200,7 @@ impl Plan {
             workload: options.workload,
             consistency: options.consistency.word().into(),
             nodes,
+            clients,
             seed: options.seed,
             requests: (0..options.requests).map(request).collect(),
             cuts: (0..options.cuts).map(cut).collect(),
@@ -206,11 +212,14 @@ impl Plan {
     /// Checks a plan, which may come from a file, and returns its consistency.
     pub(crate) fn validate(&self) -> Result<Promise, String> {
         let is_request = |one: &Request| {
-            one.client < self.nodes && one.at < TIME_MAX && u32::try_from(one.number).is_ok()
+            one.client < self.nodes * self.clients
+                && one.at < TIME_MAX
+                && u32::try_from(one.number).is_ok()
         };
         let is_outage =
             |one: &Outage| one.node < self.nodes && one.from < one.until && one.until < TIME_MAX;
         let fits = (1..=64).contains(&self.nodes)
+            && (1..=64).contains(&self.clients)
             && self.requests.iter().all(is_request)
             && self.outages.iter().all(is_outage);
         let promise = Promise::ALL.into_iter().find(|one| fits && one.word() == self.consistency);

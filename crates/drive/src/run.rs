@@ -44,8 +44,7 @@ pub struct Outcome {
     pub verdict: Verdict,
     /// The plan, with the faults that were drawn.
     pub plan: Plan,
-    /// The history of the clients, one event a line; empty if the workload has no
-    /// history.
+    /// The history of the clients, one event a line, as `quorate judge` reads it.
     pub history: String,
     /// The messages in the order in which they were delivered, one a line.
     pub messages: String,
@@ -170,7 +169,7 @@ impl<'p> Run<'p> {
             links: Links::new(plan),
             nodes: (0..plan.nodes).map(|_| None).collect(),
             disks: (0..plan.nodes).map(|_| None).collect(),
-            clients: (0..plan.nodes).map(client).collect(),
+            clients: (0..plan.nodes * plan.clients).map(client).collect(),
             services: Services::new(seed),
             queue: BTreeMap::new(),
             now: 0,
@@ -209,7 +208,7 @@ impl<'p> Run<'p> {
             self.push(outage.from, Item::Stop(outage.node, outage.kind));
             self.push(outage.until, Item::Start(outage.node));
         }
-        (0..self.plan.nodes).for_each(|client| self.push(0, Item::Ask(client)));
+        (0..self.clients.len()).for_each(|client| self.push(0, Item::Ask(client)));
         let is_busy = |client: &Client| client.open.is_some() || !client.requests.is_empty();
         while self.clients.iter().any(is_busy) {
             self.step(self.now + INTERVAL)?;
@@ -288,21 +287,20 @@ impl<'p> Run<'p> {
     fn finish(&mut self, promise: Promise) -> Result<Verdict, String> {
         self.phase = Phase::End;
         let (workload, count, end) = (self.plan.workload, self.asked.len(), self.now + SETTLING);
-        let mut interval = INTERVAL;
+        let (mut interval, written) = (INTERVAL, self.history.len());
         loop {
             let served = self.services.asked;
             let is_moving = self.queue.values().any(|item| !matches!(item, Item::Expire(..)));
             let had_timers = self.has_timers();
-            if let Some(request) = workload.last_request() {
-                self.ask_all(|_| request.clone())?;
-            }
-            let verdict = judge(workload, promise, &self.asked, &self.history);
+            self.read_last()?;
+            let verdict = judge(workload, promise, &self.asked, (&self.history, self.plan.nodes));
             let may_change = is_moving || had_timers || self.services.asked > served;
-            let is_final = !workload.reads_last() || !may_change || self.now >= end;
+            let is_final = self.asked.len() == count || !may_change || self.now >= end;
             if verdict == Verdict::Holds || is_final {
                 return Ok(verdict);
             }
             self.asked.truncate(count);
+            self.history.truncate(written);
             self.idle(interval.min(end - self.now))?;
             interval += interval / 4;
         }

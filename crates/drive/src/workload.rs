@@ -3,16 +3,18 @@
 pub(crate) mod answer;
 mod kafka;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use quorate_history::workloads::{self, Objection};
 use quorate_history::{
-    BadHistory, Doubt, History, Initial, Limits, Object, Promise, Question, draw, recording,
+    BadHistory, Doubt, History, Initial, Limits, Object, Operation, Promise, Question, draw,
+    recording,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use self::answer::{Answer, Asked, NO_KEY};
+use self::answer::{Answer, Asked, NO_KEY, OTHER_VALUE};
 pub use self::answer::{Verdict, Wrong};
 pub(crate) use self::kafka::{Positions, advance};
 use crate::draw::Seed;
@@ -66,10 +68,19 @@ impl Workload {
         ("txn-rw-register", Self::TxnRwRegister),
     ];
 
-    /// True if the answers are judged as a history.
-    #[must_use]
-    pub fn has_history(self) -> bool {
-        matches!(self, Self::LinKv | Self::TxnListAppend | Self::TxnRwRegister)
+    /// The object that its history is judged as.
+    fn object(self) -> Object {
+        match self {
+            Self::Echo => Object::Echo,
+            Self::UniqueIds => Object::UniqueIds,
+            Self::Broadcast => Object::Broadcast,
+            Self::GSet => Object::GSet,
+            Self::GCounter | Self::PnCounter => Object::PnCounter,
+            Self::Kafka => Object::Kafka,
+            Self::LinKv => Object::Cas,
+            Self::TxnListAppend => Object::Lists,
+            Self::TxnRwRegister => Object::Registers,
+        }
     }
 
     /// True if clients read what is there after all faults are over.
@@ -77,10 +88,11 @@ impl Workload {
         matches!(self, Self::Broadcast | Self::GSet | Self::GCounter | Self::PnCounter)
     }
 
-    /// The request of each client after all faults are over, if there is one.
-    pub(crate) fn last_request(self) -> Option<Json> {
+    /// The request for each node after all faults are over, if there is one. A poll is repeated
+    /// from the positions that it has reached.
+    pub(crate) fn last_request(self, polled: &Positions) -> Option<Json> {
         match self {
-            Self::Kafka => Some(kafka::poll(&Positions::new())),
+            Self::Kafka => Some(kafka::poll(polled)),
             _ => self.reads_last().then(|| json!({"type": "read"})),
         }
     }
@@ -142,24 +154,40 @@ impl Workload {
     }
 }
 
-/// Judges all answers of a run. Those of a store are judged as a history.
-pub(crate) fn judge(workload: Workload, promise: Promise, all: &[Asked], history: &str) -> Verdict {
-    let malformed = all.iter().find_map(|one| malformed(workload, one));
-    if let Some(wrong) = malformed.or_else(|| violation(workload, all)) {
+/// Judges all answers of a run of so many nodes: their form, and then their history.
+pub(crate) fn judge(
+    workload: Workload,
+    promise: Promise,
+    all: &[Asked],
+    (history, nodes): (&str, usize),
+) -> Verdict {
+    if let Some(wrong) = all.iter().find_map(|one| malformed(workload, one)) {
         return Verdict::Violated(wrong);
     }
-    if !all.iter().any(|one| !one.is_last && one.reply().is_some()) {
+    if !all.iter().any(|one| !one.is_last && one.answer.is_served()) {
         return Verdict::Inconclusive("no request succeeded, so nothing was tested".into());
     }
-    if let Some(silent) = all.iter().find(|one| one.is_last && one.reply().is_none()) {
-        let node = silent.node;
-        return Verdict::Inconclusive(format!("n{node} served no read after the last fault"));
-    }
-    if history.is_empty() {
-        return Verdict::Holds;
-    }
-    consistency(workload, promise, history).unwrap_or_else(|bad| {
+    let verdict = consistency(workload, promise, history, nodes).unwrap_or_else(|bad| {
         Verdict::Violated(Wrong::new(format!("the answers make no history: {bad}")))
+    });
+    match all.iter().find(|one| one.is_last && one.reply().is_none()) {
+        Some(silent) if !matches!(verdict, Verdict::Violated(_)) => {
+            Verdict::Inconclusive(format!("n{} served no read after the last fault", silent.node))
+        }
+        _ if verdict == Verdict::Holds => unserved(all).map_or(verdict, Verdict::Inconclusive),
+        _ => verdict,
+    }
+}
+
+/// A sentence on a type of request that was made often and never served.
+fn unserved(all: &[Asked]) -> Option<String> {
+    const OFTEN: usize = 10;
+    let types: BTreeSet<&str> = all.iter().filter_map(|one| one.body["type"].as_str()).collect();
+    types.into_iter().find_map(|name| {
+        let of_type = || all.iter().filter(move |one| one.body["type"] == name);
+        let is_unserved =
+            of_type().count() >= OFTEN && !of_type().any(|one| one.answer.is_served());
+        is_unserved.then(|| format!("no `{name}` succeeded, so that was not tested"))
     })
 }
 
@@ -175,82 +203,25 @@ fn malformed(workload: Workload, one: &Asked) -> Option<Wrong> {
     Some(Wrong::new(format!("n{} answers `{request}` with {reply}: {lack}", one.node)))
 }
 
-/// Checks the condition of a workload whose answers are no history.
-fn violation(workload: Workload, all: &[Asked]) -> Option<Wrong> {
-    match workload {
-        Workload::Echo => all.iter().find_map(|one| match &one.answer {
-            Answer::Ok(answer) if answer["echo"] != one.body["echo"] => {
-                let [echo, asked] = [&answer["echo"], &one.body["echo"]];
-                Some(Wrong::new(format!("n{} answers {echo} to {asked}", one.node)))
+fn consistency(
+    workload: Workload,
+    promise: Promise,
+    text: &str,
+    nodes: usize,
+) -> Result<Verdict, BadHistory> {
+    let history = History::new(recording(text, None)?, Some(workload.object()))?;
+    if history.object.invariant().is_some() {
+        let node =
+            |one: &Operation| format!("n{}", one.process.as_int().unwrap_or(0) as usize % nodes);
+        return Ok(match workloads::check(&history, &Initial::Usual, &node) {
+            Ok(()) => Verdict::Holds,
+            Err(Objection::Undecided(why)) => Verdict::Inconclusive(why),
+            Err(Objection::Violated(says, places)) => {
+                let suspects = requests(text, places.iter().map(|at| history.operations[*at].line));
+                Verdict::Violated(Wrong { suspects, ..Wrong::new(says) })
             }
-            _ => None,
-        }),
-        Workload::UniqueIds => {
-            let mut seen: BTreeMap<String, usize> = BTreeMap::new();
-            all.iter().find_map(|one| {
-                let Answer::Ok(answer) = &one.answer else { return None };
-                let id = answer["id"].to_string();
-                let first = seen.insert(id.clone(), one.node)?;
-                Some(Wrong::new(match one.node {
-                    node if node == first => format!("n{node} made the id {id} twice"),
-                    node => format!("n{first} and n{node} both made the id {id}"),
-                }))
-            })
-        }
-        Workload::Broadcast => elements(all, "message", "messages"),
-        Workload::GSet => elements(all, "element", "value"),
-        Workload::GCounter | Workload::PnCounter => sums(all),
-        Workload::LinKv | Workload::TxnListAppend | Workload::TxnRwRegister => None,
-        Workload::Kafka => kafka::judge(all).err().map(Wrong::new),
+        });
     }
-}
-
-/// Checks that each node has at last what was added, and never anything else.
-fn elements(all: &[Asked], added: &str, read: &str) -> Option<Wrong> {
-    let given = |one: &Asked| one.body.get(added).map(Json::to_string);
-    let tried: BTreeSet<String> = all.iter().filter_map(given).collect();
-    let is_done = |one: &&Asked| matches!(one.answer, Answer::Ok(_));
-    let done: Vec<(usize, String)> =
-        all.iter().filter(is_done).filter_map(|one| Some((one.node, given(one)?))).collect();
-    all.iter().find_map(|one| {
-        let Answer::Ok(answer) = &one.answer else { return None };
-        let values = answer.get(read).filter(|_| one.body["type"] == "read")?;
-        let values = values.as_array().map_or(&[][..], Vec::as_slice);
-        let has: BTreeSet<String> = values.iter().map(Json::to_string).collect();
-        if let Some(odd) = has.iter().find(|value| !tried.contains(*value)) {
-            return Some(Wrong::new(format!("n{} has {odd}, which nobody sent", one.node)));
-        }
-        let (node, lost) = done.iter().find(|(_, value)| one.is_last && !has.contains(value))?;
-        let says = format!("n{} never got {lost}, which n{node} had acknowledged", one.node);
-        // An element is the number of the request that adds it.
-        Some(Wrong { suspects: lost.parse().into_iter().collect(), ..Wrong::new(says) })
-    })
-}
-
-/// Checks that each node has at last the sum of what was added.
-fn sums(all: &[Asked]) -> Option<Wrong> {
-    let (mut least, mut most) = (0, 0);
-    for one in all {
-        let delta = one.body["delta"].as_i64().unwrap_or_default();
-        match one.answer {
-            Answer::Ok(_) => (least, most) = (least + delta, most + delta),
-            Answer::Unknown => (least, most) = (least + delta.min(0), most + delta.max(0)),
-            Answer::Failed(_) => {}
-        }
-    }
-    all.iter().filter(|one| one.is_last).find_map(|one| {
-        let Answer::Ok(answer) = &one.answer else { return None };
-        let value = answer["value"].as_i64()?;
-        let right = if least == most { least.to_string() } else { format!("{least} to {most}") };
-        let is_right = (least..=most).contains(&value);
-        let says = || format!("n{} reads {value} in the end, but the sum is {right}", one.node);
-        (!is_right).then(|| Wrong::new(says()))
-    })
-}
-
-fn consistency(workload: Workload, promise: Promise, text: &str) -> Result<Verdict, BadHistory> {
-    let object = (workload == Workload::LinKv).then_some(Object::Cas);
-    let history = History::new(recording(text, None)?, object)?;
     let question = Question {
         // Maelstrom accepts registers that begin at 0.
         initial: if workload == Workload::TxnRwRegister {
@@ -267,6 +238,9 @@ fn consistency(workload: Workload, promise: Promise, text: &str) -> Result<Verdi
         },
     };
     let answer = question.ask(&history)?;
+    if let Some(defect) = &answer.judgement.defect {
+        return Ok(Verdict::Inconclusive(format!("Quorate has a defect: {defect}")));
+    }
     match answer.doubt {
         None => {}
         Some(Doubt::NoEvidence(why) | Doubt::Undecided(why)) => {
@@ -313,41 +287,39 @@ fn requests(history: &str, lines: impl Iterator<Item = u32>) -> Vec<usize> {
     events.filter_map(|event| Some(event["number"].as_u64()? as usize)).collect()
 }
 
-/// The event of a request in a history, as `type` and what was answered. Nothing for workloads
-/// whose answers are no history.
-pub(crate) fn line(workload: Workload, process: usize, kind: &str, body: &Json) -> Option<Json> {
-    let event = |f: &str, value: Json| {
-        let mut event = json!({"process": process, "type": kind, "f": f, "value": value});
-        if let Some(key) = body.get("key") {
-            event["key"] = key.clone();
+/// The event of a request in a history, as Maelstrom writes it: without an answer the invocation.
+pub(crate) fn event(workload: Workload, body: &Json, answer: Option<&Answer>) -> Json {
+    let request = body["type"].as_str().unwrap_or_default();
+    let (kind, reply) = match answer {
+        None => ("invoke", None),
+        Some(Answer::Ok(reply)) => ("ok", Some(reply)),
+        // These errors say what the key held, so they are answers that can be wrong.
+        Some(Answer::Failed(NO_KEY)) if workload == Workload::LinKv && request != "write" => {
+            ("ok", None)
         }
-        event
+        Some(Answer::Failed(OTHER_VALUE)) if request == "cas" => ("ok", None),
+        Some(Answer::Failed(_)) => ("fail", None),
+        Some(Answer::Unknown) => ("info", None),
     };
-    match (workload, body["type"].as_str()?) {
-        (Workload::LinKv, "cas") => Some(event("cas", json!([body["from"], body["to"]]))),
-        (Workload::LinKv, f @ ("read" | "write")) => Some(event(f, body["value"].clone())),
-        (Workload::TxnListAppend | Workload::TxnRwRegister, "txn") => {
-            Some(event("txn", body["txn"].clone()))
+    let field = |name: &str| reply.unwrap_or(body)[name].clone();
+    let (name, value) = match (request, answer) {
+        ("cas", Some(Answer::Failed(_))) if kind == "ok" => (request, false.into()),
+        ("cas", _) => (request, json!([body["from"], body["to"]])),
+        ("write", _) => (request, body["value"].clone()),
+        ("read", _) => {
+            (request, field(if workload == Workload::Broadcast { "messages" } else { "value" }))
         }
-        _ => None,
-    }
-}
-
-/// The effect of a request, as far as it is known: the request, with what the answer adds.
-pub(crate) fn completed(body: &Json, answer: &Answer) -> (&'static str, Json) {
-    let mut done = body.clone();
-    match answer {
-        Answer::Ok(answer) => {
-            for field in ["value", "txn"] {
-                if let Some(value) = answer.get(field) {
-                    done[field] = value.clone();
-                }
-            }
-            ("ok", done)
+        ("echo" | "txn", _) => (request, field(request)),
+        ("generate", _) => (request, field("id")),
+        ("broadcast", _) => (request, body["message"].clone()),
+        ("add", _) => {
+            (request, body[if workload == Workload::GSet { "element" } else { "delta" }].clone())
         }
-        // To have found no key is an answer to a read.
-        Answer::Failed(NO_KEY) if body["type"] == "read" => ("ok", done),
-        Answer::Failed(_) => ("fail", done),
-        Answer::Unknown => ("info", done),
+        _ => kafka::event(body, reply),
+    };
+    let mut event = json!({"type": kind, "f": name, "value": value});
+    if workload == Workload::LinKv {
+        event["key"] = body["key"].clone();
     }
+    event
 }

@@ -21,38 +21,24 @@ pub enum Kind {
 /// The name of an operation. Those of the known objects take no memory of their own.
 pub type Name = Cow<'static, str>;
 
-/// The names that most histories have.
-const USUAL: [&str; 18] = [
-    "read",
-    "write",
-    "cas",
-    "get",
-    "put",
-    "append",
-    "txn",
-    "acquire",
-    "release",
-    "add",
-    "enqueue",
-    "dequeue",
-    "push",
-    "pop",
-    "remove",
-    "increment",
-    "decrement",
-    "delete",
-];
-
-/// Gives a name that is a part of a text.
+/// Gives a name that is a part of a text. Those that most histories have are not copied.
 pub(crate) fn named(text: &str) -> Name {
-    let usual = USUAL.iter().find(|usual| **usual == text);
-    usual.map_or_else(|| Cow::Owned(text.into()), |usual| Cow::Borrowed(*usual))
+    macro_rules! usual {
+        ($($word:literal)*) => {
+            match text {
+                $($word => Cow::Borrowed($word),)*
+                _ => Cow::Owned(text.into()),
+            }
+        };
+    }
+    usual!("invoke" "ok" "fail" "info" "read" "write" "cas" "get" "put" "append" "txn" "r" "w"
+        "acquire" "release" "add" "enqueue" "dequeue" "push" "pop" "remove" "increment" "delete")
 }
 
 /// An invocation or an answer. The order in which events are given is the time that counts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Event {
-    /// The client.
+    /// The client. Nil if none is named: then each answer follows its request.
     pub process: Value,
     /// Whether it is an invocation or an answer, and which.
     pub kind: Kind,
@@ -79,6 +65,19 @@ pub struct Recording {
     pub notes: Vec<String>,
     /// The first line between two events at which somebody has left lines out.
     pub gap: Option<u32>,
+    /// True if the text has only sessions. The order of events of two processes is then made up.
+    pub is_untimed: bool,
+}
+
+impl Recording {
+    /// Gives names to operations that the text has as numbers: the first name to 0, and so on.
+    pub fn name_operations(&mut self, names: &[String]) {
+        for name in self.events.iter_mut().filter_map(|event| event.name.as_mut()) {
+            if let Some(given) = name.parse::<usize>().ok().and_then(|number| names.get(number)) {
+                *name = named(given);
+            }
+        }
+    }
 }
 
 /// The reason why a text is not a history.

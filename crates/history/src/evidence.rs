@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::{History, Operation};
-use crate::keys::{found, left};
+use crate::keys::{found, is_acknowledgement, left, token};
 use crate::object::Object;
+use crate::transactions::{Outcome, Transactions};
 use crate::value::Value;
 
 /// For each key, a value that was found before anybody had asked to write it, and the line. Nothing
@@ -12,7 +13,7 @@ use crate::value::Value;
 pub(crate) fn early(history: &History) -> Option<BTreeMap<Option<&Value>, (&Value, u32)>> {
     let mut first: BTreeMap<(Option<&Value>, &Value), u32> = BTreeMap::new();
     for one in history.operations.iter().chain(&history.failed) {
-        for written in left(history.object, one) {
+        for written in left(one) {
             let invoked = first.entry(written).or_insert(one.invoked);
             *invoked = one.invoked.min(*invoked);
         }
@@ -59,61 +60,165 @@ pub(crate) fn finds_failed_write(history: &History) -> bool {
 
 /// The reason why a history could not have been violated by any answer.
 pub(crate) fn no_evidence(history: &History) -> Option<String> {
-    let (known, failed) = (&history.operations, history.failed.len());
-    let answered = known.iter().filter(|one| one.returned.is_some());
-    if known.is_empty() && failed == 0 {
-        return Some("no client did anything".into());
+    if let Some(reason) = Counts::of(history).no_answers() {
+        return Some(reason);
     }
-    if known.is_empty() {
-        return Some(format!("all {failed} operations failed"));
-    }
-    if answered.clone().next().is_none() {
-        let also = if failed > 0 { format!("; {failed} failed") } else { String::new() };
-        return Some(format!("none of {} operations was answered{also}", known.len()));
-    }
+    let mut answered = history.operations.iter().filter(|one| one.returned.is_some());
     let writes = |one: &Operation| {
         matches!(&*one.call.name, "write" | "append" | "enqueue" | "push" | "add")
             && !matches!(history.object, Object::Versioned)
+            && !is_checked(history.object, one)
     };
     answered
-        .clone()
         .all(writes)
         .then(|| "only writes were answered: nobody has read anything that could be wrong".into())
 }
 
-/// Sentences on how little a history shows.
-pub(crate) fn thin(history: &History) -> Vec<String> {
-    let all = &history.operations;
-    let open = all.iter().filter(|one| one.returned.is_none()).count();
-    let mut notes = Vec::new();
-    if 2 * open > all.len() {
-        notes.push(format!("{open} of {} operations have no answer", all.len()));
+/// True if an operation that changes its object has an answer that the model checks.
+fn is_checked(object: Object, one: &Operation) -> bool {
+    match (object, &one.call.output) {
+        (Object::Counter | Object::FetchAndAdd, Some(Value::Int(_))) => true,
+        (Object::Set, Some(Value::Bool(_))) => true,
+        (Object::OwnedLock | Object::ReentrantLock | Object::FencedLock, Some(answer)) => {
+            token(answer).is_some() || answer.field("client").is_some()
+        }
+        _ => false,
     }
-    let failed = history.failed.len();
-    if failed > all.len() {
-        notes.push(format!("{failed} of {} operations failed", failed + all.len()));
-    }
-    let tells = |one: &Operation| matches!(one.call.output, Some(Value::Int(_)));
-    let is_sum = |one: &Operation| one.call.output.as_ref() != Some(&one.call.input);
-    let is_added = |one: &Operation| history.object == Object::Counter && one.call.name == "add";
-    if all.iter().any(|one| is_added(one) && tells(one) && is_sum(one)) {
-        notes.push("the numbers that additions were answered with are not checked".into());
-    }
-    let clients: BTreeSet<&Value> =
-        all.iter().chain(&history.failed).map(|one| &one.process).collect();
-    if clients.len() == 1 {
-        notes.push("one client: nothing was concurrent".into());
-    } else if !overlaps(all) {
-        notes.push("no two operations overlap: nothing was concurrent".into());
-    }
-    notes
 }
 
-fn overlaps(operations: &[Operation]) -> bool {
+/// What the history says and its model does not check, in a few words each.
+pub(crate) fn unchecked(history: &History) -> Vec<String> {
+    let (object, all) = (history.object, &history.operations);
+    match object {
+        Object::Bank | Object::OverdraftBank => return vec!["which transfers a read shows".into()],
+        Object::Versioned => {
+            let lacks_value = |one: &Operation| {
+                let pair = one.call.output.as_ref().and_then(Value::as_list);
+                one.call.is_read() && matches!(pair, Some([Value::Int(1..), Value::Nil]))
+            };
+            if all.iter().any(lacks_value) {
+                return vec!["nil as the value of a version above 0".into()];
+            }
+        }
+        Object::Kafka => {
+            let has = |name: &str| all.iter().any(|one| one.call.name == name);
+            let topics = [
+                ("txn", "isolation of transactions"),
+                ("list-committed-offsets", "how recent committed offsets are"),
+            ];
+            return topics
+                .into_iter()
+                .filter(|(name, _)| has(name))
+                .map(|(_, what)| what.into())
+                .collect();
+        }
+        Object::Broadcast | Object::GSet => {
+            let mut reads = all.iter().filter_map(|one| one.call.output.as_ref()?.as_list());
+            let has_duplicates =
+                reads.any(|read| read.iter().collect::<BTreeSet<_>>().len() < read.len());
+            return has_duplicates.then(|| "duplicates in reads".into()).into_iter().collect();
+        }
+        _ => {}
+    }
+    let is_unchecked = |one: &&Operation| {
+        let says = |answer: &Value| !is_acknowledgement(answer) && *answer != one.call.input;
+        matches!(
+            &*one.call.name,
+            "write" | "append" | "enqueue" | "push" | "add" | "remove" | "acquire" | "release"
+        ) && one.call.output.as_ref().is_some_and(says)
+            && object != Object::Versioned
+            && !is_checked(object, one)
+    };
+    // A delete is a write of nil by now.
+    let name = |one: &Operation| {
+        if one.call.written() == Some(&Value::Nil) {
+            "delete".into()
+        } else {
+            one.call.name.clone()
+        }
+    };
+    let answers = all.iter().filter(is_unchecked).map(|one| format!("answers to {}", name(one)));
+    let refused = history.failed.iter().filter(|one| one.call.output == Some(Value::Bool(false)));
+    let refusals = refused.map(|one| format!("refusals of {}", one.call.name));
+    answers.chain(refusals).collect::<BTreeSet<String>>().into_iter().collect()
+}
+
+/// How much a history has of each kind.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Counts {
+    /// The operations that took effect, or may have.
+    pub operations: usize,
+    /// Those of them that have no answer.
+    pub unanswered: usize,
+    /// Those that certainly took no effect.
+    pub failed: usize,
+    has_one_process: bool,
+    has_overlaps: bool,
+}
+
+impl Counts {
+    /// Counts the operations of a history.
+    #[must_use]
+    pub fn of(history: &History) -> Self {
+        let (all, failed) = (&history.operations, &history.failed);
+        let mut processes = all.iter().chain(failed).map(|one| &one.process);
+        let first = processes.next();
+        Self {
+            operations: all.len(),
+            unanswered: all.iter().filter(|one| one.returned.is_none()).count(),
+            failed: failed.len(),
+            has_one_process: processes.all(|other| Some(other) == first),
+            has_overlaps: overlaps(
+                all.iter().map(|one| (one.invoked, one.returned.unwrap_or(u32::MAX))),
+            ),
+        }
+    }
+
+    /// Counts transactions.
+    #[must_use]
+    pub fn of_transactions(all: &Transactions) -> Self {
+        let (failed, records) = (all.count(Outcome::Aborted), &all.records);
+        let possible = records.iter().filter(|one| one.outcome != Outcome::Aborted);
+        Self {
+            operations: all.len() - failed,
+            unanswered: all.count(Outcome::Unknown),
+            failed,
+            has_one_process: records.windows(2).all(|two| two[0].process == two[1].process),
+            has_overlaps: overlaps(possible.map(|one| (one.invoked, one.returned))),
+        }
+    }
+
+    /// The reason why nothing was answered, if nothing was.
+    pub(crate) fn no_answers(self) -> Option<String> {
+        (self.unanswered == self.operations).then(|| match (self.operations, self.failed) {
+            (0, 0) => "no client did anything".into(),
+            (0, failed) => format!("all {failed} operations failed"),
+            (open, 0) => format!("none of {open} operations was answered"),
+            (open, failed) => format!("none of {open} operations was answered; {failed} failed"),
+        })
+    }
+
+    /// Sentences on how little the history shows.
+    pub(crate) fn notes(self) -> Vec<String> {
+        let Self { operations, unanswered, failed, .. } = self;
+        let mut notes = Vec::new();
+        if 2 * unanswered > operations {
+            notes.push(format!("{unanswered} of {operations} operations have no answer"));
+        }
+        if failed > operations {
+            notes.push(format!("{failed} of {} operations failed", failed + operations));
+        }
+        if self.has_one_process {
+            notes.push("one client: nothing was concurrent".into());
+        } else if !self.has_overlaps {
+            notes.push("no two operations overlap: nothing was concurrent".into());
+        }
+        notes
+    }
+}
+
+/// True if two intervals overlap. They come in the order of their beginnings.
+fn overlaps(mut spans: impl Iterator<Item = (u32, u32)>) -> bool {
     let mut until = 0;
-    operations.iter().any(|one| {
-        let overlaps = one.invoked < until;
-        until = until.max(one.returned.unwrap_or(u32::MAX));
-        overlaps
-    })
+    spans.any(|(invoked, returned)| invoked < std::mem::replace(&mut until, returned))
 }

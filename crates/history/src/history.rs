@@ -11,6 +11,9 @@ use crate::object::Object;
 use crate::search::Span;
 use crate::value::Value;
 
+/// The name of a compare-and-set that has answered false: it found another value than the first.
+pub const REFUSED_CAS: &str = "refused-cas";
+
 /// The request of an operation and its answer.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Call {
@@ -80,6 +83,9 @@ impl Call {
 
 impl Display for Call {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let (REFUSED_CAS, Some([old, new])) = (&*self.name, self.input.as_list()) {
+            return write!(out, "cas {old} to {new} = false");
+        }
         out.write_str(&self.name)?;
         if let Some((old, new)) = self.swapped() {
             return write!(out, " {old} to {new}");
@@ -115,6 +121,11 @@ pub struct Operation {
 }
 
 impl Operation {
+    /// False if its events name no process. It then has one of its own, called `?` and a number.
+    pub(crate) fn has_process(&self) -> bool {
+        !matches!(&self.process, Value::Word(word) if word.starts_with('?'))
+    }
+
     /// The interval in which it was under way.
     pub(crate) fn span(&self) -> Span {
         Span { invoked: self.invoked, returned: self.returned }
@@ -153,6 +164,14 @@ pub(crate) fn pair(events: Vec<Event>) -> Result<Paired, BadHistory> {
         if event.kind == Kind::Invoke {
             let asked = Asked { at: all.len(), line: event.line };
             if let Some(before) = open.insert(event.process.clone(), asked) {
+                if event.process == Value::Nil {
+                    let what = format!(
+                        "the event has no process, and the request of line {} is not answered yet: \
+                         give each event a field process",
+                        before.line
+                    );
+                    return Err(BadHistory { line: event.line, column: None, what });
+                }
                 let what = format!(
                     "process {} asks again before its request of line {} is answered; if the \
                      outcome of that is not known, write an event of type info, and go on as a \
@@ -176,17 +195,18 @@ pub(crate) fn pair(events: Vec<Event>) -> Result<Paired, BadHistory> {
         did_fail[asked.at] = event.kind == Kind::Fail;
         answer(&mut all[asked.at], event, place)?;
     }
-    let (mut operations, mut failed) = (Vec::with_capacity(all.len()), Vec::new());
-    for (operation, did_fail) in all.into_iter().zip(did_fail) {
-        if did_fail { &mut failed } else { &mut operations }.push(operation);
-    }
-    Ok(Paired { operations, failed })
+    let mut did_fail = did_fail.into_iter();
+    let failed = all.extract_if(.., |_| did_fail.next() == Some(true)).collect();
+    Ok(Paired { operations: all, failed })
 }
 
 fn invoked(event: Event, place: u32) -> Operation {
     let name = event.name.unwrap_or(Cow::Borrowed("txn"));
     Operation {
-        process: event.process,
+        process: match event.process {
+            Value::Nil => Value::Word(format!("?{}", place / 2)),
+            process => process,
+        },
         key: event.key,
         call: Call::new(name, event.value),
         invoked: place,
@@ -196,7 +216,8 @@ fn invoked(event: Event, place: u32) -> Operation {
 }
 
 fn answer(operation: &mut Operation, event: Event, place: u32) -> Result<(), BadHistory> {
-    let names = event.name.as_ref().is_none_or(|name| *name == operation.call.name);
+    let asked = operation.call.name.trim_start_matches("final-");
+    let names = event.name.as_ref().is_none_or(|name| name.trim_start_matches("final-") == asked);
     let keys = event.key.is_none() || operation.key.is_none() || event.key == operation.key;
     if !names || !keys {
         let name = event.name.as_deref().unwrap_or_default();

@@ -1,7 +1,7 @@
 //! The forms of values: a key beside each value, steps of a transaction, versions.
 
 use crate::event::BadHistory;
-use crate::history::{History, Operation};
+use crate::history::{History, Operation, REFUSED_CAS};
 use crate::object::Object;
 use crate::value::Value;
 
@@ -35,7 +35,9 @@ impl Keyed {
                 let answer = one.call.output.as_ref();
                 one.key.is_none()
                     && fits(one, &one.call.input)
-                    && answer.is_none_or(|value| *value == Value::Nil || fits(one, value))
+                    && answer.is_none_or(|value| {
+                        matches!(value, Value::Nil | Value::Bool(_)) || fits(one, value)
+                    })
             });
         Self(keyed)
     }
@@ -144,6 +146,23 @@ pub(crate) fn token(value: &Value) -> Option<i64> {
     (number > 0).then_some(number)
 }
 
+/// The client that an operation of a lock names, or else its process.
+pub(crate) fn owner(operation: &Operation) -> &Value {
+    let mut values = operation.call.output.iter().chain([&operation.call.input]);
+    values.find_map(|value| value.field("client")).unwrap_or(&operation.process)
+}
+
+/// The number of permits that a request to a semaphore is about: 1, unless it says another.
+pub(crate) fn permits(input: &Value) -> i64 {
+    input.field("permits").unwrap_or(input).as_int().filter(|count| *count >= 0).unwrap_or(1)
+}
+
+/// True if an answer says only that the request was carried out. Go writes an empty string.
+pub(crate) fn is_acknowledgement(answer: &Value) -> bool {
+    let is_word = |word: &str| word.is_empty() || word.eq_ignore_ascii_case("ok");
+    matches!(answer, Value::Nil | Value::Bool(true)) || answer.as_name().is_some_and(is_word)
+}
+
 /// Gives the values of an operation the form that an object has for them.
 pub(crate) fn shape(object: Object, operation: &mut Operation) -> Result<(), BadHistory> {
     let bad = |what: String| Err(BadHistory { line: operation.line, column: None, what });
@@ -152,8 +171,10 @@ pub(crate) fn shape(object: Object, operation: &mut Operation) -> Result<(), Bad
         (Object::Versioned, _) => {}
         (_, "read") => call.input = Value::Nil,
         (Object::Kv, "delete") => {
-            call.name = "write".into();
-            (call.input, call.output) = (Value::Nil, call.output.take().map(|_| Value::Nil));
+            let is_idle = |output: &Value| is_acknowledgement(output) || *output == call.input;
+            call.output =
+                call.output.take().map(|output| if is_idle(&output) { Value::Nil } else { output });
+            (call.name, call.input) = ("write".into(), Value::Nil);
         }
         (_, "cas") if call.input.as_list().is_none_or(|two| two.len() != 2) => {
             let what = format!(
@@ -165,9 +186,7 @@ pub(crate) fn shape(object: Object, operation: &mut Operation) -> Result<(), Bad
         }
         (_, "write" | "cas") => {
             let agrees = |output: &Value| {
-                let said = matches!(output, Value::Nil | Value::Bool(_));
-                said || *output == call.input
-                    || matches!(output.as_name(), Some("ok" | "OK" | "Ok"))
+                is_acknowledgement(output) || *output == Value::Bool(false) || *output == call.input
             };
             if let Some(output) = call.output.as_ref().filter(|output| !agrees(output)) {
                 let what = format!(
@@ -177,11 +196,14 @@ pub(crate) fn shape(object: Object, operation: &mut Operation) -> Result<(), Bad
                 return bad(what);
             }
             call.output = call.output.take().map(|output| match output {
-                Value::Bool(false) => output,
+                Value::Bool(false) if call.input != output => output,
                 _ => Value::Nil,
             });
+            if call.name == "cas" && call.output == Some(Value::Bool(false)) {
+                call.name = REFUSED_CAS.into();
+            }
         }
-        (Object::Counter, name @ ("add" | "increment" | "decrement")) => {
+        (Object::Counter | Object::FetchAndAdd, name @ ("add" | "increment" | "decrement")) => {
             let by = match (&call.input, name) {
                 (Value::Int(by), "decrement") => by.checked_neg(),
                 (Value::Int(by), _) => Some(*by),
@@ -194,6 +216,9 @@ pub(crate) fn shape(object: Object, operation: &mut Operation) -> Result<(), Bad
                 return bad(what);
             };
             (call.name, call.input) = ("add".into(), Value::Int(by));
+        }
+        (Object::Semaphore, name) if call.input.as_int().is_some_and(|count| count < 0) => {
+            return bad(format!("{name} takes a number of permits, and not {}", call.input));
         }
         _ => {}
     }
@@ -208,7 +233,7 @@ pub(crate) fn check(object: Object, grows: bool, operation: &Operation) -> Resul
     let output = call.output.iter().filter(|_| call.is_read());
     let what = match object {
         Object::Kv if grows => {
-            let two = call.swapped().map(|(old, new)| [old, new]);
+            let two = call.input.as_list().filter(|_| call.name.ends_with("cas"));
             let input = [&call.input].into_iter().filter(|_| two.is_none());
             let mut all = output.chain(input).chain(two.into_iter().flatten());
             let bad = all.find(|value| !is_text(value));
@@ -238,7 +263,6 @@ pub(crate) fn found(object: Object, operation: &Operation) -> Vec<(Option<&Value
         (Object::Register | Object::Cas | Object::Kv, "cas") => {
             call.swapped().map(|(old, _)| (key, old)).into_iter().collect()
         }
-        (Object::Registers, _) => reads(output),
         _ => Vec::new(),
     };
     let is_missing = |value: &Value| object == Object::Kv && value.as_name() == Some("");
@@ -247,34 +271,14 @@ pub(crate) fn found(object: Object, operation: &Operation) -> Vec<(Option<&Value
 }
 
 /// The values that an operation puts into its object, each with its key.
-pub(crate) fn left(object: Object, operation: &Operation) -> Vec<(Option<&Value>, &Value)> {
+pub(crate) fn left(operation: &Operation) -> Vec<(Option<&Value>, &Value)> {
     let call = &operation.call;
-    match (object, &*call.name) {
-        (Object::Registers, _) => writes(&call.input),
-        (_, "append" | "enqueue" | "push" | "add") => {
+    match &*call.name {
+        "append" | "enqueue" | "push" | "add" => {
             vec![(operation.key.as_ref(), &call.input)]
         }
         _ => call.written().map(|value| (operation.key.as_ref(), value)).into_iter().collect(),
     }
-}
-
-/// The registers that a transaction read before it wrote them, and what it found.
-fn reads(output: &Value) -> Vec<(Option<&Value>, &Value)> {
-    let mut own: Vec<&Value> = Vec::new();
-    let mut found = Vec::new();
-    for (is_write, key, value) in steps(output).unwrap_or_default().iter().filter_map(step) {
-        if is_write {
-            own.push(key);
-        } else if !own.contains(&key) {
-            found.push((Some(key), value));
-        }
-    }
-    found
-}
-
-fn writes(input: &Value) -> Vec<(Option<&Value>, &Value)> {
-    let all = steps(input).unwrap_or_default().iter().filter_map(step);
-    all.filter(|(is_write, ..)| *is_write).map(|(_, key, value)| (Some(key), value)).collect()
 }
 
 /// A step of a transaction: whether it changes something, the key and the value.

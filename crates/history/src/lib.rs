@@ -8,7 +8,8 @@
 //! causal, is judged for all keys together ([`judge_at`]).
 //!
 //! Transactions on several keys have a judge of their own, for serializability and weaker levels:
-//! [`transactions`].
+//! [`transactions`]. Workloads that promise invariants are in [`workloads`]. [`Question`] asks the
+//! right one. No history holds before a separate verifier has replayed the order that was found.
 //!
 //! ```
 //! use quorate_history::{History, Limits, Verdict, judge, recording};
@@ -43,16 +44,19 @@ mod search;
 mod spelling;
 pub mod transactions;
 mod value;
+mod verify;
+pub mod workloads;
 
 pub use brief::brief;
 pub use draw::draw;
 pub use event::{BadHistory, Event, Kind, Name, Recording};
-pub use history::{Call, History, Operation};
-pub use judge::{Judgement, Order, Shows, Verdict, Witness, explain, judge, judge_by, judge_from};
+pub use evidence::Counts;
+pub use history::{Call, History, Operation, REFUSED_CAS};
+pub use judge::{Judgement, Order, Shows, Verdict, Witness, judge, judge_by, judge_from};
 pub use levels::{Assessment, Consistency, judge_at};
 pub use model::Model;
 pub use object::{Initial, Object};
 pub use question::{Answer, Doubt, Promise, Question};
-pub use read::{Format, etcd_operations, memory_for, recording};
+pub use read::{Format, Unstreamed, etcd_operations, memory_for, recording};
 pub use search::{Limits, Outcome, Span, Specification, Spent, Stuck, search};
 pub use value::Value;

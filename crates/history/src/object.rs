@@ -41,16 +41,34 @@ pub enum Object {
     Stack,
     /// A set: add, remove, contains, and reads of the whole.
     Set,
-    /// A number to add to and to read.
+    /// A number to add to and to read. An addition may be answered with the sum.
     Counter,
+    /// A counter that answers an addition with the number before it.
+    FetchAndAdd,
     /// The store of etcd: keys with revisions, transactions, leases.
     Etcd,
+    /// Messages that reach every node in the end.
+    Broadcast,
+    /// A set that only grows, and is eventually consistent.
+    GSet,
+    /// A counter that is eventually consistent.
+    PnCounter,
+    /// Accounts whose total stays the same, and none of which is below 0.
+    Bank,
+    /// Accounts whose total stays the same.
+    OverdraftBank,
+    /// Logs whose messages have offsets.
+    Kafka,
+    /// A source of ids, no two of which are the same.
+    UniqueIds,
+    /// A service that answers with what it was told.
+    Echo,
 }
 
 /// A name of an operation, and other names that testers give it.
 type Names = (&'static str, &'static [&'static str]);
 
-const READ: Names = ("read", &["r", "get", "load", "fetch", "value"]);
+const READ: Names = ("read", &["r", "get", "load", "fetch", "value", "finalread"]);
 const WRITE: Names = ("write", &["w", "put", "set", "store", "update"]);
 const CAS: Names = ("cas", &["compareandset", "compareandswap", "compareexchange", "casop"]);
 const DELETE: Names = ("delete", &["del", "remove", "unset"]);
@@ -60,15 +78,15 @@ const RELEASE: Names = ("release", &["unlock"]);
 const ENQUEUE: Names = ("enqueue", &["enq", "offer", "send", "put", "produce"]);
 const DEQUEUE: Names = ("dequeue", &["deq", "poll", "receive", "recv", "take", "consume"]);
 const DRAIN: Names = ("drain", &[]);
-const ADD: Names = ("add", &["insert"]);
+const ADD: Names = ("add", &["insert", "fetchadd", "fetchandadd", "getandadd", "addandget"]);
 const REMOVE: Names = ("remove", &["delete", "del"]);
 const CONTAINS: Names = ("contains", &["member", "has", "ismember"]);
-const INCREMENT: Names = ("increment", &["inc", "incr"]);
-const DECREMENT: Names = ("decrement", &["dec", "decr"]);
+const INCREMENT: Names = ("increment", &["inc", "incr", "incrby"]);
+const DECREMENT: Names = ("decrement", &["dec", "decr", "decrby"]);
 
 impl Object {
     /// All objects. Among those that fit a history equally well, the first is meant.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 27] = [
         Self::Register,
         Self::Cas,
         Self::Versioned,
@@ -86,7 +104,16 @@ impl Object {
         Self::Stack,
         Self::Set,
         Self::Counter,
+        Self::FetchAndAdd,
         Self::Etcd,
+        Self::Broadcast,
+        Self::GSet,
+        Self::PnCounter,
+        Self::Bank,
+        Self::OverdraftBank,
+        Self::Kafka,
+        Self::UniqueIds,
+        Self::Echo,
     ];
 
     /// Its name.
@@ -110,7 +137,16 @@ impl Object {
             Self::Stack => "stack",
             Self::Set => "set",
             Self::Counter => "counter",
+            Self::FetchAndAdd => "fetch-and-add",
             Self::Etcd => "etcd",
+            Self::Broadcast => "broadcast",
+            Self::GSet => "g-set",
+            Self::PnCounter => "pn-counter",
+            Self::Bank => "bank",
+            Self::OverdraftBank => "overdraft-bank",
+            Self::Kafka => "kafka",
+            Self::UniqueIds => "unique-ids",
+            Self::Echo => "echo",
         }
     }
 
@@ -135,8 +171,36 @@ impl Object {
             Self::Stack => "A stack: push, pop",
             Self::Set => "A set: add, remove, contains, read all",
             Self::Counter => "A number: add, increment, decrement, read; 0 at first",
+            Self::FetchAndAdd => "A counter whose additions answer with the number before",
             Self::Etcd => "The store of etcd, with revisions",
+            Self::Broadcast => "Messages that reach all in the end: broadcast, read",
+            Self::GSet => "A set that is eventually consistent: add, read",
+            Self::PnCounter => "A counter that is eventually consistent: add, read",
+            Self::Bank => "Accounts: transfer, read; --initial is their total",
+            Self::OverdraftBank => "Accounts whose balances may be negative",
+            Self::Kafka => "Logs with offsets: send, poll",
+            Self::UniqueIds => "Ids that all differ: generate",
+            Self::Echo => "Answers that repeat their requests: echo",
         }
+    }
+
+    /// The name of what it promises, if that is an invariant and no level of consistency.
+    #[must_use]
+    pub const fn invariant(self) -> Option<&'static str> {
+        Some(match self {
+            Self::Broadcast | Self::GSet | Self::PnCounter => "eventual consistency",
+            Self::Bank | Self::OverdraftBank => "conservation of money",
+            Self::Kafka => "log consistency",
+            Self::UniqueIds => "uniqueness",
+            Self::Echo => "echo",
+            _ => return None,
+        })
+    }
+
+    /// True if its operations are transactions.
+    #[must_use]
+    pub const fn has_transactions(self) -> bool {
+        matches!(self, Self::Registers | Self::Lists)
     }
 
     /// The object of this name.
@@ -163,8 +227,19 @@ impl Object {
             Self::Queue | Self::Bag => &[ENQUEUE, DEQUEUE, DRAIN],
             Self::Stack => &[("push", &[]), ("pop", &[])],
             Self::Set => &[ADD, REMOVE, CONTAINS, READ],
-            Self::Counter => &[ADD, INCREMENT, DECREMENT, READ],
+            Self::Counter | Self::FetchAndAdd => &[ADD, INCREMENT, DECREMENT, READ],
             Self::Etcd => &[("etcd", &[])],
+            Self::Broadcast => &[("broadcast", &[]), ("read", &["finalread"])],
+            Self::GSet | Self::PnCounter => &[("add", &[]), ("read", &["finalread"])],
+            Self::Bank | Self::OverdraftBank => &[("transfer", &[]), ("read", &["finalread"])],
+            Self::Kafka => &[
+                ("send", &["txn"]),
+                ("poll", &["finalpoll"]),
+                ("assign", &["subscribe", "crash", "debugtopicpartitions"]),
+                ("commitoffsets", &["listcommittedoffsets"]),
+            ],
+            Self::UniqueIds => &[("generate", &[])],
+            Self::Echo => &[("echo", &[])],
         }
     }
 

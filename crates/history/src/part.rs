@@ -7,7 +7,8 @@ use crate::search::{Span, Specification};
 pub(crate) enum Fast {
     /// It cannot tell: values are not unique, or there are other operations.
     Unfit,
-    Holds,
+    /// This order of them is a linearization.
+    Holds(Vec<u32>),
     /// These operations cannot be explained: a few, and not always the least.
     Violated(Vec<u32>),
     /// The same, in so long a history that a search would take too much.
@@ -40,6 +41,11 @@ pub(crate) trait Part {
     /// effect at any time, or never.
     fn machine(&self, kept: &[u32]) -> Machine<'_>;
 
+    /// The object with all its operations.
+    fn whole(&self) -> Machine<'_> {
+        self.machine(&(0..self.count()).collect::<Vec<u32>>())
+    }
+
     /// The same object from one place among all events to another, with an unknown state at first.
     /// The first numbers are those of operations that were under way; it gives how many.
     fn between(&self, from: u32, until: u32) -> Option<(Box<dyn Part + '_>, u32)> {
@@ -67,4 +73,19 @@ pub(crate) fn with_others(spans: &[Span], kept: &[u32]) -> Vec<(u32, Span)> {
 pub(crate) struct Machine<'p> {
     pub(crate) object: Box<dyn Specification + 'p>,
     pub(crate) spans: Vec<Span>,
+}
+
+/// Merges linearizations of independent objects into one (Herlihy and Wing, TOPLAS 1990, theorem
+/// 1). An operation's linearization point is the latest invocation up to it in its own order.
+pub(crate) fn merged<T: Copy>(orders: &[Vec<T>], invoked: impl Fn(T) -> u32) -> Vec<T> {
+    let mut points = Vec::new();
+    for order in orders {
+        let mut point = 0;
+        for operation in order {
+            point = point.max(invoked(*operation));
+            points.push((point, *operation));
+        }
+    }
+    points.sort_by_key(|(point, _)| *point);
+    points.into_iter().map(|(_, operation)| operation).collect()
 }

@@ -2,14 +2,18 @@
 //! held at first, and whether anything happened at all.
 
 use crate::event::BadHistory;
-use crate::evidence::{early, expected, finds_failed_write, no_evidence, thin};
-use crate::history::History;
-use crate::judge::{Judgement, Verdict, judge_with};
+use crate::evidence::{Counts, early, expected, finds_failed_write, no_evidence, unchecked};
+use crate::history::{History, Operation};
+use crate::judge::{Judgement, Shows, Verdict, Witness, judge_with};
 use crate::levels::{Consistency, judge_at};
+use crate::models::Etcd;
 use crate::object::{Initial, Object};
 use crate::search::{Limits, Spent};
-use crate::transactions::{self, Anomaly, Findings, Level, Transaction};
+use crate::transactions::{
+    self, Anomaly, Certificate, Level, Precedence, Transaction, Transactions,
+};
 use crate::value::Value;
+use crate::workloads::{self, Objection};
 
 /// A question about a history.
 #[derive(Clone, Debug)]
@@ -27,8 +31,8 @@ pub struct Question {
 /// The consistency that was promised, for single operations or for transactions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Promise {
-    /// For single operations. Transactions that are promised to be linearizable have to be strict
-    /// serializable.
+    /// For single operations. For transactions they mean strict serializability, strong session
+    /// serializability and causal consistency.
     Operations(Consistency),
     /// For transactions.
     Transactions(Level),
@@ -41,19 +45,23 @@ impl Default for Promise {
 }
 
 impl Promise {
-    /// All of them, the strongest of each kind first.
-    pub const ALL: [Self; 8] = [
-        Self::Operations(Consistency::Linearizable),
-        Self::Operations(Consistency::Sequential),
-        Self::Operations(Consistency::Causal),
-        Self::Transactions(Level::StrictSerializable),
-        Self::Transactions(Level::Serializable),
-        Self::Transactions(Level::SnapshotIsolation),
-        Self::Transactions(Level::ReadCommitted),
-        Self::Transactions(Level::ReadUncommitted),
-    ];
+    /// All of them, the strongest of each kind first. `causal` is a level of both kinds.
+    pub const ALL: [Self; 15] = {
+        let mut all = [Self::Operations(Consistency::Linearizable); 15];
+        (all[1], all[2]) =
+            (Self::Operations(Consistency::Sequential), Self::Operations(Consistency::Causal));
+        let (mut at, mut next) = (0, 3);
+        while at < Level::ALL.len() {
+            if !matches!(Level::ALL[at], Level::CAUSAL) {
+                all[next] = Self::Transactions(Level::ALL[at]);
+                next += 1;
+            }
+            at += 1;
+        }
+        all
+    };
 
-    /// Its name.
+    /// Its word on the command line.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -67,25 +75,39 @@ impl Promise {
     pub fn about(self) -> &'static str {
         match self {
             Self::Operations(consistency) => consistency.about(),
-            Self::Transactions(Level::StrictSerializable) => {
-                "Serializable, and in agreement with real time"
-            }
-            Self::Transactions(Level::Serializable) => "One order of all transactions",
-            Self::Transactions(Level::SnapshotIsolation) => {
-                "Each transaction reads from one snapshot"
-            }
-            Self::Transactions(Level::ReadCommitted) => "Only what was committed is read",
-            Self::Transactions(Level::ReadUncommitted) => "The writes of two are not mixed",
+            Self::Transactions(level) => level.about(),
         }
     }
 
-    /// The level of transactions that is meant, if it is one.
-    const fn level(self) -> Option<Level> {
+    /// Its name in a sentence about an object: `linearizability`.
+    #[must_use]
+    pub fn name(self, object: Object) -> &'static str {
+        object.invariant().unwrap_or(match self {
+            _ if object.has_transactions() => self.level().name(),
+            Self::Operations(Consistency::Linearizable) => "linearizability",
+            Self::Operations(Consistency::Sequential) => "sequential consistency",
+            _ => self.level().name(),
+        })
+    }
+
+    /// What it means for transactions.
+    const fn level(self) -> Level {
         match self {
-            Self::Operations(Consistency::Linearizable) => Some(Level::StrictSerializable),
-            Self::Operations(_) => None,
-            Self::Transactions(level) => Some(level),
+            Self::Operations(Consistency::Linearizable) => Level::STRICT_SERIALIZABLE,
+            Self::Operations(Consistency::Sequential) => Level::SESSION_SERIALIZABLE,
+            Self::Operations(Consistency::Causal) => Level::CAUSAL,
+            Self::Transactions(level) => level,
         }
+    }
+
+    /// What it means for sessions without times. The tools that write those include the order of
+    /// sessions in every level.
+    #[must_use]
+    pub const fn for_sessions(self) -> Self {
+        Self::Transactions(match self.level() {
+            Level::READ_UNCOMMITTED => Level::READ_UNCOMMITTED,
+            level => Level { precedence: Precedence::Session, ..level },
+        })
     }
 }
 
@@ -102,6 +124,10 @@ pub struct Answer {
     pub reason: Option<String>,
     /// The anomaly that breaks the level of transactions, and the transactions in it.
     pub anomaly: Option<(Anomaly, Vec<Transaction>)>,
+    /// The certificate that transactions keep their level.
+    pub certificate: Option<Certificate>,
+    /// What the history says and its model does not check, in a few words each.
+    pub unchecked: Vec<String>,
 }
 
 /// A reason why a history shows nothing, or why it has to be said more about it.
@@ -116,11 +142,27 @@ pub enum Doubt {
     Permits(i64),
     /// It is explained if the object is another one.
     Object(Object),
-    /// Transactions whose level nothing decides: a sentence.
+    /// The methods at hand do not decide it: a sentence.
     Undecided(String),
 }
 
 impl Answer {
+    fn new() -> Self {
+        let (doubt, notes, reason, anomaly, certificate, unchecked) = Default::default();
+        Self { judgement: Judgement::new(1), doubt, notes, reason, anomaly, certificate, unchecked }
+    }
+
+    /// True if the verifier has confirmed the violation: each edge of a cycle, or every order of a
+    /// set. It cannot if the set is too large. A history never holds without being verified.
+    #[must_use]
+    pub fn is_verified(&self) -> bool {
+        match (&self.judgement.verdict, &self.anomaly) {
+            (_, Some((anomaly, _))) => anomaly.is_verified,
+            (Verdict::Violated(witness), _) => witness.is_verified,
+            (verdict, _) => *verdict == Verdict::Holds,
+        }
+    }
+
     /// True if something in the history is wrong.
     #[must_use]
     pub fn is_violated(&self) -> bool {
@@ -136,47 +178,157 @@ impl Question {
     ///
     /// If an operation does not fit the transactions around it.
     pub fn ask(&self, history: &History) -> Result<Answer, BadHistory> {
-        let judgement =
-            Judgement { verdict: Verdict::Holds, keys: 1, searched: 0, configurations: 0 };
-        let mut answer =
-            Answer { judgement, doubt: None, notes: Vec::new(), reason: None, anomaly: None };
+        if history.object.has_transactions() {
+            return self.ask_of_transactions(&Transactions::of(history)?);
+        }
+        let mut answer = Answer::new();
         if let Some(reason) = no_evidence(history) {
             answer.doubt = Some(Doubt::NoEvidence(reason));
             return Ok(answer);
         }
-        let has_transactions = matches!(history.object, Object::Registers | Object::Lists);
-        let level = self.promise.level();
-        if let (true, Some(level)) = (has_transactions, level) {
-            self.ask_of_transactions(history, level, &mut answer)?;
-        } else if has_transactions || matches!(self.promise, Promise::Transactions(_)) {
-            return Err(self.misfit(history, has_transactions));
-        } else if let Promise::Operations(weaker) = self.promise
-            && weaker != Consistency::Linearizable
-        {
-            self.ask_of_weaker(history, weaker, &mut answer);
-        } else {
-            answer.judgement = judge_with(history, |_| self.initial.clone(), self.limits);
-            if self.initial == Initial::Usual && answer.is_violated() {
-                answer.doubt = self.doubt(history, &mut answer.judgement);
+        match self.consistency(history)? {
+            _ if history.object.invariant().is_some() => self.ask_of_workload(history, &mut answer),
+            Consistency::Linearizable => {
+                answer.judgement = judge_with(history, |_| self.initial.clone(), self.limits)
             }
+            weaker => self.ask_of_weaker(history, weaker, &mut answer),
+        }
+        if answer.is_violated() && !self.is_named {
+            answer.doubt = self.other_object(history);
+        }
+        if answer.is_violated()
+            && self.initial == Initial::Usual
+            && self.promise == Promise::default()
+            && history.object.invariant().is_none()
+        {
+            answer.doubt = self.doubt(history, &mut answer.judgement);
         }
         if !answer.is_violated() {
-            answer.notes = thin(history);
+            (answer.notes, answer.unchecked) = (Counts::of(history).notes(), unchecked(history));
         }
         Ok(answer)
     }
 
-    fn misfit(&self, history: &History, has_transactions: bool) -> BadHistory {
-        let is_of = |one: &&Promise| matches!(one, Promise::Transactions(_)) == has_transactions;
-        let fitting: Vec<&str> = Promise::ALL.iter().filter(is_of).map(|one| one.word()).collect();
-        let what = format!(
-            "{} is no level of {}: they can be {}",
-            self.promise.word(),
-            if has_transactions { "transactions" } else { "single operations" },
-            fitting.join(", ")
-        );
-        let line = history.operations.first().map_or(1, |one| one.line);
-        BadHistory { line, column: None, what }
+    /// The level of single operations that is meant, if the question fits the object.
+    fn consistency(&self, history: &History) -> Result<Consistency, BadHistory> {
+        use Object::{
+            Bag, FencedLock, OwnedLock, PnCounter, Queue, ReentrantLock, Semaphore, Set, Stack,
+        };
+        let (object, word) = (history.object, self.promise.word());
+        let fits = match (object, &self.initial) {
+            (_, Initial::Usual) => true,
+            (Queue | Bag | Stack | Set, Initial::Value(Value::Nil | Value::List(_))) => true,
+            (
+                Semaphore | PnCounter | Object::Counter | Object::FetchAndAdd,
+                Initial::Value(value),
+            ) => matches!(value, Value::Nil | Value::Int(_)),
+            (OwnedLock | ReentrantLock | FencedLock, initial) => {
+                *initial == Initial::Value(Value::Nil)
+            }
+            (Queue | Bag | Stack | Set | Semaphore | PnCounter, _) => false,
+            _ => true,
+        };
+        let what = match (self.promise, object.invariant()) {
+            _ if !fits => format!(
+                "the model {} cannot begin so: --initial is a list for a container, and a number \
+                 for a semaphore or a counter",
+                object.word()
+            ),
+            (promise, Some(invariant)) if promise != Promise::default() => {
+                format!("the model {} promises {invariant}, and has no level {word}", object.word())
+            }
+            (Promise::Operations(consistency), _) => return Ok(consistency),
+            _ => format!(
+                "{word} is no level of single operations: they can be {}",
+                Consistency::ALL.map(Consistency::word).join(", ")
+            ),
+        };
+        Err(BadHistory {
+            line: history.operations.first().map_or(1, |one| one.line),
+            column: None,
+            what,
+        })
+    }
+
+    fn ask_of_workload(&self, history: &History, answer: &mut Answer) {
+        let name = |one: &Operation| format!("process {} (line {})", one.process, one.line);
+        match workloads::check(history, &self.initial, &name) {
+            Ok(()) => {}
+            Err(Objection::Undecided(why)) => answer.doubt = Some(Doubt::Undecided(why)),
+            Err(Objection::Violated(because, operations)) => {
+                let (broke, shows, states) =
+                    (operations.last().copied(), Shows::Latest, Vec::new());
+                let witness =
+                    Witness { key: None, operations, shows, broke, states, is_verified: true };
+                (answer.judgement.verdict, answer.reason) =
+                    (Verdict::Violated(witness), Some(because));
+            }
+        }
+    }
+
+    /// The doubt that a history whose object was guessed, and which is violated, is of another
+    /// kind.
+    fn other_object(&self, history: &History) -> Option<Doubt> {
+        let holds = |other: &History| {
+            let question = Self {
+                is_named: true,
+                limits: Limits { shrinks: false, ..self.limits },
+                ..self.clone()
+            };
+            question.ask(other).is_ok_and(|answer| answer.judgement.verdict == Verdict::Holds)
+        };
+        let calls = || history.operations.iter().map(|one| &one.call);
+        let undecided = |why: &str| Some(Doubt::Undecided(why.into()));
+        let is_collection = |value: &Value| matches!(value, Value::List(_) | Value::Map(_));
+        let other = match history.object {
+            Object::Lock | Object::FencedLock => Object::ReentrantLock,
+            Object::Counter
+                if calls()
+                    .any(|call| !call.is_read() && matches!(call.output, Some(Value::Int(_)))) =>
+            {
+                Object::FetchAndAdd
+            }
+            Object::Etcd
+                if Etcd::new(&history.operations.iter().enumerate().collect::<Vec<_>>())
+                    .lacks_writers() =>
+            {
+                return undecided(
+                    "the answers have more revisions than these requests can have made, so other \
+                     clients wrote too: give the folder with the files of all clients, or add \
+                     --model etcd if these are all",
+                );
+            }
+            Object::Queue | Object::Stack
+                if calls().any(|call| call.output.as_ref().is_some_and(is_collection))
+                    && !calls().any(|call| is_collection(&call.input)) =>
+            {
+                return undecided(
+                    "an answer has several values, and those that were put in are single: if this \
+                     is a log with offsets, write it as the model kafka has it, and if not, name \
+                     the model with --model",
+                );
+            }
+            Object::Set
+                if calls()
+                    .all(|call| call.name != "add" || call.output != Some(Value::Bool(false))) =>
+            {
+                let mut plain = history.clone();
+                let answers = plain
+                    .operations
+                    .iter_mut()
+                    .filter(|one| one.call.name == "add")
+                    .filter_map(|one| one.call.output.as_mut());
+                let count = answers
+                    .filter(|answer| **answer == Value::Bool(true))
+                    .map(|answer| *answer = Value::Nil)
+                    .count();
+                let why = "every add is answered with true: it holds if that only means done, and \
+                           is violated if it means that the element was new; if so, add --model set";
+                return undecided(why).filter(|_| count > 0 && holds(&plain));
+            }
+            _ => return None,
+        };
+        holds(&History { object: other, ..history.clone() }).then_some(Doubt::Object(other))
     }
 
     fn ask_of_weaker(&self, history: &History, weaker: Consistency, answer: &mut Answer) {
@@ -199,46 +351,58 @@ impl Question {
         (answer.judgement, answer.reason) = (found.judgement, found.reason);
     }
 
-    fn ask_of_transactions(
-        &self,
-        history: &History,
-        level: Level,
-        answer: &mut Answer,
-    ) -> Result<(), BadHistory> {
-        let all = transactions::transactions(history)?;
-        let judge = |initial: &Initial| transactions::judge(&all, initial, self.limits);
-        let mut findings = judge(&self.initial)?;
-        let is_violated = |findings: &Findings| {
-            matches!(findings.verdict(level), transactions::Verdict::Violated(_))
-        };
-        if is_violated(&findings)
-            && self.initial == Initial::Usual
-            && let Some(first) = First::of(history)
+    /// Answers it for transactions.
+    ///
+    /// # Errors
+    ///
+    /// If lists are not empty at first.
+    pub fn ask_of_transactions(&self, all: &Transactions) -> Result<Answer, BadHistory> {
+        if all.has_lists()
+            && self
+                .initial
+                .known()
+                .is_none_or(|value| *value != Value::Nil && value.as_list() != Some(&[]))
         {
-            let other = judge(&first.initial())?;
-            if is_violated(&other) {
-                findings = other;
-                answer.notes.push(format!(
-                    "the value that line {} read had not been written: it is taken for the initial \
-                     value",
-                    first.line
-                ));
-            } else {
-                answer.doubt = Some(first.doubt());
-                return Ok(());
-            }
+            let what = "lists are empty at first: leave out --initial".into();
+            return Err(BadHistory { line: 1, column: None, what });
         }
-        match findings.verdict(level) {
-            transactions::Verdict::Holds => {}
-            transactions::Verdict::Inconclusive(why) => {
-                answer.doubt = Some(Doubt::Undecided(why.into()));
+        let mut answer = Answer::new();
+        let counts = Counts::of_transactions(all);
+        answer.doubt = counts.no_answers().map(Doubt::NoEvidence);
+        if answer.doubt.is_some() {
+            return Ok(answer);
+        }
+        let judge = |initial: &Initial| {
+            transactions::judge(all, self.promise.level(), initial, self.limits)
+        };
+        let mut verdict = judge(&self.initial);
+        if matches!(verdict, transactions::Verdict::Violated(_))
+            && self.initial == Initial::Usual
+            && let Some(first) =
+                First::among(all.early_values().iter().map(|(value, line)| (value, *line)))
+        {
+            verdict = judge(&first.initial());
+            if matches!(verdict, transactions::Verdict::Holds(_)) {
+                answer.doubt = Some(first.doubt());
+                return Ok(answer);
+            }
+            answer.notes.push(format!("the value that line {} read had not been written: it is taken for the initial value", first.line));
+        }
+        match verdict {
+            transactions::Verdict::Holds(certificate) => {
+                (answer.certificate, answer.notes) = (Some(certificate), counts.notes())
             }
             transactions::Verdict::Violated(anomaly) => {
-                let named = anomaly.transactions.iter().filter_map(|at| all.get(*at)).cloned();
-                answer.anomaly = Some((anomaly.clone(), named.collect()));
+                let named = anomaly.transactions.iter().map(|at| all.get(*at)).collect();
+                answer.anomaly = Some((anomaly, named));
             }
+            transactions::Verdict::Stopped(spent) => {
+                answer.judgement.verdict = Verdict::Inconclusive(spent)
+            }
+            transactions::Verdict::Undecided(why) => answer.doubt = Some(Doubt::Undecided(why)),
+            transactions::Verdict::Defect(why) => answer.judgement = answer.judgement.rejected(why),
         }
-        Ok(())
+        Ok(answer)
     }
 
     fn doubt(&self, history: &History, judgement: &mut Judgement) -> Option<Doubt> {
@@ -251,7 +415,8 @@ impl Question {
             Object::Semaphore => {
                 let most = history.operations.iter().filter(|one| one.call.name == "acquire");
                 // One permit is too few, and one for each request is always enough.
-                let (mut too_few, mut enough) = (1, most.count() as i64);
+                let most = most.map(|one| crate::keys::permits(&one.call.input));
+                let (mut too_few, mut enough) = (1, most.fold(0, i64::saturating_add));
                 while enough - too_few > 1 {
                     let permits = too_few + (enough - too_few) / 2;
                     let holds = holds(history, &|_| Initial::Value(Value::Int(permits)));
@@ -259,10 +424,7 @@ impl Question {
                 }
                 Some(Doubt::Permits(enough))
             }
-            Object::Lock | Object::FencedLock if !self.is_named => {
-                let other = History { object: Object::ReentrantLock, ..history.clone() };
-                holds(&other, &|_| Initial::Usual).then_some(Doubt::Object(Object::ReentrantLock))
-            }
+            Object::Lock | Object::Queue | Object::Bag | Object::Stack => None,
             Object::Versioned => {
                 let may_be_older = !finds_failed_write(history);
                 (may_be_older && holds(history, &|_| Initial::Unknown)).then(|| {
@@ -313,9 +475,13 @@ struct First {
 
 impl First {
     fn of(history: &History) -> Option<Self> {
-        let early = early(history)?;
-        let (value, line) = *early.values().next()?;
-        let same = early.values().all(|(other, _)| *other == value);
+        let is_register = matches!(history.object, Object::Register | Object::Cas | Object::Kv);
+        Self::among(early(history).filter(|_| is_register)?.into_values())
+    }
+
+    fn among<'v>(mut early: impl Iterator<Item = (&'v Value, u32)>) -> Option<Self> {
+        let (value, line) = early.next()?;
+        let same = early.all(|(other, _)| other == value);
         Some(Self { value: same.then(|| value.clone()), line })
     }
 

@@ -18,7 +18,7 @@ impl Witness {
         let shown = self.operations.iter().filter_map(|at| history.operations.get(*at));
         shown
             .chain(broke)
-            .find_map(|one| about.unwritten(one))
+            .find_map(|one| about.unwritten(one).or_else(|| about.duplicate(one)))
             .or_else(|| about.counts(broke?))
             .or_else(|| about.misplaced())
             .or_else(|| about.states(broke?))
@@ -56,7 +56,7 @@ impl Reason<'_> {
         let returned = one.returned?;
         for (key, value) in found(object, one) {
             let text = short(value);
-            let wrote = |other: &&Operation| left(object, other).contains(&(key, value));
+            let wrote = |other: &&Operation| left(other).contains(&(key, value));
             let mut writes = self.history.operations.iter().filter(wrote);
             if writes.clone().any(|write| write.invoked < returned) {
                 continue;
@@ -78,6 +78,15 @@ impl Reason<'_> {
             return Some(format!("{}: {why}", named(one)));
         }
         None
+    }
+
+    /// A read of a set has an element twice.
+    fn duplicate(&self, one: &Operation) -> Option<String> {
+        let Some(Value::List(all) | Value::Set(all)) = &one.call.output else { return None };
+        let mut seen = std::collections::BTreeSet::new();
+        let twice =
+            all.iter().find(|value| self.history.object == Object::Set && !seen.insert(*value))?;
+        Some(format!("{}: the set has {} twice", named(one), short(twice)))
     }
 
     /// More was acquired than released, or the other way round.
@@ -174,11 +183,10 @@ impl Reason<'_> {
             Object::Queue | Object::Bag => ("the queue", "hold"),
             Object::Stack => ("the stack", "hold"),
             Object::Set => ("the set", "hold"),
-            Object::Counter => ("the counter", "be"),
-            Object::Registers | Object::Lists => ("the registers", "be"),
+            Object::Counter | Object::FetchAndAdd => ("the counter", "be"),
             Object::Log => ("the list", "hold"),
             Object::Kv | Object::Etcd => ("the store", "hold"),
-            Object::Register | Object::Cas | Object::Versioned => ("the register", "hold"),
+            _ => ("the register", "hold"),
         };
         let but = if only.is_empty() { " or others then, but not that" } else { " then" };
         Some(format!("{}: {object} could {only}{verb} {text}{but}", named(broke)))

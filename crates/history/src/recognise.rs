@@ -8,6 +8,7 @@ use crate::history::{History, Operation, Paired, pair};
 use crate::keys;
 use crate::object::{Object, plain};
 use crate::value::Value;
+use crate::workloads;
 
 impl History {
     /// Puts every answer to its invocation. The object is recognised by the names and values of the
@@ -62,10 +63,13 @@ fn recognise(history: &History) -> Result<Object, BadHistory> {
         });
         return Ok(if appends { Object::Lists } else { Object::Registers });
     }
+    if let Some(workload) = workloads::recognise(history, &names) {
+        return Ok(workload);
+    }
     let keyed = keys::Keyed::recognise(history);
     let seen = Seen::new(history, keyed);
     let mut possible = Vec::new();
-    for object in Object::ALL {
+    for object in Object::ALL.into_iter().filter(|object| object.invariant().is_none()) {
         if !names.iter().all(|name| object.canonical(name).is_some()) {
             continue;
         }
@@ -98,6 +102,14 @@ fn unknown(history: &History, names: &[&str]) -> BadHistory {
     let all = || history.operations.iter().chain(&history.failed);
     let named = |name: &str| all().find(|one| one.call.name == name).map_or(1, |one| one.line);
     match strange {
+        Some(name) if name.parse::<u32>().is_ok() => BadHistory {
+            line: named(name),
+            column: None,
+            what: format!(
+                "the operation is the number {name}: name the numbers from 0 on, as in --operations \
+                 get,put,append"
+            ),
+        },
         Some(name) => BadHistory {
             line: named(name),
             column: None,
@@ -120,6 +132,9 @@ struct Seen {
     lists: bool,
     texts: bool,
     numbers: bool,
+    /// Some answer is true or false; some is a number that its request does not have.
+    tests: bool,
+    sums: bool,
     /// Something was written or appended.
     written: bool,
     /// All values are pairs of a version and a value.
@@ -148,6 +163,8 @@ impl Seen {
             lists: any(|value| matches!(value, Value::List(_) | Value::Set(_))),
             texts: any(|value| matches!(value, Value::Text(_))),
             numbers: any(|value| matches!(value, Value::Int(_))),
+            tests: all().any(|one| matches!(one.call.output, Some(Value::Bool(_)))),
+            sums: all().any(|one| matches!(&one.call.output, Some(sum @ Value::Int(_)) if *sum != one.call.input)),
             written: !all().all(|one| Object::Counter.canonical(&one.call.name) == Some("read")),
             versions: keys::versioned(history, keyed),
             tokens: all().any(acquired),
@@ -166,6 +183,8 @@ impl Seen {
             Object::Register | Object::Cas if self.versions || self.store => Some(false),
             Object::Kv if self.lists && !self.texts => Some(false),
             Object::Log if self.texts && !self.lists => Some(false),
+            Object::Set if self.tests && !self.numbers && !self.sums => Some(true),
+            Object::Counter if self.sums && !self.lists => Some(true),
             Object::Log | Object::Set if !self.lists => {
                 if self.numbers || self.texts {
                     Some(false)
@@ -183,7 +202,7 @@ impl Seen {
             Object::Lock => Some(!self.tokens),
             // Nothing tells them from a plain lock or queue.
             Object::OwnedLock | Object::ReentrantLock | Object::Semaphore | Object::Bag => None,
-            Object::Registers | Object::Lists => Some(false),
+            Object::Registers | Object::Lists | Object::FetchAndAdd => Some(false),
             _ => Some(true),
         }
     }
@@ -196,16 +215,23 @@ impl History {
         if matches!(object, Object::Registers | Object::Lists | Object::Etcd) {
             return Ok(());
         }
-        let keyed = keys::Keyed::recognise(self);
+        if object.invariant().is_none() {
+            let keyed = keys::Keyed::recognise(self);
+            self.operations.iter_mut().chain(&mut self.failed).for_each(|one| keyed.split(one));
+        }
+        if matches!(object, Object::Counter | Object::FetchAndAdd) {
+            self.spell_sums();
+        }
         for operation in self.operations.iter_mut().chain(&mut self.failed) {
-            keyed.split(operation);
             let Some(name) = object.canonical(&operation.call.name) else {
                 let what =
                     format!("the model {} has no operation {}", object.word(), operation.call.name);
                 return Err(BadHistory { line: operation.line, column: None, what });
             };
-            operation.call.name = Cow::Borrowed(name);
-            keys::shape(object, operation)?;
+            if object.invariant().is_none() {
+                operation.call.name = Cow::Borrowed(name);
+                keys::shape(object, operation)?;
+            }
         }
         let grows = self.operations.iter().any(|one| one.call.name == "append");
         self.operations.iter().try_for_each(|one| keys::check(object, grows, one))?;

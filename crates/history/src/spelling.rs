@@ -109,7 +109,8 @@ impl History {
         }
     }
 
-    /// Counts an operation as failed if it may be refused, and was answered with false.
+    /// Counts an operation as failed if it was answered with false, and may be refused for reasons
+    /// that no model knows. [`unchecked`](crate::evidence::unchecked) names them.
     pub(crate) fn spell_refusals(&mut self) {
         let refused = |Operation { call, .. }: &mut Operation| {
             matches!(&*call.name, "cas" | "acquire" | "release" | "enqueue" | "push")
@@ -117,6 +118,20 @@ impl History {
                 && call.input != Value::Bool(false)
         };
         self.failed.extend(self.operations.extract_if(.., refused));
+    }
+
+    /// Drops the answers to additions if all repeat their requests, as Jepsen's do. Otherwise they
+    /// are values of the counter.
+    pub(crate) fn spell_sums(&mut self) {
+        let tells = |call: &Call| !is_read(call) && matches!(call.output, Some(Value::Int(_)));
+        if self
+            .calls()
+            .filter(|call| tells(call))
+            .all(|call| call.output.as_ref() == Some(&call.input))
+        {
+            let additions = self.operations.iter_mut().filter(|one| tells(&one.call));
+            additions.for_each(|one| one.call.output = Some(Value::Nil));
+        }
     }
 
     /// Writes nil where a container has answered that it is empty.

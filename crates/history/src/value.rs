@@ -1,5 +1,6 @@
 //! Values of histories: what EDN (Extensible Data Notation, edn-format.org) and JSON can say.
 
+use std::borrow::Cow;
 use std::fmt::{self, Display};
 
 /// A value. Two values are equal if they are written the same but for white space, and for
@@ -17,7 +18,7 @@ pub enum Value {
     /// A string.
     Text(String),
     /// A keyword, without its colon.
-    Keyword(String),
+    Keyword(Cow<'static, str>),
     /// A list or a vector.
     List(Vec<Value>),
     /// A set, in order.
@@ -45,9 +46,17 @@ impl Value {
     #[must_use]
     pub fn as_name(&self) -> Option<&str> {
         match self {
-            Self::Keyword(name) | Self::Text(name) | Self::Word(name) => Some(name),
+            Self::Keyword(name) => Some(name),
+            Self::Text(name) | Self::Word(name) => Some(name),
             _ => None,
         }
+    }
+
+    /// The value in a map whose key has this name.
+    #[must_use]
+    pub fn field(&self, name: &str) -> Option<&Self> {
+        let Self::Map(pairs) = self else { return None };
+        pairs.iter().find(|(key, _)| key.as_name() == Some(name)).map(|(_, value)| value)
     }
 }
 

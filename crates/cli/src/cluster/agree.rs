@@ -94,6 +94,8 @@ fn judge(
         initial: None,
         consistency: Promise::default(),
         explain: false,
+        operations: Vec::new(),
+        certificate: None,
         budget: "60s".into(),
         memory: "2G".into(),
         svg: None,

@@ -26,10 +26,14 @@ pub(crate) struct DriveArgs {
     /// Requests of the clients
     #[arg(short, long, value_name = "NAME", value_parser = workloads())]
     pub(crate) workload: Workload,
-    /// Number of nodes, each with a client
+    /// Number of nodes
     #[arg(short, long, value_name = "N", default_value_t = 5,
         value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(crate) nodes: u16,
+    /// Number of clients of each node; with more than one, requests overlap inside a node
+    #[arg(long, value_name = "N", default_value_t = 2,
+        value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub(crate) clients: u16,
     /// Number of requests
     #[arg(long, value_name = "N", default_value_t = 200,
         value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
@@ -83,7 +87,7 @@ pub(crate) struct DriveArgs {
     /// Existing folder for what nodes print to standard error
     #[arg(long, value_name = "FOLDER")]
     pub(crate) log: Option<PathBuf>,
-    /// Write what the clients of a store saw, for `quorate judge`
+    /// Write what the clients saw, for `quorate judge`
     #[arg(long, value_name = "FILE")]
     pub(crate) history: Option<PathBuf>,
     /// Save the run: `quorate replay FILE` makes it again

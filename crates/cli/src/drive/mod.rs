@@ -44,9 +44,6 @@ pub(crate) fn drive(args: &DriveArgs) -> Result<u8, Failure> {
         OutputArgs { format: args.format, svg, html, trace, quiet: args.quiet, verbose: false };
     files::check_outputs(&output, args.history.as_deref().as_slice())?;
     if let Some(path) = &args.history {
-        if !args.workload.has_history() {
-            return Err(Failure::usage("only `lin-kv` and the transactions have a history"));
-        }
         files::check_output(path, &[])?;
     }
     if let Some(folder) = args.log.as_ref().filter(|folder| !folder.is_dir()) {
@@ -94,6 +91,7 @@ fn options(args: &DriveArgs) -> Result<Options, Failure> {
         consistency: args.consistency,
         time: args.time.as_deref().map(read_time).transpose()?,
         nodes: args.nodes.into(),
+        clients: args.clients.into(),
         requests: args.requests as usize,
         seed: args.seed,
         loss: f64::from(args.loss) / 100.0,

@@ -60,6 +60,7 @@ pub(crate) fn reproduce(args: &DriveArgs, seed: u64) -> String {
         }
     };
     add("nodes", args.nodes.into(), 5);
+    add("clients", args.clients.into(), 2);
     add("requests", args.requests.into(), 200);
     add("loss", args.loss.into(), 0);
     add("duplicates", args.duplicates.into(), 0);

@@ -28,8 +28,9 @@ pub(crate) fn one_of<T: Copy + Send + Sync + 'static>(
 pub(crate) struct JudgeArgs {
     /// The trace of a run (one file, or one for each process), or recorded histories
     ///
-    /// Histories can be logs of Jepsen, EDN or JSON with one event a line or one list, and the
-    /// records of etcd's robustness tests. A folder stands for the history that a test left in it.
+    /// Histories can be logs of Jepsen, EDN or JSON with one event a line or one list, the
+    /// records of etcd's robustness tests, and the sessions of dbcop and Plume. A folder stands for
+    /// the history that a test left in it.
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
     /// The object that the clients used [default: recognised by the operations]
@@ -40,15 +41,18 @@ pub(crate) struct JudgeArgs {
     #[arg(long, value_name = "FORMAT",
         value_parser = one_of(&HistoryFormat::ALL, HistoryFormat::word, |_| ""))]
     pub(crate) format_in: Option<HistoryFormat>,
+    /// The names of operations that the history has as numbers, from 0 on: get,put,append
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
+    pub(crate) operations: Vec<String>,
     /// The value that the object has at first, as it stands in the history; or `unknown`
     ///
-    /// For a semaphore it is the number of permits.
+    /// For a semaphore it is the number of permits, and for a bank the total of its accounts.
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub(crate) initial: Option<String>,
     /// The consistency level that the clients were promised
     ///
-    /// The first three are for single operations, the others for transactions. Transactions have to
-    /// be strict serializable, if nothing else is said.
+    /// The first three are for single operations. For transactions they mean strict-serializable,
+    /// strong-session-serializable and causal consistency. The others are for transactions only.
     #[arg(long, value_name = "LEVEL",
         value_parser = one_of(&Promise::ALL, Promise::word, Promise::about),
         default_value = "linearizable")]
@@ -56,6 +60,9 @@ pub(crate) struct JudgeArgs {
     /// Show an order that explains the answers, if there is one
     #[arg(long)]
     pub(crate) explain: bool,
+    /// Save what the verifier has checked, as JSON: an order, or the operations that have none
+    #[arg(long, value_name = "FILE")]
+    pub(crate) certificate: Option<PathBuf>,
     /// Longest time for each history
     #[arg(long, value_name = "TIME", default_value = "60s")]
     pub(crate) budget: String,

@@ -1,4 +1,6 @@
-//! Histories of operations that a real system left: whether they are linearizable.
+//! Histories of operations that a real system left: whether they keep what was promised.
+
+mod certificate;
 
 use std::collections::HashMap;
 use std::fmt::Write;
@@ -6,31 +8,34 @@ use std::path::Path;
 use std::time::Instant;
 
 use quorate_diagram::{Arrow, Transaction as Drawn, cycle_svg};
-use quorate_history::transactions::{Anomaly, Edge, Level, Transaction};
+use quorate_history::transactions::{Anomaly, Edge, Outcome, Transaction};
 use quorate_history::{
-    Answer, BadHistory, Consistency, Doubt, Format, History, Initial, Limits, Object, Operation,
-    Order, Promise, Question, Shows, Spent, Value, Verdict as Found, Witness, brief, draw, explain,
+    Answer, BadHistory, Counts, Doubt, Format, Initial, Limits, Object, Operation, Order, Promise,
+    Question, Shows, Spent, Value, Verdict as Found, Witness, brief, draw,
 };
 use serde_json::{Value as Json, json};
 
 use super::args::JudgeArgs;
 use super::clients::picture;
-use super::recordings::{Read, recordings};
+use super::recordings::{Read, Recorded, recordings};
 use crate::failure::{Failure, exit};
 use crate::input::args::Format as Output;
 use crate::input::reading::{read_bytes, read_time};
-use crate::report::files::{Beginning, beginning};
+use crate::report::files::{Beginning, beginning, check_output};
 use crate::report::{Verdict, painted};
 use crate::text::{grouped, plural, quoted};
 
 /// One history, and the answer.
 struct One {
     file: String,
-    history: History,
+    recorded: Recorded,
+    object: Object,
+    counts: Counts,
     /// The name of the consistency level.
     level: &'static str,
     answer: Answer,
-    orders: Vec<Order>,
+    /// True if the order that explains it is to be shown.
+    explains: bool,
     seconds: f64,
 }
 
@@ -58,6 +63,9 @@ pub(crate) fn are(args: &JudgeArgs) -> Result<bool, Failure> {
             args.files[history].display()
         )));
     }
+    if args.certificate.is_some() {
+        return Err(Failure::usage("--certificate is for histories, and this is a trace"));
+    }
     if args.model.is_some() {
         let what = "--model is for histories, and a trace says itself what it is of";
         return Err(Failure::usage(what));
@@ -67,26 +75,56 @@ pub(crate) fn are(args: &JudgeArgs) -> Result<bool, Failure> {
 
 /// Judges every file.
 pub(crate) fn judge(args: &JudgeArgs) -> Result<Judged, Failure> {
+    if let Some(path) = &args.certificate {
+        let others = args.files.iter().chain(&args.svg).map(|file| file.as_path());
+        check_output(path, &others.collect::<Vec<&Path>>())?;
+    }
     let mut files = Vec::new();
     for read in recordings(args)? {
         let started = Instant::now();
-        let Read { file, recording, bytes } = read;
-        let bad = |bad: BadHistory| Failure::file(format!("{file}:{bad}"));
-        let (notes, gap) = (recording.notes.clone(), recording.gap);
-        let history = History::new(recording, args.model).map_err(bad)?;
+        let Read { file, recorded, mut notes, gap, is_untimed, is_named, bytes } = read;
         let limits = limits(args, started)?;
         let question = Question {
-            initial: initial(args, &history)?,
-            promise: args.consistency,
-            is_named: args.model.is_some(),
+            initial: initial(args, &recorded)?,
+            promise: if is_untimed { args.consistency.for_sessions() } else { args.consistency },
+            is_named,
             limits: Limits {
-                // A list that grows has its old and its new room for a moment.
-                bytes: limits.bytes.saturating_sub(bytes as usize) / 2,
-                shrinks: !args.quiet || args.format != Output::Text || args.svg.is_some(),
+                bytes: match recorded {
+                    // A list that grows has its old and its new room for a moment.
+                    Recorded::Operations(_) => limits.bytes.saturating_sub(bytes as usize) / 2,
+                    Recorded::Transactions(_) => limits.bytes,
+                },
+                shrinks: !args.quiet
+                    || args.format != Output::Text
+                    || args.svg.is_some()
+                    || args.certificate.is_some(),
                 ..limits
             },
         };
-        let mut answer = question.ask(&history).map_err(bad)?;
+        let (object, counts, answer) = match &recorded {
+            Recorded::Operations(history) => {
+                (history.object, Counts::of(history), question.ask(history))
+            }
+            Recorded::Transactions(all) => {
+                let object = if all.has_lists() { Object::Lists } else { Object::Registers };
+                (object, Counts::of_transactions(all), question.ask_of_transactions(all))
+            }
+        };
+        let mut answer = answer.map_err(|bad| Failure::file(format!("{file}:{bad}")))?;
+        if let Some(defect) = &answer.judgement.defect {
+            return Err(Failure::internal(format!(
+                "Quorate has a defect, and gives no verdict on {file}: {defect}. Please report this \
+                 with the file and the command `{}`.",
+                reproduce(args)
+            )));
+        }
+        if is_untimed {
+            answer.notes.retain(|note| !note.contains("concurrent"));
+            notes.push(
+                "the history has sessions and no times, so each level keeps the order of sessions"
+                    .into(),
+            );
+        }
         if let Some(line) = gap.filter(|_| answer.is_violated()) {
             answer.doubt = Some(Doubt::Undecided(format!(
                 "no order explains it, but events are left out at line {line}, and these may \
@@ -94,13 +132,22 @@ pub(crate) fn judge(args: &JudgeArgs) -> Result<Judged, Failure> {
             )));
         }
         answer.notes.splice(..0, notes);
-        let level = level(args.consistency, &history);
-        let mut one = One { file, history, level, answer, orders: Vec::new(), seconds: 0.0 };
-        if args.explain && one.verdict() == Verdict::Holds {
-            one.orders = explain(&one.history, &question.initial, question.limits);
-        }
-        one.seconds = started.elapsed().as_secs_f64();
-        files.push(one);
+        let (level, seconds) = (question.promise.name(object), started.elapsed().as_secs_f64());
+        files.push(One {
+            file,
+            recorded,
+            object,
+            counts,
+            level,
+            answer,
+            explains: args.explain,
+            seconds,
+        });
+    }
+    if let Some(path) = &args.certificate {
+        let failed =
+            |error| Failure::file(format!("{} cannot be written: {error}", path.display()));
+        certificate::write(path, &files).map_err(failed)?;
     }
     Ok(Judged { files, reproduce: reproduce(args) })
 }
@@ -115,7 +162,7 @@ pub(crate) fn limits(args: &JudgeArgs, started: Instant) -> Result<Limits, Failu
 }
 
 /// The value that the object has at first.
-fn initial(args: &JudgeArgs, history: &History) -> Result<Initial, Failure> {
+fn initial(args: &JudgeArgs, recorded: &Recorded) -> Result<Initial, Failure> {
     let Some(text) = &args.initial else { return Ok(Initial::Usual) };
     if text == "unknown" {
         return Ok(Initial::Unknown);
@@ -125,8 +172,12 @@ fn initial(args: &JudgeArgs, history: &History) -> Result<Initial, Failure> {
     })?;
     // A shell takes the quote marks of a string away.
     let is_text = |one: &Operation| matches!(one.call.written(), Some(Value::Text(_)));
+    let has_texts = match recorded {
+        Recorded::Operations(history) => history.operations.iter().any(is_text),
+        Recorded::Transactions(all) => all.has_value(&Value::Text(text.clone())),
+    };
     Ok(Initial::Value(match value {
-        Value::Word(word) if history.operations.iter().any(is_text) => Value::Text(word),
+        Value::Word(word) if has_texts => Value::Text(word),
         value => value,
     }))
 }
@@ -141,6 +192,7 @@ fn reproduce(args: &JudgeArgs) -> String {
     };
     add("model", args.model.map(Object::word));
     add("format-in", args.format_in.map(Format::word));
+    add("operations", Some(&*args.operations.join(",")).filter(|names| !names.is_empty()));
     add("initial", args.initial.as_deref());
     let asked = Some(args.consistency).filter(|asked| *asked != Promise::default());
     add("consistency", asked.map(Promise::word));
@@ -150,6 +202,14 @@ fn reproduce(args: &JudgeArgs) -> String {
 }
 
 impl One {
+    /// Its single operations; none if it has transactions.
+    fn operations(&self) -> &[Operation] {
+        match &self.recorded {
+            Recorded::Operations(history) => &history.operations,
+            Recorded::Transactions(_) => &[],
+        }
+    }
+
     fn verdict(&self) -> Verdict {
         match (&self.answer.doubt, &self.answer.judgement.verdict) {
             (Some(_), _) | (None, Found::Inconclusive(_)) => Verdict::Inconclusive,
@@ -161,13 +221,15 @@ impl One {
     /// The operations that show a violation, or what speaks for a doubt.
     fn witness(&self) -> Option<(&Witness, Vec<&Operation>)> {
         let Found::Violated(witness) = &self.answer.judgement.verdict else { return None };
-        let operations =
-            witness.operations.iter().filter_map(|at| self.history.operations.get(*at));
+        let operations = witness.operations.iter().filter_map(|at| self.operations().get(*at));
         Some((witness, operations.collect()))
     }
 
     fn processes(&self) -> usize {
-        let mut names: Vec<_> = self.history.operations.iter().map(|one| &one.process).collect();
+        if let Recorded::Transactions(all) = &self.recorded {
+            return all.processes();
+        }
+        let mut names: Vec<_> = self.operations().iter().map(|one| &one.process).collect();
         names.sort_unstable();
         names.dedup();
         names.len()
@@ -182,9 +244,9 @@ impl One {
         }
         match &self.answer.judgement.verdict {
             Found::Holds => String::new(),
-            Found::Violated(witness) => match &self.answer.reason {
-                Some(reason) => reason.clone(),
-                None => witness.reason(&self.history),
+            Found::Violated(witness) => match (&self.answer.reason, &self.recorded) {
+                (None, Recorded::Operations(history)) => witness.reason(history),
+                (reason, _) => reason.clone().unwrap_or_default(),
             },
             Found::Inconclusive(Spent::Memory) => "stopped by --memory".into(),
             Found::Inconclusive(_) => "stopped by --budget".into(),
@@ -192,21 +254,24 @@ impl One {
     }
 
     fn text(&self, quiet: bool, colour: bool) -> String {
-        let (history, judgement) = (&self.history, &self.answer.judgement);
+        let (counts, judgement) = (self.counts, &self.answer.judgement);
         let verdict = self.verdict();
         let mut out = format!(
             "{}: {} ({}: {}, {}",
             painted(verdict.word(), verdict, colour),
             self.level,
             self.file,
-            history.object.word(),
-            plural(history.operations.len() as u128, "operation"),
+            self.object.word(),
+            plural(counts.operations as u128, "operation"),
         );
         if judgement.keys > 1 {
             let _ = write!(out, ", {}", plural(judgement.keys as u128, "key"));
         }
-        if !history.failed.is_empty() {
-            let _ = write!(out, "; {} failed and left out", grouped(history.failed.len() as u128));
+        if counts.failed > 0 {
+            let _ = write!(out, "; {} failed and left out", grouped(counts.failed as u128));
+        }
+        if verdict == Verdict::Holds && !self.answer.unchecked.is_empty() {
+            let _ = write!(out, "; not checked: {}", self.answer.unchecked.join(", "));
         }
         out.push_str(")\n");
         if quiet {
@@ -218,6 +283,9 @@ impl One {
         for note in &self.answer.notes {
             let _ = writeln!(out, "  note: {note}");
         }
+        if verdict == Verdict::Violated && !self.answer.is_verified() {
+            out.push_str("  note: the verifier could not confirm this by trying every order\n");
+        }
         if verdict == Verdict::Violated
             && let Some((witness, operations)) = self.witness()
         {
@@ -225,43 +293,48 @@ impl One {
             for operation in operations {
                 let _ = writeln!(out, "  {}", line_of(operation));
             }
-            let _ = writeln!(out, "  ({})\n", witness.assumes(history));
+            match &self.recorded {
+                Recorded::Operations(history) if self.object.invariant().is_none() => {
+                    let _ = writeln!(out, "  ({})\n", witness.assumes(history));
+                }
+                _ => out.push('\n'),
+            }
         }
         if let Some((_, transactions)) = &self.answer.anomaly {
             out.push('\n');
             for (at, one) in (1..).zip(transactions) {
-                let steps: Vec<String> = one.steps.iter().map(ToString::to_string).collect();
-                let Transaction { process, line, .. } = one;
-                let _ = writeln!(
-                    out,
-                    "  T{at}, line {line}: process {process}, {}",
-                    brief(&steps.join("; "), OPERATION_MAX)
-                );
+                let _ = writeln!(out, "  T{at}, {}", line_of_transaction(one));
             }
             out.push('\n');
         }
         out + &self.explained()
     }
 
-    /// An order for each key that explains every answer.
+    /// The orders that explain every answer, if they are asked for.
     fn explained(&self) -> String {
         let mut out = String::new();
-        for (key, order) in &self.orders {
-            let of = key.as_ref().map(|key| format!(" of key {key}")).unwrap_or_default();
-            if order.is_empty() {
-                let _ = writeln!(out, "\n  no order in agreement with time was found{of}");
-                continue;
-            }
+        let mut add = |of: String, count: usize, line: &dyn Fn(usize) -> String| {
             let _ = writeln!(out, "\n  this order explains every answer{of}:");
-            for at in order.iter().take(ORDER_MAX) {
-                let Some(one) = self.history.operations.get(*at) else { continue };
-                let _ = writeln!(out, "    {}", line_of(one));
+            (0..count.min(ORDER_MAX)).for_each(|at| _ = writeln!(out, "    {}", line(at)));
+            if count > ORDER_MAX {
+                let rest = grouped((count - ORDER_MAX) as u128);
+                let _ = writeln!(out, "    and {rest} more (--certificate FILE has all)");
             }
-            if order.len() > ORDER_MAX {
-                let rest = order.len() - ORDER_MAX;
-                let _ =
-                    writeln!(out, "    and {} more (--format json has all)", grouped(rest as u128));
-            }
+        };
+        if !self.explains || self.verdict() != Verdict::Holds {
+            return String::new();
+        }
+        for Order { key, process, operations } in &self.answer.judgement.orders {
+            let of_key = key.iter().map(|key| format!(" of key {key}"));
+            let of = of_key.chain(process.iter().map(|process| format!(" of process {process}")));
+            add(of.collect(), operations.len(), &|at| line_of(&self.operations()[operations[at]]));
+        }
+        if let (Recorded::Transactions(all), Some(found)) =
+            (&self.recorded, &self.answer.certificate)
+        {
+            add(String::new(), found.order.len(), &|at| {
+                line_of_transaction(&all.get(found.order[at]))
+            });
         }
         out
     }
@@ -274,11 +347,11 @@ impl One {
             return Some(self.cycle(anomaly, transactions));
         }
         let (witness, operations) = self.witness()?;
-        let lines: HashMap<u32, String> = (self.history.operations.iter())
+        let lines: HashMap<u32, String> = (self.operations().iter())
             .map(|one| (one.invoked, format!("line {}", one.line)))
             .collect();
         let when = |event: u32| lines.get(&event).cloned().unwrap_or_default();
-        let broke = witness.broke.and_then(|at| self.history.operations.get(at));
+        let broke = witness.broke.and_then(|at| self.operations().get(at));
         picture(&self.heading(), &self.because(), &operations, broke, &when)
     }
 
@@ -294,7 +367,13 @@ impl One {
             about: format!("process {}, line {}", one.process, one.line),
             steps: one.steps.iter().map(ToString::to_string).collect(),
         };
-        let all: Vec<Drawn> = (1..).zip(transactions).map(shown).collect();
+        // Those that only bear witness to a cycle are not drawn.
+        let drawn = if anomaly.edges.is_empty() {
+            transactions
+        } else {
+            &transactions[..anomaly.edges.len()]
+        };
+        let all: Vec<Drawn> = (1..).zip(drawn).map(shown).collect();
         let arrow = |edge: &Edge| Arrow { label: edge.label(), because: edge.because.clone() };
         let arrows: Vec<Arrow> = anomaly.edges.iter().map(arrow).collect();
         let heading = format!("{}: {}", self.heading(), anomaly.name);
@@ -309,34 +388,42 @@ impl One {
                 "operations": operations,
                 "minimal": matches!(witness.shows, Shows::Least | Shows::Since(_)),
                 "because": self.because(),
-                "broke": witness.broke.and_then(|at| self.history.operations.get(at))
+                "broke": witness.broke.and_then(|at| self.operations().get(at))
                     .map(operation_json),
                 "states": witness.states,
             })
         });
-        let order = |(key, order): &Order| {
-            let operations = order.iter().filter_map(|at| self.history.operations.get(*at));
+        let order = |order: &Order| {
+            let operations = order.operations.iter().map(|at| &self.operations()[*at]);
             json!({
-                "key": key.as_ref().map(ToString::to_string),
+                "key": order.key.as_ref().map(ToString::to_string),
                 "order": operations.map(operation_json).collect::<Vec<Json>>(),
             })
         };
         let mut json = json!({
             "file": self.file,
-            "object": self.history.object.word(),
+            "object": self.object.word(),
             "verdict": self.verdict().word(),
-            "operations": self.history.operations.len(),
-            "failed": self.history.failed.len(),
+            "operations": self.counts.operations,
+            "failed": self.counts.failed,
             "keys": self.answer.judgement.keys,
             "processes": self.processes(),
             "states": self.answer.judgement.configurations,
             "seconds": self.seconds,
             "because": self.because(),
             "notes": self.answer.notes,
+            "unchecked": self.answer.unchecked,
+            "verified": self.verdict() != Verdict::Inconclusive && self.answer.is_verified(),
             "witness": witness.or_else(|| self.anomaly()),
         });
-        if !self.orders.is_empty() {
-            json["explained"] = self.orders.iter().map(order).collect();
+        if self.explains && self.verdict() == Verdict::Holds {
+            json["explained"] = self.answer.judgement.orders.iter().map(order).collect();
+            if let (Recorded::Transactions(all), Some(found)) =
+                (&self.recorded, &self.answer.certificate)
+            {
+                let order = found.order.iter().map(|at| transaction_json(&all.get(*at)));
+                json["explained"] = json!([{"key": null, "order": order.collect::<Vec<Json>>()}]);
+            }
         }
         json
     }
@@ -346,40 +433,38 @@ impl One {
     /// An anomaly of transactions, for programs.
     fn anomaly(&self) -> Option<Json> {
         let (anomaly, transactions) = self.answer.anomaly.as_ref()?;
-        let transaction = |one: &Transaction| {
-            json!({
-                "process": one.process.to_string(),
-                "line": one.line,
-                "steps": one.steps.iter().map(ToString::to_string).collect::<Vec<String>>(),
-            })
-        };
-        let edge = |edge: &Edge| json!({"from": edge.from, "to": edge.to, "is": edge.label()});
+        let edge = |edge: &Edge| json!({"from": edge.from, "to": edge.to, "is": edge.label(), "assumed": edge.is_assumed});
         Some(json!({
             "anomaly": anomaly.name,
             "breaks": anomaly.breaks.word(),
-            "transactions": transactions.iter().map(transaction).collect::<Vec<Json>>(),
+            "transactions": transactions.iter().map(transaction_json).collect::<Vec<Json>>(),
             "cycle": anomaly.edges.iter().map(edge).collect::<Vec<Json>>(),
             "because": anomaly.because,
         }))
     }
 }
 
-/// The name that a report has for a level of a history.
-fn level(asked: Promise, history: &History) -> &'static str {
-    let has_transactions = matches!(history.object, Object::Registers | Object::Lists);
-    match asked {
-        Promise::Operations(Consistency::Linearizable) if has_transactions => {
-            "strict serializability"
-        }
-        Promise::Operations(Consistency::Linearizable) => "linearizability",
-        Promise::Operations(Consistency::Sequential) => "sequential consistency",
-        Promise::Operations(Consistency::Causal) => "causal consistency",
-        Promise::Transactions(Level::StrictSerializable) => "strict serializability",
-        Promise::Transactions(Level::Serializable) => "serializability",
-        Promise::Transactions(Level::SnapshotIsolation) => "snapshot isolation",
-        Promise::Transactions(Level::ReadCommitted) => "read committed",
-        Promise::Transactions(Level::ReadUncommitted) => "read uncommitted",
-    }
+fn transaction_json(one: &Transaction) -> Json {
+    json!({
+        "process": one.process.to_string(),
+        "line": one.line,
+        "steps": one.steps.iter().map(ToString::to_string).collect::<Vec<String>>(),
+    })
+}
+
+fn line_of_transaction(one: &Transaction) -> String {
+    let steps: Vec<String> = one.steps.iter().map(ToString::to_string).collect();
+    let process = if one.process == Value::Nil {
+        String::new()
+    } else {
+        format!("process {}, ", one.process)
+    };
+    let outcome = match one.outcome {
+        Outcome::Committed => "",
+        Outcome::Unknown => ", not answered",
+        Outcome::Aborted => ", failed",
+    };
+    format!("line {}: {process}{}{outcome}", one.line, brief(&steps.join("; "), OPERATION_MAX))
 }
 
 /// The largest number of operations of an order that are printed as text.
@@ -412,11 +497,15 @@ fn because(doubt: &Doubt) -> String {
         Doubt::Permits(permits) => format!(
             "with {permits} permits or more there is an order: give their number with --initial"
         ),
-        Doubt::Object(object) => format!(
-            "as a {} it holds, as a lock it is violated: name one with --model ({}, lock)",
-            object.word().replace('-', " "),
-            object.word()
-        ),
+        Doubt::Object(object) => {
+            let guessed = if *object == Object::FetchAndAdd { "counter" } else { "lock" };
+            format!(
+                "as a {} it holds, as a {guessed} it is violated: name one with --model ({}, \
+                 {guessed})",
+                object.word().replace("-lock", " lock"),
+                object.word()
+            )
+        }
     }
 }
 

@@ -1,8 +1,12 @@
 //! The files of histories, and the folders that tests leave.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use quorate_history::{BadHistory, Recording, etcd_operations, memory_for, recording};
+use quorate_history::transactions::Transactions;
+use quorate_history::{
+    BadHistory, History, Object, Recording, Unstreamed, etcd_operations, memory_for, recording,
+};
 
 use super::args::JudgeArgs;
 use crate::failure::{Failure, exit};
@@ -13,12 +17,69 @@ use crate::text::grouped;
 /// The name of the file that each client of etcd's robustness tests leaves.
 const OPERATIONS: &str = "operations.json";
 
-/// A recording, and the file that it is from.
+/// What clients did.
+pub(crate) enum Recorded {
+    Operations(History),
+    Transactions(Transactions),
+}
+
+/// A history, and what its file says beside it.
 pub(crate) struct Read {
     pub(crate) file: String,
-    pub(crate) recording: Recording,
-    /// About how many bytes of memory it takes to hold it and prepare a search.
+    pub(crate) recorded: Recorded,
+    /// See [`Recording`].
+    pub(crate) notes: Vec<String>,
+    pub(crate) gap: Option<u32>,
+    pub(crate) is_untimed: bool,
+    /// True if the user has named the object, or has given the folder with all clients of an etcd.
+    pub(crate) is_named: bool,
+    /// About how many bytes of memory it takes to hold operations and prepare their search.
     pub(crate) bytes: u64,
+}
+
+impl Read {
+    fn new(
+        args: &JudgeArgs,
+        file: String,
+        mut recording: Recording,
+        bytes: u64,
+    ) -> Result<Self, Failure> {
+        recording.name_operations(&args.operations);
+        let (notes, gap, is_untimed) =
+            (recording.notes.clone(), recording.gap, recording.is_untimed);
+        let bad = |bad: BadHistory| Failure::file(format!("{file}:{bad}"));
+        let history = History::new(recording, args.model).map_err(bad)?;
+        let (recorded, bytes) = match history.object.has_transactions() {
+            true => (Recorded::Transactions(Transactions::of(&history).map_err(bad)?), 0),
+            false => (Recorded::Operations(history), bytes),
+        };
+        Ok(Self { file, recorded, notes, gap, is_untimed, is_named: args.model.is_some(), bytes })
+    }
+
+    /// Reads transactions as they come, which takes little memory.
+    fn streamed(
+        args: &JudgeArgs,
+        file: &Path,
+        text: impl std::io::Read,
+        memory: u64,
+    ) -> Result<Self, Unstreamed> {
+        if args.model.is_some_and(|object| !object.has_transactions()) {
+            return Err(Unstreamed::Unfit);
+        }
+        let (has_lists, bytes_max) =
+            (args.model == Some(Object::Lists), usize::try_from(memory).unwrap_or(usize::MAX));
+        let (all, notes) = Transactions::stream(text, args.format_in, has_lists, bytes_max)?;
+        let (file, recorded) = (file.display().to_string(), Recorded::Transactions(all));
+        Ok(Self {
+            file,
+            recorded,
+            notes,
+            gap: None,
+            is_untimed: false,
+            is_named: args.model.is_some(),
+            bytes: 0,
+        })
+    }
 }
 
 /// Reads a file, and estimates the memory that judging it takes before any search.
@@ -50,14 +111,28 @@ pub(crate) fn recordings(args: &JudgeArgs) -> Result<Vec<Read>, Failure> {
     let mut of_etcd: Vec<(String, String)> = Vec::new();
     for file in args.files.iter().map(|path| inside(path)).collect::<Result<Vec<_>, _>>()?.concat()
     {
-        let ((text, bytes), name) = (read_within(&file, memory)?, file.display().to_string());
+        // A pipe can be read only once, so it is read as a whole.
+        let opened = file.is_file().then(|| File::open(&file).ok()).flatten();
+        let unstreamed = match opened.map(|text| Read::streamed(args, &file, text, memory)) {
+            Some(Ok(read)) => {
+                all.push(read);
+                continue;
+            }
+            other => other.and_then(Result::err),
+        };
+        let name = file.display().to_string();
         let bad = |bad: BadHistory| Failure::file(format!("{name}:{bad}"));
+        // If the whole text is too large, a mistake after many transactions says more than that.
+        let (text, bytes) = read_within(&file, memory).map_err(|failure| match &unstreamed {
+            Some(Unstreamed::Bad(wrong)) if wrong.line > 100 => bad(wrong.clone()),
+            _ => failure,
+        })?;
         let recording = recording(&text, args.format_in).map_err(bad)?;
-        let is_of_etcd = |name: &Option<_>| name.as_deref() == Some("etcd");
-        if recording.events.iter().any(|event| is_of_etcd(&event.name)) {
+        if recording.events.iter().any(|event| event.name.as_deref() == Some("etcd")) {
             of_etcd.push((name, text));
         } else {
-            all.push(Read { file: name, recording, bytes });
+            drop(text);
+            all.push(Read::new(args, name, recording, bytes)?);
         }
     }
     if !of_etcd.is_empty() {
@@ -69,7 +144,10 @@ pub(crate) fn recordings(args: &JudgeArgs) -> Result<Vec<Read>, Failure> {
             1 => String::new(),
             many => format!(" and {} more", many - 1),
         };
-        all.push(Read { file: format!("{}{more}", of_etcd[0].0), recording, bytes: 0 });
+        let mut read = Read::new(args, format!("{}{more}", of_etcd[0].0), recording, 0)?;
+        read.is_named |=
+            args.files.iter().any(|path| path.is_dir() && !path.join(OPERATIONS).exists());
+        all.push(read);
     }
     Ok(all)
 }

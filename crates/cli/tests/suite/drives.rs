@@ -60,6 +60,5 @@ fn nodes_that_do_not_work_are_named() {
     refused(&quorate("drive -w echo -- /there/is/no/node"), 3, "no program");
     refused(&quorate("drive -w echo -- true"), 3, "a program that ends");
     refused(&quorate("drive -w king -- true"), 2, "no workload");
-    refused(&quorate("drive -w echo --history seen -- true"), 2, "no history");
     refused(&quorate("drive -w echo"), 2, "no command");
 }

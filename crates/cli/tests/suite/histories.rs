@@ -188,3 +188,68 @@ fn a_history_that_does_not_fit_into_the_memory_is_not_read() {
     assert!(said.code == 20 && said.err.contains("--memory"), "{said:?}");
     assert_eq!(judge("200M").code, 0);
 }
+
+/// The path of one of the histories on which the verdict was once wrong or missing.
+fn wrong(name: &str) -> String {
+    format!("{}/../history/tests/data/wrong/{name}", env!("CARGO_MANIFEST_DIR"))
+}
+
+#[test]
+fn histories_that_were_misjudged_have_their_right_answers() {
+    let table = std::fs::read_to_string(wrong("answers.tsv")).expect("the table is there");
+    for row in table.lines().skip(1) {
+        let [name, options, code, phrase] = row.split('\t').collect::<Vec<_>>()[..] else {
+            panic!("{row}")
+        };
+        let file = wrong(name);
+        let said = words(
+            &["judge", &file].into_iter().chain(options.split_whitespace()).collect::<Vec<_>>(),
+        );
+        assert_eq!(said.code.to_string(), code, "{row}: {said:#?}");
+        assert!((said.out + &said.err).contains(phrase), "{row}");
+    }
+}
+
+#[test]
+fn sessions_without_times_are_judged_in_their_order() {
+    // The second session misses its own write. The write that was aborted is read by nobody.
+    let plume =
+        saved("plume", "w(1,1,0,0)\nr(2,0,0,0)\nw(2,9,1,-1)\nw(2,1,1,1)\nr(1,0,1,1)\nr(2,0,1,2)\n");
+    for (level, code) in [("read-committed", 0), ("read-atomic", 10), ("serializable", 10)] {
+        let said = words(&["judge", &plume, "--consistency", level]);
+        assert!(said.code == code && said.out.contains("strong session"), "{said:#?}");
+    }
+    // Write skew, in the file as dbcop wraps it.
+    let sessions =
+        std::fs::read_to_string(wrong("23-sessions-of-dbcop.json")).expect("it is there");
+    let dbcop =
+        saved("dbcop", &format!(r#"{{"params":{{"n_node":2}},"info":"","data":{sessions}}}"#));
+    assert_eq!(words(&["judge", &dbcop, "--consistency", "snapshot-isolation"]).code, 0);
+    assert_eq!(words(&["judge", &dbcop]).code, 10);
+}
+
+#[test]
+fn a_certificate_has_what_the_verifier_has_checked() {
+    let path = folder("histories-certificate").join("certificate.json").display().to_string();
+    let certificate = |file: &str, level: &str| {
+        words(&["judge", file, "-q", "--consistency", level, "--certificate", &path]);
+        let text = std::fs::read_to_string(&path).expect("it is written");
+        serde_json::from_str::<serde_json::Value>(&text).expect("it is JSON")
+    };
+    let stale = wrong("17-session-misses-its-own-append.edn");
+    let commits = certificate(&stale, "serializable")["commits"].take();
+    assert_eq!(
+        commits,
+        json!([{"invoked": 2, "line": 3, "snapshot": 0}, {"invoked": 0, "line": 1, "snapshot": 1}])
+    );
+    assert_eq!(certificate(&stale, "read-committed")["commits"][1]["snapshots"], json!([0]));
+    let violated = certificate(&stale, "strict-serializable");
+    assert_eq!(
+        (&violated["verified"], &violated["witness"]["anomaly"]),
+        (&json!(true), &json!("G-single-process"))
+    );
+    let sequential = certificate(&saved("certified", STALE), "sequential");
+    let lines = sequential["orders"][0]["order"].as_array().expect("it has an order");
+    assert_eq!(lines.iter().map(|one| one["line"].clone()).collect::<Vec<_>>(), [1, 5, 3]);
+    assert_eq!(words(&["judge", &stale, "--certificate", &stale]).code, 2);
+}

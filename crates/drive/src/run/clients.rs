@@ -1,4 +1,6 @@
-//! The clients of a run: one for each node, with one request at a time.
+//! The clients of a run: each has one node, and one request at a time.
+//!
+//! Client k asks node k mod n. Only the first client of a node greets it and makes the last reads.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +10,7 @@ use super::{INTERVAL, Item, NEAR, Phase, Run, SETTLING};
 use crate::moment::{Happened, spoken};
 use crate::process::Node;
 use crate::workload::answer::{Answer, Asked};
-use crate::workload::{Workload, advance, completed, line};
+use crate::workload::{Workload, advance, event};
 
 /// The time after which a client gives up, in microseconds.
 const TIMEOUT: u64 = 1_000_000;
@@ -79,21 +81,31 @@ impl Run<'_> {
     pub(super) fn envelop(&mut self, client: usize, mut body: Json) -> Json {
         self.count += 1;
         body["msg_id"] = self.count.into();
-        json!({"src": format!("c{client}"), "dest": format!("n{client}"), "body": body})
+        json!({"src": format!("c{client}"), "dest": format!("n{}", self.node_of(client)), "body": body})
+    }
+
+    pub(super) fn node_of(&self, client: usize) -> usize {
+        client % self.plan.nodes
+    }
+
+    /// The clients of a node.
+    pub(super) fn clients_of(&self, node: usize) -> impl Iterator<Item = usize> + use<> {
+        (node..self.clients.len()).step_by(self.plan.nodes)
     }
 
     fn ask(&mut self, client: usize, body: Json) {
+        self.note(client, &body, None);
         let message = self.envelop(client, body.clone());
         let id = self.count;
         let timeout = if body["type"] == "init" { SETTLING } else { TIMEOUT };
         self.clients[client].open = Some((id, body));
-        self.push(NEAR, Item::Deliver(client, message, None));
+        self.push(NEAR, Item::Deliver(self.node_of(client), message, None));
         self.push(timeout, Item::Expire(client, id));
     }
 
     /// Lets a client ask its next request, if it is time.
     pub(super) fn next(&mut self, client: usize) {
-        if self.clients[client].open.is_some() || self.nodes[client].is_none() {
+        if self.clients[client].open.is_some() || self.nodes[self.node_of(client)].is_none() {
             return;
         }
         let now = self.elapsed();
@@ -105,8 +117,7 @@ impl Run<'_> {
         own.requests.pop_front();
         own.request = request.number;
         let body = self.plan.workload.request(self.seed, request.number, &own.polled);
-        self.note(client, "invoke", &body);
-        self.happens(client, Happened::Asked(spoken(&body)));
+        self.happens(self.node_of(client), Happened::Asked(spoken(&body)));
         self.ask(client, body);
     }
 
@@ -115,7 +126,7 @@ impl Run<'_> {
         if self.clients[client].open.as_ref().is_some_and(is_this) {
             advance(&mut self.clients[client].polled, &body);
             if self.phase != Phase::Start {
-                self.happens(client, Happened::Answered(spoken(&body)));
+                self.happens(self.node_of(client), Happened::Answered(spoken(&body)));
             }
             self.close(client, Answer::of(body));
         }
@@ -124,24 +135,45 @@ impl Run<'_> {
     /// Ends a client's request, and lets it go on.
     pub(super) fn close(&mut self, client: usize, answer: Answer) {
         let Some((_, body)) = self.clients[client].open.take() else { return };
+        self.note(client, &body, Some(&answer));
+        if answer == Answer::Unknown && self.phase != Phase::Start {
+            self.clients[client].process += self.clients.len();
+        }
         if self.phase == Phase::Load {
-            let (kind, done) = completed(&body, &answer);
-            self.note(client, kind, &done);
-            if kind == "info" {
-                self.clients[client].process += self.clients.len();
-            }
             self.push(0, Item::Ask(client));
         }
-        self.asked.push(Asked { node: client, body, answer, is_last: self.phase == Phase::End });
+        let (node, is_last) = (self.node_of(client), self.phase == Phase::End);
+        self.asked.push(Asked { node, body, answer, is_last });
     }
 
-    fn note(&mut self, client: usize, kind: &str, body: &Json) {
-        let own = &self.clients[client];
-        if let Some(mut event) = line(self.plan.workload, own.process, kind, body) {
-            event["node"] = format!("n{client}").into();
-            event["number"] = own.request.into();
-            self.history.push_str(&event.to_string());
-            self.history.push('\n');
+    /// Adds the invocation of a request to the history, or its answer.
+    fn note(&mut self, client: usize, body: &Json, answer: Option<&Answer>) {
+        let mut event = event(self.plan.workload, body, answer);
+        event["process"] = self.clients[client].process.into();
+        event["node"] = format!("n{}", self.node_of(client)).into();
+        match self.phase {
+            Phase::Start => return,
+            Phase::Load => event["number"] = self.clients[client].request.into(),
+            Phase::End => event["final?"] = true.into(),
         }
+        self.history.extend([&event.to_string(), "\n"]);
+    }
+
+    /// Makes the reads after the last fault. Logs are polled from their beginnings to their ends.
+    pub(super) fn read_last(&mut self) -> Result<(), String> {
+        self.clients.iter_mut().for_each(|client| client.polled.clear());
+        let mut before = Vec::new();
+        // Each poll that goes on has a message more, unless a node makes some up.
+        for _ in 0..=self.plan.requests.len() {
+            let firsts = self.clients.iter().take(self.plan.nodes);
+            let requests: Vec<Json> =
+                firsts.filter_map(|one| self.plan.workload.last_request(&one.polled)).collect();
+            if requests == before {
+                break;
+            }
+            self.ask_all(|node| requests[node].clone())?;
+            before = requests;
+        }
+        Ok(())
     }
 }

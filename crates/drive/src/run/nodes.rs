@@ -34,7 +34,7 @@ impl<'p> Run<'p> {
         }
         if self.nodes[at].take().is_some() {
             self.happens(at, Happened::Crashed);
-            self.close(at, Answer::Unknown);
+            self.clients_of(at).for_each(|client| self.close(client, Answer::Unknown));
         }
         if kind == OutageKind::Wipe {
             self.disks[at] = None;
@@ -56,7 +56,7 @@ impl<'p> Run<'p> {
             let message = self.envelop(at, greeting);
             self.deliver(at, &message)?;
         }
-        self.push(0, Item::Ask(at));
+        self.clients_of(at).for_each(|client| self.push(0, Item::Ask(client)));
         Ok(())
     }
 
@@ -113,13 +113,13 @@ impl<'p> Run<'p> {
                      and `body`; use standard error for logs)"
                 ));
             };
-            let number = |kind: char| {
-                to.strip_prefix(kind)?.parse::<usize>().ok().filter(|at| *at < self.plan.nodes)
+            let number = |kind: char, count: usize| {
+                to.strip_prefix(kind)?.parse::<usize>().ok().filter(|at| *at < count)
             };
-            if let Some(to) = number('n') {
+            if let Some(to) = number('n', self.plan.nodes) {
                 self.bytes += line.len() as u64;
                 self.send(from, to, message);
-            } else if let Some(client) = number('c') {
+            } else if let Some(client) = number('c', self.clients.len()) {
                 self.push(NEAR, Item::Answer(client, body.clone()));
             } else {
                 let delay = self.seed.delay((from, to, spoken(body)));

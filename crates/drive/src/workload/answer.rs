@@ -22,7 +22,7 @@ const DEFINITE: [u64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
 pub(crate) const NO_KEY: u64 = 20;
 
 /// The error that says that a compare-and-set found another value.
-const OTHER_VALUE: u64 = 22;
+pub(crate) const OTHER_VALUE: u64 = 22;
 
 impl Answer {
     /// True if the request was carried out, whatever it found.

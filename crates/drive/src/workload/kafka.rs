@@ -1,21 +1,15 @@
-//! The workload `kafka`: a log for each key, in which each offset has at most one message.
-//!
-//! Offsets may have gaps, and a poll may end early. It may not skip a message.
+//! The requests of the workload `kafka`, and their events in a history.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use super::answer::{Answer, Asked};
 use crate::draw::Seed;
 
 const KEYS: [&str; 3] = ["0", "1", "2"];
 
 /// For each key, the last offset that a client has polled.
 pub(crate) type Positions = BTreeMap<String, i64>;
-
-/// The messages, by key and offset.
-type Logs<'a> = BTreeMap<(&'a str, i64), &'a Json>;
 
 pub(super) fn request(seed: Seed, number: usize, polled: &Positions) -> Json {
     let key = KEYS[seed.below(KEYS.len() as u64, ("key", number)) as usize];
@@ -53,73 +47,19 @@ fn messages(reply: &Json) -> impl Iterator<Item = (&str, i64, &Json)> {
     })
 }
 
-/// The key, offset and message of a send that succeeded.
-fn sent(one: &Asked) -> Option<(&str, i64, &Json)> {
-    Some((one.body["key"].as_str()?, one.reply()?["offset"].as_i64()?, &one.body["msg"]))
-}
-
-/// Judges all answers. The error says what is wrong.
-pub(super) fn judge(all: &[Asked]) -> Result<(), String> {
-    let logs = logs(all)?;
-    let mut last_sent = BTreeMap::new();
-    for one in all {
-        let (node, Some(reply)) = (one.node, one.reply()) else { continue };
-        if let Some((key, offset, _)) = sent(one)
-            && let Some(last) = last_sent.insert((node, key), offset).filter(|last| *last > offset)
-        {
-            return Err(format!("n{node} gives offset {offset} of key {key} after offset {last}"));
+/// The name and the value of a request's event, or of its reply's.
+pub(super) fn event(body: &Json, reply: Option<&Json>) -> (&'static str, Json) {
+    match (body["type"].as_str().unwrap_or_default(), reply) {
+        ("send", None) => ("send", json!([["send", body["key"], body["msg"]]])),
+        ("send", Some(reply)) => {
+            ("send", json!([["send", body["key"], [reply["offset"], body["msg"]]]]))
         }
-        let mut next = BTreeMap::new();
-        for (key, offset, _) in messages(reply) {
-            let asked = one.body["offsets"][key].as_i64().unwrap_or(0);
-            let from = next.insert(key, offset.saturating_add(1)).unwrap_or(asked);
-            if offset < from {
-                return Err(format!("a poll at n{node} goes back to offset {offset} of key {key}"));
-            }
-            if let Some(((_, at), message)) = logs.range((key, from)..(key, offset)).next() {
-                return Err(format!(
-                    "a poll at n{node} skips message {message} at offset {at} of key {key}"
-                ));
-            }
-        }
-    }
-    KEYS.iter().try_for_each(|key| check_commits(all, &logs, key))
-}
-
-/// Collects the logs from all answers. Each message must have been sent, and have one offset.
-fn logs(all: &[Asked]) -> Result<Logs<'_>, String> {
-    let possible = all.iter().filter(|one| !matches!(one.answer, Answer::Failed(_)));
-    let mut offsets: BTreeMap<(&str, Option<u64>), Option<i64>> = possible
-        .filter_map(|one| Some(((one.body["key"].as_str()?, one.body["msg"].as_u64()), None)))
-        .collect();
-    let mut logs = Logs::new();
-    for one in all {
-        for (key, at, message) in one.reply().into_iter().flat_map(messages).chain(sent(one)) {
-            let Some(known) = offsets.get_mut(&(key, message.as_u64())) else {
-                return Err(format!("key {key} has message {message}, which no send put there"));
-            };
-            if let Some(other) = known.replace(at).filter(|other| *other != at) {
-                return Err(format!("key {key} has message {message} at offsets {other} and {at}"));
-            }
-            if let Some(other) = logs.insert((key, at), message).filter(|other| *other != message) {
-                return Err(format!("offset {at} of key {key} has messages {other} and {message}"));
-            }
-        }
-    }
-    Ok(logs)
-}
-
-/// Checks that a client that starts at a listed offset misses only messages that were committed.
-fn check_commits(all: &[Asked], logs: &Logs<'_>, key: &str) -> Result<(), String> {
-    let of = |kind: &'static str| all.iter().filter(move |one| one.body["type"] == kind);
-    let committed = of("commit_offsets").filter_map(|one| one.body["offsets"][key].as_i64()).max();
-    let listed = of("list_committed_offsets");
-    let listed = listed.filter_map(|one| one.reply()?["offsets"][key].as_i64()).max();
-    let open = logs.keys().find(|(of, offset)| *of == key && Some(*offset) > committed);
-    match (open, listed) {
-        (Some((_, open)), Some(listed)) if listed > *open => Err(format!(
-            "offset {listed} of key {key} is listed as committed, but nobody committed {open}"
-        )),
-        _ => Ok(()),
+        ("poll", None) => ("poll", json!([["poll", body["offsets"]]])),
+        ("poll", Some(reply)) => ("poll", json!([["poll", reply["msgs"]]])),
+        ("commit_offsets", _) => ("commit-offsets", body["offsets"].clone()),
+        _ => (
+            "list-committed-offsets",
+            reply.map_or(&body["keys"], |reply| &reply["offsets"]).clone(),
+        ),
     }
 }

@@ -26,6 +26,7 @@ fn options(workload: Workload) -> Options {
         time: None,
         wipes: 0,
         nodes: 3,
+        clients: 2,
         requests: 40,
         seed: 1,
         loss: 0.0,
@@ -135,7 +136,8 @@ fn verdict(program: &Program, options: &Options) -> Verdict {
 #[ignore = "needs python3"]
 fn each_mistake_of_a_primary_needs_its_fault() {
     let right = node("primary.py");
-    let calm = Options { requests: 100, ..options(Workload::LinKv) };
+    // With two clients, `--takeover` needs no fault: a request overlaps the one before.
+    let calm = Options { requests: 100, clients: 1, ..options(Workload::LinKv) };
     let time = Some(Duration::from_secs(20));
     for (mistake, faulty) in [
         ("--late", Options { crashes: 4, time, ..calm.clone() }),
@@ -189,6 +191,29 @@ fn no_workload_holds_for_a_node_that_does_no_work() {
         assert!(matches!(verdict(&refuses, &options), Verdict::Inconclusive(_)), "{name}");
         assert!(matches!(verdict(&empty, &options), Verdict::Violated(_)), "{name}");
     }
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn lost_messages_wrong_refusals_and_races_inside_a_node_are_found() {
+    for (workload, requests, words, says) in [
+        (Workload::Kafka, 40, "wrong.py polls-nothing", "no poll ever returns it"),
+        (Workload::Kafka, 40, "wrong.py polls-three", "no poll ever returns it"),
+        (Workload::LinKv, 40, "wrong.py refuses-cas", "= false"),
+        (Workload::TxnListAppend, 2_000, "wrong.py swaps-appends", "before an earlier append"),
+        (Workload::Kafka, 200, "racy.py", "key"),
+    ] {
+        let options = Options { nodes: 1, requests, ..options(workload) };
+        assert_eq!(verdict(&node("wrong.py none"), &options), Verdict::Holds, "{workload:?}");
+        let failed = failing(&node(words), &options).expect(words);
+        assert!(
+            failed.wrong().is_some_and(|wrong| wrong.says.contains(says)),
+            "{:?}",
+            failed.verdict
+        );
+    }
+    let alone = Options { nodes: 1, clients: 1, ..options(Workload::Kafka) };
+    assert_eq!(verdict(&node("racy.py"), &alone), Verdict::Holds);
 }
 
 #[test]

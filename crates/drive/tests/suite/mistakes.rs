@@ -6,17 +6,27 @@ use quorate_drive::{Options, Verdict, Workload, run, shrink};
 
 use crate::{failing, node, options, verdict};
 
+/// The verdict on a node whose answers are right. Two of the nodes do not support `cas`.
+fn passed(script: &str) -> Verdict {
+    match script {
+        "lease.py" | "quorum.py" => {
+            Verdict::Inconclusive("no `cas` succeeded, so that was not tested".into())
+        }
+        _ => Verdict::Holds,
+    }
+}
+
 /// Checks that a mistake does not show under partitions, but with at most five of these faults,
 /// and in ten of ten replays. The node without the mistake withstands the same run.
 fn is_caught(script: &str, mistake: &str, faulty: &Options) {
     let right = node(script);
     let wrong = node(&format!("{script} {mistake}"));
     let only_cuts = Options { cuts: 4, twice: 0.0, crashes: 0, pauses: 0, ..faulty.clone() };
-    assert_eq!(verdict(&wrong, &only_cuts), Verdict::Holds, "under partitions");
+    assert_eq!(verdict(&wrong, &only_cuts), passed(script), "under partitions");
 
     let failed = failing(&wrong, faulty).expect("the mistake is found");
     let same = Options { seed: failed.plan.seed, ..faulty.clone() };
-    assert_eq!(verdict(&right, &same), Verdict::Holds, "without the mistake");
+    assert_eq!(verdict(&right, &same), passed(script), "without the mistake");
     // The least run takes long to find, so it is awaited only if the first has too many faults.
     let seconds = if failed.plan.faults() > 5 { 600 } else { 1 };
     let least = shrink(&wrong, failed, Duration::from_secs(seconds));

@@ -14,13 +14,13 @@ use crate::history::{History, Operation, pair};
 use crate::lists::Subject;
 use crate::model::Model;
 use crate::models::{
-    Container, Contents, Counter, Etcd, Lock, Modelled, Order as Takes, Registers, Semaphore,
-    Versioned,
+    Container, Contents, Counter, Etcd, Lock, Modelled, Order as Takes, Semaphore, Versioned,
 };
 use crate::object::{Initial, Object};
 use crate::part::{Fast, Machine, Part};
-use crate::search::{Limits, Outcome, Spent, in_depth, search};
+use crate::search::{Limits, Outcome, Spent, search};
 use crate::value::Value;
+use crate::verify;
 
 pub(crate) use least::least_part;
 use least::{Work, least};
@@ -48,9 +48,46 @@ pub struct Judgement {
     pub searched: usize,
     /// The number of configurations that were looked at.
     pub configurations: u64,
+    /// If it holds: the orders that show it. The verifier has replayed them.
+    pub orders: Vec<Order>,
+    /// What the verifier has rejected, if the checker or the verifier has a defect. The verdict is
+    /// then inconclusive.
+    pub defect: Option<String>,
 }
 
-/// Judges a history within limits. They bind the search of each key, and the way to a smaller
+impl Judgement {
+    /// A judgement that holds, before any of so many keys was looked at.
+    pub(crate) fn new(keys: usize) -> Self {
+        let (searched, configurations, orders, defect) = Default::default();
+        Self { verdict: Verdict::Holds, keys, searched, configurations, orders, defect }
+    }
+
+    /// Withdraws the verdict, since the verifier has rejected it.
+    pub(crate) fn rejected(self, why: String) -> Self {
+        Self {
+            verdict: Verdict::Inconclusive(Spent::Methods),
+            orders: Vec::new(),
+            defect: Some(why),
+            ..self
+        }
+    }
+}
+
+/// An order of operations that explains their answers.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Order {
+    /// The key, if it is an order of the operations on one key of several.
+    pub key: Option<Value>,
+    /// The process, if it is the view of one: then it explains the answers of that process alone.
+    pub process: Option<Value>,
+    /// Their places in the history. One without an answer is in it if it took effect.
+    pub operations: Vec<usize>,
+}
+
+/// Judges whether a history is linearizable. Transactions and workloads with invariants are
+/// inconclusive here: [`Question`](crate::Question) judges every history.
+///
+/// The limits bind the search of each key, and the way to a smaller
 /// witness; a key may take half of the time that is left, so that each is looked at.
 #[must_use]
 pub fn judge(history: &History, limits: Limits) -> Judgement {
@@ -69,11 +106,74 @@ pub(crate) fn judge_with(
     initial: impl Fn(Option<&Value>) -> Initial,
     limits: Limits,
 ) -> Judgement {
-    let object = history.object;
+    if history.object.has_transactions() || history.object.invariant().is_some() {
+        return Judgement { verdict: Verdict::Inconclusive(Spent::Methods), ..Judgement::new(0) };
+    }
     each_key(keys_of(history), limits, |operations, key| {
-        let of = operations.first().and_then(|(_, one)| one.key.as_ref());
-        key.judge(&*part_of(object, operations, &initial(of)))
+        let initial = initial(operations.first().and_then(|(_, one)| one.key.as_ref()));
+        let part = part_of(history.object, operations, &initial);
+        let some: Vec<usize> = operations.iter().map(|(at, _)| *at).collect();
+        match key.judge(&*part) {
+            Came::Holds(order) => {
+                verify::linearization(history, &initial, &some, &order)?;
+                if history.object == Object::Etcd {
+                    replay(&*part, &order)?;
+                }
+                Ok(Came::Holds(order))
+            }
+            Came::Violated(mut witness) => {
+                witness.is_verified = is_verified(history, &initial, (&some, &witness), false)?;
+                Ok(Came::Violated(witness))
+            }
+            stopped => Ok(stopped),
+        }
     })
+}
+
+/// The most operations on a key that the verifier tries as a whole if their witness does not do.
+const WHOLE_MAX: usize = 16;
+
+/// Has the verifier try every order of a witness, or of all operations `some` that it is among.
+pub(crate) fn is_verified(
+    history: &History,
+    initial: &Initial,
+    (some, witness): (&[usize], &Witness),
+    by_process: bool,
+) -> Result<bool, String> {
+    let has_order = || Err("the operations that were found to have no order have one".into());
+    if matches!(witness.shows, Shows::Least | Shows::Enough) {
+        let others: Vec<usize> = some
+            .iter()
+            .copied()
+            .filter(|at| witness.operations.binary_search(at).is_err())
+            .collect();
+        match verify::is_refuted(history, initial, (&witness.operations, &others), by_process) {
+            Some(true) => return Ok(true),
+            Some(false) if witness.shows == Shows::Least => return has_order(),
+            _ => {}
+        }
+    }
+    match (some.len() <= WHOLE_MAX)
+        .then(|| verify::is_refuted(history, initial, (some, &[]), by_process))
+        .flatten()
+    {
+        Some(false) => has_order(),
+        refuted => Ok(refuted.is_some()),
+    }
+}
+
+/// Replays an order on the checker's own model, where the verifier has none.
+fn replay(part: &dyn Part, order: &[usize]) -> Result<(), String> {
+    let numbers: HashMap<usize, u32, FxBuildHasher> =
+        (0..part.count()).map(|at| (part.origin(at), at)).collect();
+    let mut object = part.whole().object;
+    let mut states = vec![object.start()];
+    for at in order {
+        let mut next = Vec::new();
+        states.iter().for_each(|state| object.step(*state, numbers[at], &mut next));
+        states = next;
+    }
+    if states.is_empty() { Err("an operation cannot have its answer".into()) } else { Ok(()) }
 }
 
 /// Judges a recording by a model of your own.
@@ -87,8 +187,20 @@ pub fn judge_by<M: Model>(
     limits: Limits,
 ) -> Result<Judgement, BadHistory> {
     let operations = pair(recording.events)?.operations;
-    let keys = by_key(&operations, true);
-    Ok(each_key(keys, limits, |operations, key| key.judge(&Modelled::new(model, operations))))
+    Ok(each_key(by_key(&operations), limits, |some, key| {
+        let part = Modelled::new(model, some);
+        let came = key.judge(&part);
+        if let Came::Holds(order) = &came {
+            verify::times(
+                &operations,
+                &some.iter().map(|(at, _)| *at).collect::<Vec<_>>(),
+                order,
+                false,
+            )?;
+            replay(&part, order)?;
+        }
+        Ok(came)
+    }))
 }
 
 /// The longest time that is spent on a smaller witness.
@@ -102,10 +214,9 @@ const MORE: u64 = 8;
 fn each_key<'h>(
     keys: Vec<Keyed<'h>>,
     limits: Limits,
-    mut judge: impl FnMut(&[(usize, &'h Operation)], &mut OneKey) -> Came,
+    mut judge: impl FnMut(&[(usize, &'h Operation)], &mut OneKey) -> Result<Came, String>,
 ) -> Judgement {
-    let mut judgement =
-        Judgement { verdict: Verdict::Holds, keys: keys.len(), searched: 0, configurations: 0 };
+    let mut judgement = Judgement::new(keys.len());
     let mut left = keys;
     let mut turn = if left.len() > 1 { FIRST_TURN } else { u64::MAX };
     while !left.is_empty() {
@@ -116,12 +227,17 @@ fn each_key<'h>(
             let share = Limits { configurations: turn.min(limits.configurations), ..share };
             let mut one =
                 OneKey { work: Work { limits, configurations: 0 }, share, searched: false };
-            let came = judge(&operations, &mut one);
+            let came = match judge(&operations, &mut one) {
+                Ok(came) => came,
+                Err(why) => return judgement.rejected(why),
+            };
             judgement.configurations += one.work.configurations;
             let is_turn_over = matches!(came, Came::Stopped(Spent::Configurations));
             judgement.searched += usize::from(one.searched && !is_turn_over);
             match came {
-                Came::Holds => {}
+                Came::Holds(operations) => {
+                    judgement.orders.push(Order { key: key.cloned(), process: None, operations })
+                }
                 Came::Stopped(_) if is_turn_over && turn < limits.configurations => {
                     again.push((key, operations));
                 }
@@ -148,15 +264,14 @@ pub(crate) type Keyed<'h> = (Option<&'h Value>, Vec<(usize, &'h Operation)>);
 
 /// The operations of a history by key.
 pub(crate) fn keys_of(history: &History) -> Vec<Keyed<'_>> {
-    // What one of several registers shows may be needed to explain another.
-    by_key(&history.operations, history.object != Object::Registers)
+    by_key(&history.operations)
 }
 
-fn by_key(operations: &[Operation], apart: bool) -> Vec<Keyed<'_>> {
+fn by_key(operations: &[Operation]) -> Vec<Keyed<'_>> {
     let mut places: HashMap<Option<&Value>, usize, FxBuildHasher> = HashMap::default();
     let mut keys: Vec<Keyed<'_>> = Vec::new();
     for (at, operation) in operations.iter().enumerate() {
-        let key = operation.key.as_ref().filter(|_| apart);
+        let key = operation.key.as_ref();
         let place = *places.entry(key).or_insert(keys.len());
         if place == keys.len() {
             keys.push((key, Vec::new()));
@@ -164,27 +279,6 @@ fn by_key(operations: &[Operation], apart: bool) -> Vec<Keyed<'_>> {
         keys[place].1.push((at, operation));
     }
     keys
-}
-
-/// An order of the operations on one key that explains every answer, by their places in the
-/// history. What took effect without an answer is in it.
-pub type Order = (Option<Value>, Vec<usize>);
-
-/// Finds an order for each key, if the history is linearizable. Keys for which none is found within
-/// the limits have none.
-#[must_use]
-pub fn explain(history: &History, initial: &Initial, limits: Limits) -> Vec<Order> {
-    let order = |(key, operations): Keyed<'_>| {
-        let part = part_of(history.object, &operations, initial);
-        let all: Vec<u32> = (0..part.count()).collect();
-        let Machine { mut object, spans } = part.machine(&all);
-        let found = match in_depth(&mut *object, &spans, limits, &mut 0) {
-            Outcome::Linearizable(order) => order.into_iter().map(|at| part.origin(at)).collect(),
-            _ => Vec::new(),
-        };
-        (key.cloned(), found)
-    };
-    keys_of(history).into_iter().map(order).collect()
 }
 
 /// Makes the operations on one key ready for a search, by the model of the object.
@@ -207,11 +301,7 @@ pub(crate) fn part_of<'h>(
     };
     let with = With { operations };
     match object {
-        Object::Register | Object::Cas | Object::Kv | Object::Log | Object::Lock => {
-            Box::new(Subject::new(object, operations, initial))
-        }
         Object::Versioned => with.model(Versioned::new(initial)),
-        Object::Registers | Object::Lists => with.model(Registers::new(initial)),
         Object::OwnedLock => with.model(lock(true, false)),
         Object::ReentrantLock => with.model(lock(true, true)),
         Object::FencedLock => with.model(lock(false, false)),
@@ -220,8 +310,12 @@ pub(crate) fn part_of<'h>(
         Object::Bag => contents(Takes::Any),
         Object::Stack => contents(Takes::Last),
         Object::Set => contents(Takes::Named),
-        Object::Counter => with.model(Counter { start: number(0) }),
+        Object::Counter | Object::FetchAndAdd => with.model(Counter {
+            start: initial.known().map(|_| number(0)),
+            fetches: object == Object::FetchAndAdd,
+        }),
         Object::Etcd => Box::new(Etcd::new(operations)),
+        _ => Box::new(Subject::new(object, operations, initial)),
     }
 }
 
@@ -237,7 +331,8 @@ impl<'h> With<'_, 'h> {
 }
 
 enum Came {
-    Holds,
+    /// With the places of the operations in an order that shows it.
+    Holds(Vec<usize>),
     Violated(Witness),
     Stopped(Spent),
 }
@@ -248,7 +343,14 @@ fn shown(part: &dyn Part, mut pins: Vec<u32>) -> Witness {
     let broke = pins.iter().max_by_key(|at| part.span(**at).returned);
     let broke = broke.map(|at| part.origin(*at));
     let operations = pins.into_iter().map(|at| part.origin(at)).collect();
-    Witness { key: None, operations, shows: Shows::Enough, broke, states: Vec::new() }
+    Witness {
+        key: None,
+        operations,
+        shows: Shows::Enough,
+        broke,
+        states: Vec::new(),
+        is_verified: false,
+    }
 }
 
 /// The work on one key.
@@ -260,15 +362,16 @@ struct OneKey {
 
 impl OneKey {
     fn judge(&mut self, part: &dyn Part) -> Came {
+        let holds =
+            |order: Vec<u32>| Came::Holds(order.into_iter().map(|at| part.origin(at)).collect());
         let pins = match part.fast() {
-            Fast::Holds => return Came::Holds,
+            Fast::Holds(order) => return holds(order),
             Fast::Violated(pins) if self.share.shrinks => Some(pins),
             Fast::Violated(pins) | Fast::Shown(pins) => return Came::Violated(shown(part, pins)),
             Fast::Unfit => None,
         };
         self.searched = pins.is_none();
-        let all: Vec<u32> = (0..part.count()).collect();
-        let Machine { mut object, spans } = part.machine(&all);
+        let Machine { mut object, spans } = part.whole();
         let looked = &mut self.work.configurations;
         let mut states = Vec::new();
         let stuck = match search(&mut *object, &spans, self.share, looked) {
@@ -276,7 +379,7 @@ impl OneKey {
                 states.extend(stuck.states.iter().map(|state| object.show(*state)));
                 Some(stuck.place)
             }
-            Outcome::Linearizable(_) if pins.is_none() => return Came::Holds,
+            Outcome::Linearizable(order) => return holds(order),
             Outcome::Stopped(spent) if pins.is_none() => return Came::Stopped(spent),
             // It is known to be violated, but not where.
             _ => None,
@@ -287,6 +390,6 @@ impl OneKey {
         self.work.limits.deadline = deadline.into_iter().chain(soon).min();
         let (operations, shows) = least(part, broke, pins, &mut self.work);
         let broke = broke.map(|at| part.origin(at));
-        Came::Violated(Witness { key: None, operations, shows, broke, states })
+        Came::Violated(Witness { key: None, operations, shows, broke, states, is_verified: false })
     }
 }

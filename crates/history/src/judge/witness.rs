@@ -15,6 +15,8 @@ pub struct Witness {
     pub broke: Option<usize>,
     /// States that the object can have had when that answer came, for people.
     pub states: Vec<String>,
+    /// True if the verifier has tried every order of them, and none explains their answers.
+    pub is_verified: bool,
 }
 
 /// How much the operations of a witness show.

@@ -121,7 +121,7 @@ impl Accesses {
                 Act::Read(part) => (Some(token(part)?), None),
                 Act::Set(part) => (None, Some(token(part)?)),
                 Act::Cas(old, new) => (Some(token(old)?), Some(token(new)?)),
-                Act::Push(_) => return None,
+                Act::Push(_) | Act::Differs(_) => return None,
             };
             let origin = subject.origin[(at - base) as usize];
             if let Some(token) = written {

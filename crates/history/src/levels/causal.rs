@@ -1,7 +1,7 @@
 //! Causal memory, by the patterns that a history must not contain.
 
-use crate::levels::accesses::{Accesses, Source};
-use crate::levels::explore::Known;
+use crate::levels::accesses::{Access, Accesses, Source};
+use crate::levels::explore::{Known, Proof};
 use crate::levels::forced::Forced;
 use crate::search::{Limits, Spent};
 
@@ -21,18 +21,37 @@ pub(crate) fn judge_causal(accesses: &Accesses, is_kept: &[bool], limits: Limits
     if all.iter().any(|one| one.source == Source::Nobody) {
         return Known::Broken;
     }
-    let fits = || -> Result<bool, Spent> {
+    // A part of the history needs no proof.
+    let is_whole = accesses.all.iter().all(|one| is_kept[one.origin as usize]);
+    let mut views = Vec::new();
+    let mut add_views = |forced: &Forced<'_>, lines: &[u32]| {
+        let sorted = if is_whole { forced.sorted() } else { return Ok(()) };
+        for line in lines {
+            let mut own = forced.lines[*line as usize].iter().map(|at| &all[*at as usize]);
+            views.extend(
+                own.find(|one| !one.writes)
+                    .map(|read| (read.origin as usize, forced.view(*line, &sorted))),
+            );
+            limits.spent(0, views.len() * size_of_val(&sorted[..]) * 2).map_or(Ok(()), Err)?;
+        }
+        Ok(())
+    };
+    let mut fits = || -> Result<bool, Spent> {
         let mut causal = Forced::new(&all, accesses.keys, limits)?;
         if !causal.close() {
             return Ok(false);
         }
         let lines = 0..causal.lines.len() as u32;
-        let open: Vec<u32> = lines.filter(|line| !causal.is_saturated(*line)).collect();
+        let (closed, open): (Vec<u32>, Vec<u32>) =
+            lines.partition(|line| causal.is_saturated(*line));
+        add_views(&causal, &closed)?;
         // What follows for several processes together contains what follows for each. So they are
         // looked at one by one only where their reads contradict each other.
         let mut groups = vec![&open[..]];
         while let Some(group) = groups.pop() {
-            if group.is_empty() || causal.clone().saturate(Some(group), limits)? {
+            let mut forced = causal.clone();
+            if group.is_empty() || forced.saturate(Some(group), limits)? {
+                add_views(&forced, group)?;
                 continue;
             }
             if group.len() == 1 {
@@ -43,8 +62,12 @@ pub(crate) fn judge_causal(accesses: &Accesses, is_kept: &[bool], limits: Limits
         }
         Ok(true)
     };
+    let source = |one: &Access| match one.source {
+        Source::Write(write) => Some((one.origin as usize, all[write as usize].origin as usize)),
+        _ => None,
+    };
     match fits() {
-        Ok(true) => Known::Holds,
+        Ok(true) => Known::Holds(Proof::Views(views, all.iter().filter_map(source).collect())),
         Ok(false) => Known::Broken,
         Err(spent) => Known::Stopped(spent),
     }

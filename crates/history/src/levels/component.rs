@@ -14,7 +14,7 @@ use crate::levels::objects::Objects;
 use crate::levels::queue::{elements, saturate};
 use crate::levels::registers::Registers;
 use crate::object::Initial;
-use crate::part::{Fast, Machine, Part};
+use crate::part::{Fast, Machine, Part, merged};
 use crate::search::{Limits, Outcome, Spent, search};
 use crate::value::Value;
 
@@ -59,19 +59,27 @@ impl<'h> Component<'h> {
         is_kept
     }
 
-    /// True if it is soon found that each key is linearizable.
-    pub(crate) fn is_linearizable(&self, limits: Limits, looked: &mut u64) -> bool {
-        let most = LINEARIZABLE_MAX.min(limits.configurations);
-        self.parts.iter().all(|part| match part.fast() {
-            Fast::Holds => true,
-            Fast::Violated(_) | Fast::Shown(_) => false,
-            Fast::Unfit => {
-                let all: Vec<u32> = (0..part.count()).collect();
-                let Machine { mut object, spans } = part.machine(&all);
-                let limits = Limits { configurations: most, ..limits };
-                matches!(search(&mut *object, &spans, limits, looked), Outcome::Linearizable(_))
-            }
-        })
+    /// A linearization, if one is soon found for each key.
+    pub(crate) fn linearization(&self, limits: Limits, looked: &mut u64) -> Option<Vec<usize>> {
+        let limits =
+            Limits { configurations: LINEARIZABLE_MAX.min(limits.configurations), ..limits };
+        let mut orders = Vec::new();
+        for part in &self.parts {
+            let order = match part.fast() {
+                Fast::Holds(order) => order,
+                Fast::Violated(_) | Fast::Shown(_) => return None,
+                Fast::Unfit => {
+                    let Machine { mut object, spans } = part.whole();
+                    let Outcome::Linearizable(order) = search(&mut *object, &spans, limits, looked)
+                    else {
+                        return None;
+                    };
+                    order
+                }
+            };
+            orders.push(order.into_iter().map(|at| part.origin(at)).collect());
+        }
+        Some(merged(&orders, |at: usize| self.operations[at].invoked))
     }
 
     /// True if an order of some operations that keeps that of each process explains their answers,
@@ -129,13 +137,10 @@ impl<'h> Component<'h> {
         Some(judge_causal(accesses, &self.mask(kept), limits))
     }
 
-    /// True if the history is causal with a likely source for each read.
-    pub(crate) fn is_likely_causal(&self, limits: Limits) -> bool {
-        let Some(accesses) = self.accesses.as_ref().filter(|accesses| accesses.swap.is_none())
-        else {
-            return false;
-        };
-        judge_causal(&accesses.guessed(), &self.mask(&self.all), limits) == Known::Holds
+    /// The same for the whole history, with a likely source for each read.
+    pub(crate) fn judge_likely_causal(&self, limits: Limits) -> Option<Known> {
+        let accesses = self.accesses.as_ref().filter(|accesses| accesses.swap.is_none())?;
+        Some(judge_causal(&accesses.guessed(), &self.mask(&self.all), limits))
     }
 }
 

@@ -1,8 +1,6 @@
 //! The search for one order of all operations that keeps the order of each process: in depth, with
 //! a memory of what was seen.
 
-use std::time::Instant;
-
 use crate::search::{Class, Limits, Seen, Spent};
 
 /// Orders that are built step by step.
@@ -20,6 +18,10 @@ pub(crate) trait Ways {
     /// Puts an operation at the end of the order.
     fn take(&mut self, step: Self::Step);
 
+    /// The place in the history of the operation that a step is about to take. It is asked once for
+    /// each step of a complete order.
+    fn operation(&mut self, step: Self::Step) -> usize;
+
     /// Takes the last operation back.
     fn give_back(&mut self, step: Self::Step);
 
@@ -36,14 +38,24 @@ pub(crate) trait Ways {
 }
 
 /// What is known of some operations.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Known {
-    /// There is an order.
-    Holds,
+    /// There is an order, and this shows it.
+    Holds(Proof),
     /// There is none.
     Broken,
     /// The search was given up.
     Stopped(Spent),
+}
+
+/// Orders of operations, by their places in the history.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Proof {
+    /// One order for all processes.
+    Sequence(Vec<usize>),
+    /// An order for each process that reads, which is known by one of its operations, and the write
+    /// that each read saw.
+    Views(Vec<(usize, Vec<usize>)>, rustc_hash::FxHashMap<usize, usize>),
 }
 
 /// How often the limits are looked at, in configurations.
@@ -64,7 +76,7 @@ pub(crate) fn explore<W: Ways>(ways: &mut W, limits: Limits, looked: &mut u64) -
         if count % LOOK_EVERY == 1 {
             let stack = steps.capacity() * size_of::<W::Step>()
                 + taken.capacity() * size_of::<(W::Step, usize)>();
-            if let Some(spent) = spent(limits, count, stack + seen.bytes() + ways.bytes()) {
+            if let Some(spent) = limits.spent(count, stack + seen.bytes() + ways.bytes()) {
                 return Known::Stopped(spent);
             }
         }
@@ -90,15 +102,11 @@ pub(crate) fn explore<W: Ways>(ways: &mut W, limits: Limits, looked: &mut u64) -
             base = before;
         }
     }
-    Known::Holds
-}
-
-fn spent(limits: Limits, count: u64, held: usize) -> Option<Spent> {
-    if count > limits.configurations {
-        return Some(Spent::Configurations);
-    }
-    if limits.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-        return Some(Spent::Time);
-    }
-    (held > limits.bytes).then_some(Spent::Memory)
+    taken.iter().rev().for_each(|(step, _)| ways.give_back(*step));
+    let again = |(step, _)| {
+        let operation = ways.operation(step);
+        ways.take(step);
+        operation
+    };
+    Known::Holds(Proof::Sequence(taken.into_iter().map(again).collect()))
 }

@@ -111,6 +111,21 @@ impl<'a> Forced<'a> {
         self.clock(other)[self.line[one as usize] as usize] >= self.place[one as usize]
     }
 
+    /// The accesses in an order that agrees with this partial one. The clocks must be up to date.
+    pub(crate) fn sorted(&self) -> Vec<u32> {
+        let mut all: Vec<u32> = (0..self.all.len() as u32).collect();
+        all.sort_by_cached_key(|at| self.clock(*at).iter().sum::<u32>());
+        all
+    }
+
+    /// Such an order in which nothing comes before an access of a line unless it must. It is made
+    /// from [`Forced::sorted`], and has places in the history.
+    pub(crate) fn view(&self, line: u32, sorted: &[u32]) -> Vec<usize> {
+        let (line, mut view) = (&self.lines[line as usize], sorted.to_vec());
+        view.sort_by_cached_key(|at| line.partition_point(|own| !self.is_before(*at, *own)));
+        view.into_iter().map(|at| self.all[at as usize].origin as usize).collect()
+    }
+
     /// Brings all clocks up to date. False if an access comes before itself.
     pub(crate) fn close(&mut self) -> bool {
         let lines = self.lines.len();

@@ -9,21 +9,22 @@ mod objects;
 mod queue;
 mod registers;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Instant;
 
 use rustc_hash::FxBuildHasher;
 
 use crate::history::{History, Operation};
 use crate::judge::least_part;
-use crate::judge::{Judgement, Shows, Verdict, Witness, half, judge_from};
+use crate::judge::{Judgement, Order, Shows, Verdict, Witness, half, is_verified, judge_from};
 use crate::keys::{found, left};
 use crate::levels::accesses::Unsure;
 use crate::levels::component::{Component, components};
-use crate::levels::explore::Known;
+use crate::levels::explore::{Known, Proof};
 use crate::object::Initial;
 use crate::search::{Limits, Spent};
 use crate::value::Value;
+use crate::verify;
 
 /// A level of consistency. Each one implies the next.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -126,8 +127,7 @@ pub fn judge_at(
         return Assessment { judgement, reason };
     }
     let overlap = overlap(history);
-    let judgement = Judgement { verdict: Verdict::Holds, keys: 0, searched: 0, configurations: 0 };
-    let mut all = Assessment { judgement, reason: None };
+    let mut all = Assessment { judgement: Judgement::new(0), reason: None };
     let components = components(history, initial);
     all.judgement.keys = components.iter().map(Component::keys).sum();
     let last = components.len().saturating_sub(1);
@@ -137,15 +137,60 @@ pub fn judge_at(
         let came = work.judge(component, overlap.as_deref());
         all.judgement.configurations += work.looked;
         all.judgement.searched += if work.looked > 0 { component.keys() } else { 0 };
-        let (verdict, reason) = came;
-        if verdict != Verdict::Holds {
-            (all.judgement.verdict, all.reason) = (verdict, reason);
+        match came.map(|proof| verified(history, initial, component, proof)) {
+            Ok(Ok(orders)) => all.judgement.orders.extend(orders),
+            Ok(Err(why)) => {
+                return Assessment { judgement: all.judgement.rejected(why), reason: None };
+            }
+            Err(other) => (all.judgement.verdict, all.reason) = *other,
+        }
+        // The verifier knows no causal memory without its views.
+        if let (Verdict::Violated(witness), Consistency::Sequential) =
+            (&mut all.judgement.verdict, consistency)
+        {
+            let some: Vec<usize> = component.all.iter().map(|at| *at as usize).collect();
+            match is_verified(history, initial, (&some, witness), true) {
+                Ok(is_verified) => witness.is_verified = is_verified,
+                Err(why) => {
+                    return Assessment { judgement: all.judgement.rejected(why), reason: None };
+                }
+            }
         }
         if matches!(all.judgement.verdict, Verdict::Violated(_)) {
             break;
         }
     }
     all
+}
+
+/// The orders of a proof for a component, if the verifier accepts them.
+fn verified(
+    history: &History,
+    initial: &Initial,
+    component: &Component<'_>,
+    proof: Proof,
+) -> Result<Vec<Order>, String> {
+    let some: Vec<usize> = component.all.iter().map(|at| *at as usize).collect();
+    let (views, sources) = match proof {
+        Proof::Views(views, sources) => (views, sources),
+        Proof::Sequence(operations) => {
+            verify::sequence(history, initial, &some, &operations)?;
+            return Ok(vec![Order { key: None, process: None, operations }]);
+        }
+    };
+    let reads = some
+        .iter()
+        .map(|at| &history.operations[*at])
+        .filter(|one| one.call.is_read() && one.returned.is_some());
+    let mut readers: HashSet<&Value, FxBuildHasher> = reads.map(|one| &one.process).collect();
+    let mut orders = Vec::new();
+    for (read, operations) in views {
+        let process = &history.operations[read].process;
+        verify::causal_view(history, initial, &some, (process, &operations), &sources)?;
+        readers.remove(process);
+        orders.push(Order { key: None, process: Some(process.clone()), operations });
+    }
+    if readers.is_empty() { Ok(orders) } else { Err("a process has no view".into()) }
 }
 
 /// A sentence on a process that did several things at once, so that they have no order.
@@ -186,34 +231,40 @@ struct Work<'h> {
 }
 
 impl Work<'_> {
-    fn judge(&mut self, one: &Component<'_>, overlap: Option<&str>) -> (Verdict, Option<String>) {
-        if one.is_linearizable(half(self.limits), &mut self.looked) {
-            return (Verdict::Holds, None);
+    /// A proof, or else the verdict and the reason for it.
+    fn judge(
+        &mut self,
+        one: &Component<'_>,
+        overlap: Option<&str>,
+    ) -> Result<Proof, Box<(Verdict, Option<String>)>> {
+        if let Some(order) = one.linearization(half(self.limits), &mut self.looked) {
+            return Ok(Proof::Sequence(order));
         }
         if let Some(overlap) = overlap {
-            return (Verdict::Inconclusive(Spent::Methods), Some(overlap.into()));
+            return Err(Box::new((Verdict::Inconclusive(Spent::Methods), Some(overlap.into()))));
         }
-        let known = self.known(one, &one.all, self.limits);
         let unsure = self.unsure(one);
-        match known {
+        match self.known(one, &one.all, self.limits) {
             Some(Known::Broken) => {
                 let witness = self.witness(one);
                 let reason = self.reason(&witness);
-                return (Verdict::Violated(witness), Some(reason));
+                return Err(Box::new((Verdict::Violated(witness), Some(reason))));
             }
-            Some(Known::Holds) if unsure.is_none() => return (Verdict::Holds, None),
+            Some(Known::Holds(proof)) if unsure.is_none() => return Ok(proof),
             Some(Known::Stopped(spent)) if unsure.is_none() => {
-                return (Verdict::Inconclusive(spent), None);
+                return Err(Box::new((Verdict::Inconclusive(spent), None)));
             }
-            Some(Known::Holds) if one.is_likely_causal(self.limits) => {
-                return (Verdict::Holds, None);
+            Some(Known::Holds(_)) => {
+                if let Some(Known::Holds(proof)) = one.judge_likely_causal(self.limits) {
+                    return Ok(proof);
+                }
             }
             _ => {}
         }
         match one.judge_sequential(&one.all, self.limits, &mut self.looked) {
-            Known::Holds => (Verdict::Holds, None),
-            Known::Broken => (Verdict::Inconclusive(Spent::Methods), unsure),
-            Known::Stopped(spent) => (Verdict::Inconclusive(spent), unsure),
+            Known::Holds(proof) => Ok(proof),
+            Known::Broken => Err(Box::new((Verdict::Inconclusive(Spent::Methods), unsure))),
+            Known::Stopped(spent) => Err(Box::new((Verdict::Inconclusive(spent), unsure))),
         }
     }
 
@@ -293,14 +344,20 @@ impl Work<'_> {
         let operations: Vec<usize> = few.into_iter().map(|at| at as usize).collect();
         let mut keys = operations.iter().map(|at| &self.history.operations[*at].key);
         let key = keys.next().filter(|key| keys.all(|other| other == *key)).cloned().flatten();
-        Witness { key, operations, shows, broke: Some(broke as usize), states: Vec::new() }
+        Witness {
+            key,
+            operations,
+            shows,
+            broke: Some(broke as usize),
+            states: Vec::new(),
+            is_verified: false,
+        }
     }
 
     fn reason(&self, witness: &Witness) -> String {
         let all = &self.history.operations;
         if let [one] = witness.operations[..] {
-            let written =
-                |value| all.iter().any(|one| left(self.history.object, one).contains(value));
+            let written = |value| all.iter().any(|one| left(one).contains(value));
             let seen = found(self.history.object, &all[one]);
             if let Some((_, value)) = seen.iter().find(|value| !written(value)) {
                 let Operation { line, process, call, .. } = &all[one];

@@ -33,6 +33,8 @@ struct Open {
     key: u32,
     /// What comes before each of them.
     needs: Vec<Place>,
+    /// Their places in the history, until they are given to a complete order.
+    origins: Vec<Option<usize>>,
 }
 
 /// The operation that comes next.
@@ -100,7 +102,8 @@ impl<'p> Objects<'p> {
             if kept.iter().any(|at| part.span(*at).returned.is_some()) {
                 let places: Vec<Place> =
                     kept.iter().map(|at| places_of[part.origin(*at)]).collect();
-                objects.enter(part.machine(&kept), &places);
+                let origins: Vec<usize> = kept.iter().map(|at| part.origin(*at)).collect();
+                objects.enter(part.machine(&kept), &places, &origins);
                 for at in kept.iter().filter(|at| part.span(**at).returned.is_some()) {
                     let origin = part.origin(*at);
                     let (process, before) = places_of[origin];
@@ -128,7 +131,12 @@ impl<'p> Objects<'p> {
     }
 
     /// Adds the operations on one key. Those behind the given places may take effect at any time.
-    fn enter(&mut self, Machine { object, spans }: Machine<'p>, places: &[Place]) {
+    fn enter(
+        &mut self,
+        Machine { object, spans }: Machine<'p>,
+        places: &[Place],
+        origins: &[usize],
+    ) {
         let key = self.objects.len() as u32;
         for (operation, (span, (process, before))) in (0..).zip(spans.iter().zip(places)) {
             if let Some(returned) = span.returned {
@@ -140,7 +148,13 @@ impl<'p> Objects<'p> {
         let spans: Vec<Span> = spans.iter().map(|span| Span { invoked: 1, ..*span }).collect();
         for class in classes(&*object, &spans) {
             let need = |at: &u32| places.get(*at as usize).copied().unwrap_or_default();
-            self.open.push(Open { key, needs: class.operations.iter().map(need).collect() });
+            let origins =
+                class.operations.iter().map(|at| origins.get(*at as usize).copied()).collect();
+            self.open.push(Open {
+                key,
+                needs: class.operations.iter().map(need).collect(),
+                origins,
+            });
             self.classes.push(class);
         }
         self.states.push(object.start());
@@ -238,7 +252,7 @@ impl Ways for Objects<'_> {
             }
         }
         for number in 0..self.open.len() {
-            let (Open { key, needs }, class) = (&self.open[number], &self.classes[number]);
+            let (Open { key, needs, .. }, class) = (&self.open[number], &self.classes[number]);
             let is_ready = |need: &&Place| self.places[need.0 as usize] >= need.1;
             let ready = needs.iter().filter(is_ready).count();
             if ready > class.used as usize {
@@ -269,6 +283,21 @@ impl Ways for Objects<'_> {
         self.states[step.key as usize] = step.after;
     }
 
+    fn operation(&mut self, step: Step) -> usize {
+        match step.choice {
+            Choice::Next(process) => self.origin(process),
+            Choice::Open(class) => {
+                let Open { needs, origins, .. } = &mut self.open[class as usize];
+                let ready = needs
+                    .iter()
+                    .zip(origins)
+                    .filter(|(need, _)| self.places[need.0 as usize] >= need.1);
+                // Only a part of the history has none left, and its order is not looked at.
+                ready.filter_map(|(_, origin)| origin.take()).next().unwrap_or_default()
+            }
+        }
+    }
+
     fn give_back(&mut self, step: Step) {
         match step.choice {
             Choice::Next(process) => {
@@ -289,6 +318,10 @@ impl Ways for Objects<'_> {
         key.extend(&self.places);
         key.extend(&self.states);
         key.push(self.unseen.map_or(0, |key| key + 1));
+    }
+
+    fn classes(&self) -> &[Class] {
+        &self.classes
     }
 
     fn bytes(&self) -> usize {

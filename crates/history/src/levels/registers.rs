@@ -125,6 +125,10 @@ impl Ways for Registers<'_> {
         }
     }
 
+    fn operation(&mut self, step: Step) -> usize {
+        self.forced.all[step.access as usize].origin as usize
+    }
+
     fn give_back(&mut self, Step { access, line, before }: Step) {
         self.places[line as usize] -= 1;
         self.left += 1;

@@ -38,6 +38,14 @@ impl<'s> Outside<'s> {
         !self.none && !self.subject.letters && more(&self.subject.pushed, &self.pushed, token)
     }
 
+    /// True if an operation outside sets another list than this.
+    fn writes_other(&self, list: &[u32]) -> bool {
+        let is_other = |token: &u32| list != [*token] && more(&self.subject.set, &self.set, *token);
+        !self.none
+            && (self.subject.set_to_nothing > self.set_to_nothing
+                || self.subject.set.keys().any(is_other))
+    }
+
     /// True if this list may be there at any time.
     fn frees(&self, list: &[u32]) -> bool {
         if self.none {
@@ -60,7 +68,7 @@ fn more(all: &Map<u32, u32>, some: &Map<u32, u32>, token: u32) -> bool {
 
 fn effect(act: &Act) -> Option<&Slice> {
     match act {
-        Act::Read(_) => None,
+        Act::Read(_) | Act::Differs(_) => None,
         Act::Set(part) | Act::Cas(_, part) | Act::Push(part) => Some(part),
     }
 }
@@ -88,6 +96,8 @@ enum Step {
     Read(u32, bool),
     Set(u32),
     Cas(u32, u32, bool),
+    /// Finds another list than this. With the flag, an operation outside may have written one.
+    Differs(u32, bool),
     /// Appends the tokens between two places.
     Push(u32, u32),
 }
@@ -122,6 +132,12 @@ impl<'s> Lists<'s> {
                     let tokens = subject.tokens(part);
                     Step::Read(object.list(outside, tokens), outside.frees(tokens))
                 }
+                // With appends, what is struck may be all the difference.
+                Act::Differs(_) if !outside.none && !subject.pushed.is_empty() => Step::Push(0, 0),
+                Act::Differs(part) => {
+                    let tokens = subject.tokens(part);
+                    Step::Differs(object.list(outside, tokens), outside.writes_other(tokens))
+                }
                 Act::Set(part) => Step::Set(object.list(outside, subject.tokens(part))),
                 Act::Cas(old, new) => {
                     let tokens = subject.tokens(old);
@@ -151,6 +167,11 @@ impl<'s> Lists<'s> {
         )
     }
 
+    /// True for an append of nothing.
+    fn appends_nothing(&self, operation: u32) -> bool {
+        matches!(self.steps[operation as usize], Step::Push(start, end) if start == end)
+    }
+
     fn grow(&mut self, list: u32, token: u32) -> u32 {
         let fresh = self.grown.len() as u32 + 1;
         *self.grown.entry((list, token)).or_insert(fresh)
@@ -169,12 +190,22 @@ impl Specification for Lists<'_> {
             Step::Cas(found, list, free) if found == state || free || state == ANY => {
                 next.push(list);
             }
+            Step::Differs(..) | Step::Push(..)
+                if state == ANY && !self.appends_nothing(operation) =>
+            {
+                // Any list may have been there: one that somebody finds, or another.
+                let all = (0..=self.grown.len() as u32).chain([LOST]);
+                all.for_each(|list| self.step(list, operation, next));
+                next.sort_unstable();
+                next.dedup();
+            }
+            Step::Differs(list, _) if list != state => next.push(state),
+            Step::Differs(_, free) => next.extend(free.then_some(LOST)),
             Step::Push(start, end) => {
                 // A list with which no list begins that anybody found is as good as any other one.
                 let tokens = &self.pushed[start as usize..end as usize];
                 let grow = |list: u32, token: &u32| self.grown.get(&(list, *token)).copied();
-                let grown = tokens.iter().try_fold(state, grow).unwrap_or(LOST);
-                next.push(if state == ANY { ANY } else { grown });
+                next.push(tokens.iter().try_fold(state, grow).unwrap_or(LOST));
             }
             Step::Read(..) | Step::Cas(..) => {}
         }
@@ -182,7 +213,7 @@ impl Specification for Lists<'_> {
 
     fn observes(&self, operation: u32) -> bool {
         match self.steps[operation as usize] {
-            Step::Read(..) => true,
+            Step::Read(..) | Step::Differs(..) => true,
             Step::Cas(found, list, _) => found == list,
             Step::Push(start, end) => start == end,
             Step::Set(_) => false,
@@ -203,6 +234,7 @@ impl Specification for Lists<'_> {
             Step::Read(list, free) => word(0, list, u64::from(free)),
             Step::Cas(found, list, free) => word(found, list, 2 | u64::from(free)),
             Step::Set(list) => word(0, list, 4),
+            Step::Differs(list, _) => word(0, list, 7),
             Step::Push(start, end) if end == start + 1 => word(0, self.pushed[start as usize], 5),
             Step::Push(start, end) => word(end, start, 6),
         }
@@ -258,6 +290,9 @@ fn matters_until(subject: &Subject<'_>, kept: &[u32]) -> Vec<u32> {
             *until = place.max(*until);
         }
     }
+    // A refusal can show any write.
+    let refusals = kept.iter().filter(|at| matches!(subject.acts[**at as usize], Act::Differs(_)));
+    let refused = refusals.filter_map(|at| subject.spans[*at as usize].returned).max().unwrap_or(0);
     for (at, until) in kept.iter().zip(&mut until) {
         let Some(part) = effect(&subject.acts[*at as usize]).filter(|_| open(at)) else { continue };
         *until = match subject.tokens(part) {
@@ -269,7 +304,8 @@ fn matters_until(subject: &Subject<'_>, kept: &[u32]) -> Vec<u32> {
                 };
                 lists.iter().filter_map(shows).max().unwrap_or(0)
             }
-        };
+        }
+        .max(refused);
     }
     until
 }

@@ -61,7 +61,7 @@ impl Part for Subject<'_> {
 
     fn related(&self, one: u32, other: u32) -> bool {
         let tokens = |at: u32| match &self.acts[at as usize] {
-            Act::Read(part) | Act::Set(part) | Act::Push(part) => [part, part],
+            Act::Read(part) | Act::Set(part) | Act::Push(part) | Act::Differs(part) => [part, part],
             Act::Cas(old, new) => [old, new],
         };
         let mut of_one = tokens(one).into_iter().flat_map(|part| self.tokens(part));

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use rustc_hash::FxBuildHasher;
 
-use crate::history::Operation;
+use crate::history::{Operation, REFUSED_CAS};
 use crate::object::{Initial, Object};
 use crate::search::Span;
 use crate::value::Value;
@@ -21,6 +21,8 @@ pub(crate) enum Act {
     Read(Slice),
     Set(Slice),
     Cas(Slice, Slice),
+    /// A compare-and-set that found another list than this.
+    Differs(Slice),
     Push(Slice),
 }
 
@@ -146,10 +148,11 @@ impl<'h> Subject<'h> {
         let (free, held) = (Value::Word("free".into()), Value::Word("held".into()));
         subject.start = match initial {
             Initial::Unknown => None,
-            Initial::Value(value) => Some(subject.part(&mut tokens, value, true)),
-            Initial::Usual if object == Object::Lock => {
-                Some(subject.part(&mut tokens, &free, true))
+            _ if object == Object::Lock => {
+                let is_held = initial.known().and_then(Value::as_name) == Some("held");
+                Some(subject.part(&mut tokens, if is_held { &held } else { &free }, true))
             }
+            Initial::Value(value) => Some(subject.part(&mut tokens, value, true)),
             Initial::Usual => Some(subject.part(&mut tokens, &Value::Nil, true)),
         };
         for (place, operation) in operations {
@@ -161,6 +164,10 @@ impl<'h> Subject<'h> {
                 ("read", _, Some(value)) if span.returned.is_some() => Act::Read(part(value, true)),
                 ("write", ..) => Act::Set(part(&call.input, true)),
                 (_, Some((old, new)), _) => Act::Cas(part(old, true), part(new, true)),
+                (REFUSED_CAS, ..) => match call.input.as_list() {
+                    Some([old, _]) => Act::Differs(part(old, true)),
+                    _ => continue,
+                },
                 ("append", ..) => Act::Push(part(&call.input, false)),
                 ("acquire", ..) => Act::Cas(part(&free, true), part(&held, true)),
                 ("release", ..) => Act::Cas(part(&held, true), part(&free, true)),
@@ -203,7 +210,7 @@ impl<'h> Subject<'h> {
                 &[token] => *self.set.entry(token).or_default() += 1,
                 _ => {}
             },
-            Act::Read(_) => {}
+            Act::Read(_) | Act::Differs(_) => {}
         }
     }
 }

@@ -37,6 +37,11 @@ struct Cluster {
 }
 
 impl Cluster {
+    /// False for a write that nobody saw and that was not answered. It did not happen.
+    fn is_told(&self) -> bool {
+        self.read || (self.write.is_some() && self.ended.0 != NEVER)
+    }
+
     /// The operations that say when the value was there.
     fn pins(&self) -> impl Iterator<Item = u32> {
         let ends = [self.ended.1, self.began.1].into_iter().filter(|at| *at != NEVER);
@@ -79,21 +84,33 @@ fn register(subject: &Subject<'_>) -> Fast {
         cluster.ended = cluster.ended.min((returned + 1, at));
         cluster.began = cluster.began.max((span.invoked + 1, at));
     }
-    broken.map_or_else(|| zones(clusters.into_values()), Fast::Violated)
+    if let Some(pins) = broken.or_else(|| zones(clusters.values().copied())) {
+        return Fast::Violated(pins);
+    }
+    // Values follow each other as their zones begin. Each write comes before its reads.
+    let point = |(at, act): (u32, &Act)| {
+        let (Act::Read(part) | Act::Set(part)) = act else { return None };
+        let cluster = clusters.get(subject.tokens(part).first()?).filter(|one| one.is_told())?;
+        let zone = if cluster.write.is_some() { cluster.ended.0.min(cluster.began.0) } else { 0 };
+        Some((zone, cluster.write != Some(at), at))
+    };
+    let mut points: Vec<_> = (0..).zip(&subject.acts).filter_map(point).collect();
+    points.sort_unstable_by_key(|(zone, is_read, at)| {
+        (*zone, *is_read, subject.spans[*at as usize].invoked)
+    });
+    Fast::Holds(points.into_iter().map(|(.., at)| at).collect())
 }
 
-/// No two values may have to be there at once.
-fn zones(clusters: impl Iterator<Item = Cluster>) -> Fast {
-    // A write that nobody saw and that was not answered did not happen.
-    let told = |one: &Cluster| one.read || (one.write.is_some() && one.ended.0 != NEVER);
+/// The operations on two values that would have to be there at once, if there are any.
+fn zones(clusters: impl Iterator<Item = Cluster>) -> Option<Vec<u32>> {
     let (mut forward, backward): (Vec<Cluster>, Vec<Cluster>) =
-        clusters.filter(told).partition(|one| one.ended.0 < one.began.0);
+        clusters.filter(Cluster::is_told).partition(|one| one.ended.0 < one.began.0);
     forward.sort_unstable_by_key(|one| one.ended.0);
     let both = |a: &Cluster, b: &Cluster| {
         let mut pins: Vec<u32> = a.pins().chain(b.pins()).collect();
         pins.sort_unstable();
         pins.dedup();
-        Fast::Violated(pins)
+        Some(pins)
     };
     if let Some(two) = forward.windows(2).find(|two| two[1].ended.0 < two[0].began.0) {
         return both(&two[0], &two[1]);
@@ -105,7 +122,7 @@ fn zones(clusters: impl Iterator<Item = Cluster>) -> Fast {
             return both(one, zone);
         }
     }
-    Fast::Holds
+    None
 }
 
 /// A read of a log, and the list that it gave.
@@ -133,7 +150,9 @@ fn log(subject: &Subject<'_>) -> Fast {
     });
     let reads: Vec<Seen<'_>> = reads.collect();
     let Some(longest) = reads.iter().max_by_key(|read| read.list.len()) else {
-        return Fast::Holds;
+        let mut all: Vec<u32> = (0..subject.acts.len() as u32).collect();
+        all.sort_by_key(|at| subject.spans[*at as usize].invoked);
+        return Fast::Holds(all);
     };
     let mut places: HashMap<u32, usize, FxBuildHasher> = HashMap::default();
     for (place, token) in longest.list.iter().enumerate() {
@@ -175,7 +194,7 @@ fn in_order(
                 None => continue,
             },
             Act::Read(part) => 2 * subject.tokens(part).len(),
-            Act::Set(_) | Act::Cas(..) => return Fast::Unfit,
+            _ => return Fast::Unfit,
         };
         ranked.push((rank, span.invoked, at as u32));
     }
@@ -184,7 +203,7 @@ fn in_order(
     let mut before: Option<(u32, u32)> = None;
     let mut same = None;
     let mut rank_now = 0;
-    for (rank, invoked, at) in ranked {
+    for &(rank, invoked, at) in &ranked {
         if rank != rank_now {
             (before, same, rank_now) = (before.max(same), None, rank);
         }
@@ -203,5 +222,5 @@ fn in_order(
         }
         same = same.max(Some((invoked, at)));
     }
-    Fast::Holds
+    Fast::Holds(ranked.into_iter().map(|(.., at)| at).collect())
 }

@@ -8,7 +8,7 @@ use crate::brief::listed;
 use crate::history::Operation;
 use crate::model::Model;
 use crate::models::{Modelled, grown, lives};
-use crate::part::{Fast, Machine, Part};
+use crate::part::{Fast, Machine, Part, merged};
 use crate::search::{Limits, Outcome, Span, search};
 use crate::value::Value;
 
@@ -30,6 +30,7 @@ pub(crate) struct Container {
     order: Order,
     values: Vec<Value>,
     numbers: HashMap<Value, u32, FxBuildHasher>,
+    start: Vec<u32>,
 }
 
 /// The operation that puts a value in, takes one out, or only looks.
@@ -56,8 +57,11 @@ impl Container {
     /// A container for the values of some operations; with these in it at first.
     pub(crate) fn new(order: Order, operations: &[&Operation], start: &[Value]) -> Self {
         let (values, numbers) = (Vec::new(), HashMap::default());
-        let mut container = Self { order, values, numbers };
-        start.iter().for_each(|value| container.number(value));
+        let mut container = Self { order, values, numbers, start: Vec::new() };
+        for value in start {
+            container.number(value);
+            container.start = container.put(&container.start, value).unwrap_or_default();
+        }
         for operation in operations {
             container.number(&operation.call.input);
             match &operation.call.output {
@@ -125,7 +129,6 @@ impl Container {
         let numbers = parts.iter().map(|value| self.numbers.get(value).copied());
         let Some(mut numbers) = numbers.collect::<Option<Vec<u32>>>() else { return false };
         numbers.sort_unstable();
-        numbers.dedup();
         numbers == held
     }
 }
@@ -134,7 +137,7 @@ impl Model for Container {
     type State = Vec<u32>;
 
     fn start(&self) -> Vec<u32> {
-        Vec::new()
+        self.start.clone()
     }
 
     fn apply(&self, held: &Vec<u32>, operation: &Operation) -> Option<Vec<u32>> {
@@ -143,6 +146,12 @@ impl Model for Container {
             number.is_some_and(|number| held.contains(number))
         };
         match does(operation) {
+            Does::Put(value)
+                if self.order == Order::Named
+                    && operation.call.output == Some(Value::Bool(is_in(value))) =>
+            {
+                None
+            }
             Does::Put(value) => self.put(held, value),
             Does::Take(value) => self.take(held, value),
             Does::Remove(value) => {
@@ -172,7 +181,8 @@ impl Model for Container {
             // Whoever does not find this value is better off without it.
             (Does::Put(value), Does::Take(found)) => found == Some(value),
             (Does::Put(value), Does::Remove(other) | Does::Contains(other)) => value == other,
-            (Does::Put(_), Does::Put(_)) | (Does::Contains(_) | Does::Read, _) => false,
+            (Does::Put(value), Does::Put(other)) => self.order == Order::Named && value == other,
+            (Does::Contains(_) | Does::Read, _) => false,
             _ => true,
         }
     }
@@ -218,7 +228,7 @@ impl<'m> Contents<'m> {
     }
 
     /// Judges queues, bags and stacks by the life of each value.
-    fn lives(&self, next: lives::Next) -> Option<Result<(), Vec<u32>>> {
+    fn lives(&self, next: lives::Next) -> lives::Told {
         let act = |(_, one): &(usize, &Operation)| {
             let act = match does(one) {
                 Does::Put(value) => lives::Act::Put(self.number(value)?),
@@ -233,21 +243,33 @@ impl<'m> Contents<'m> {
     }
 
     /// Judges a set that only grows.
-    fn grown(&self) -> Option<Result<(), Vec<u32>>> {
+    fn grown(&self) -> lives::Told {
         let (mut places, mut acts) = (Vec::new(), Vec::new());
+        // For each element: true if an addition has said that it was new.
+        let mut added: HashMap<&Value, bool, FxBuildHasher> = HashMap::default();
         for (at, (_, one)) in (0..).zip(&self.all) {
             let act = match does(one) {
-                Does::Put(value) => grown::Act::Add(self.number(value)?),
+                Does::Put(_) if one.call.output == Some(Value::Bool(false)) => return None,
+                Does::Put(value) => {
+                    let is_new = one.call.output == Some(Value::Bool(true));
+                    if added.insert(value, is_new).is_some_and(|was_new| was_new || is_new) {
+                        return None;
+                    }
+                    grown::Act::Add(self.number(value)?)
+                }
                 Does::Read if one.returned.is_none() => continue,
                 Does::Read => {
                     let values = match one.call.output.as_ref()? {
                         Value::List(values) | Value::Set(values) => &values[..],
-                        _ => &[],
+                        Value::Nil => &[],
+                        _ => return Some(Err(vec![at])),
                     };
                     let numbers = values.iter().map(|value| self.number(value));
                     let mut numbers = numbers.collect::<Option<Vec<u32>>>()?;
                     numbers.sort_unstable();
-                    numbers.dedup();
+                    if numbers.windows(2).any(|two| two[0] == two[1]) {
+                        return Some(Err(vec![at]));
+                    }
                     grown::Act::Read(numbers)
                 }
                 _ => return None,
@@ -255,12 +277,12 @@ impl<'m> Contents<'m> {
             places.push(at);
             acts.push((act, one.span()));
         }
-        let found = grown::judge(&acts);
-        Some(found.map_err(|pins| pins.into_iter().map(|at| places[at as usize]).collect()))
+        let placed = |some: Vec<u32>| some.into_iter().map(|at| places[at as usize]).collect();
+        Some(grown::judge(&acts).map(placed).map_err(placed))
     }
 
     /// Judges each element of a set that is never read as a whole: none depends on another.
-    fn each(&self) -> Option<Result<(), Vec<u32>>> {
+    fn each(&self) -> lives::Told {
         let mut by_value: HashMap<&Value, Vec<u32>, FxBuildHasher> = HashMap::default();
         for (at, (_, one)) in (0..).zip(&self.all) {
             match does(one) {
@@ -270,19 +292,21 @@ impl<'m> Contents<'m> {
             }
         }
         let limits = Limits { configurations: LOOKED_MAX, ..Limits::NONE };
+        let mut orders = Vec::new();
         for places in by_value.into_values() {
             let own: Vec<(usize, &Operation)> =
                 places.iter().map(|at| self.all[*at as usize]).collect();
             let part = Modelled::new(&self.part.model, &own);
-            let numbers: Vec<u32> = (0..part.count()).collect();
-            let Machine { mut object, spans } = part.machine(&numbers);
+            let Machine { mut object, spans } = part.whole();
             match search(&mut *object, &spans, limits, &mut 0) {
-                Outcome::Linearizable(_) => {}
+                Outcome::Linearizable(order) => {
+                    orders.push(order.iter().map(|at| places[*at as usize]).collect())
+                }
                 Outcome::Not(_) => return Some(Err(places)),
                 Outcome::Stopped(_) => return None,
             }
         }
-        Some(Ok(()))
+        Some(Ok(merged(&orders, |at| self.span(at).invoked)))
     }
 }
 
@@ -310,7 +334,7 @@ impl Part for Contents<'_> {
         let many = if self.part.model.order == Order::Named { MANY_OF_SET } else { MANY };
         match found {
             None => Fast::Unfit,
-            Some(Ok(())) => Fast::Holds,
+            Some(Ok(order)) => Fast::Holds(order),
             Some(Err(pins)) if self.all.len() > many => Fast::Shown(pins),
             Some(Err(pins)) => Fast::Violated(pins),
         }

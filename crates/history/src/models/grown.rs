@@ -26,8 +26,8 @@ struct Ranked {
     is_first: bool,
 }
 
-/// Judges the operations on a set that is empty at first: nothing, or a few that no order explains.
-pub(super) fn judge(all: &[(Act, Span)]) -> Result<(), Vec<u32>> {
+/// Judges the operations on a set that is empty at first: an order, or a few that have none.
+pub(super) fn judge(all: &[(Act, Span)]) -> Result<Vec<u32>, Vec<u32>> {
     let read = |(at, (act, span)): (u32, &'_ (Act, Span))| match act {
         Act::Read(values) => Some((at, values.clone(), *span)),
         Act::Add(_) => None,
@@ -87,8 +87,9 @@ fn strange<'r>(
     reads.iter().find(|(_, values, _)| values.iter().any(|it| added.binary_search(it).is_err()))
 }
 
-fn in_order(mut ranks: Vec<Ranked>, groups: &[u32]) -> Result<(), Vec<u32>> {
-    ranks.sort_unstable_by_key(|one| one.rank);
+fn in_order(mut ranks: Vec<Ranked>, groups: &[u32]) -> Result<Vec<u32>, Vec<u32>> {
+    ranks.sort_unstable_by_key(|one| (one.rank, one.span.invoked));
+    let mut points = Vec::new();
     // The latest invocation of all with a lower rank, and of those with the same.
     let (mut before, mut same) = (None, None);
     let mut rank_now = 0;
@@ -109,6 +110,9 @@ fn in_order(mut ranks: Vec<Ranked>, groups: &[u32]) -> Result<(), Vec<u32>> {
         if one.is_first {
             same = same.max(Some((one.span.invoked, one.at, one.rank)));
         }
+        let point = before.max(same).map_or(0, |(invoked, ..)| invoked).max(one.span.invoked);
+        points.push((point, one.at));
     }
-    Ok(())
+    points.sort_by_key(|(point, _)| *point);
+    Ok(points.into_iter().map(|(_, at)| at).collect())
 }

@@ -8,7 +8,7 @@
 //! rest (Bouajjani, Emmi, Enea and Hamza, "On reducing linearizability to state reachability",
 //! ICALP 2015, section 4).
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::ops::Range;
 
 use rustc_hash::FxBuildHasher;
@@ -56,10 +56,15 @@ impl Life {
     fn is_certain(&self) -> bool {
         self.put.1 < self.take.0
     }
+
+    /// True if no answer says that it was taken out.
+    fn is_lost(&self) -> bool {
+        self.take.1 == u32::MAX
+    }
 }
 
-/// What came of it: nothing, if it cannot be told without a search.
-pub(super) type Told = Option<Result<(), Vec<u32>>>;
+/// A linearization, or a few operations that have none; nothing, if that needs a search.
+pub(super) type Told = Option<Result<Vec<u32>, Vec<u32>>>;
 
 fn ended(span: Span) -> u32 {
     span.returned.unwrap_or(OPEN)
@@ -80,6 +85,7 @@ pub(super) fn judge(next: Next, all: &[(Act, Span)]) -> Told {
     let (mut empty, mut guesses) = (Vec::new(), Vec::new());
     for (at, (act, span)) in (0..).zip(all) {
         match act {
+            Act::Take(_) if span.returned.is_none() => return None,
             Act::Take(value) => {
                 let Some(life) = lives.get_mut(value) else { return Some(Err(vec![at])) };
                 if let Some(other) = life.by[1].replace(at) {
@@ -90,53 +96,211 @@ pub(super) fn judge(next: Next, all: &[(Act, Span)]) -> Told {
                     return Some(Err(life.by.into_iter().flatten().collect()));
                 }
             }
-            Act::Empty => empty.push((*span, at)),
-            Act::Guess => guesses.push(span.invoked),
+            Act::Empty => {
+                empty.extend(span.returned.map(|returned| ((span.invoked, returned), at)))
+            }
+            Act::Guess => guesses.push((span.invoked, at)),
             Act::Put(_) => {}
         }
     }
     // What was put without an answer, and not found, was not put.
     let mut lives: Vec<Life> = lives.into_values().collect();
     lives.retain(|life| life.by[1].is_some() || life.put.1 != OPEN);
-    lives.sort_unstable_by_key(|life| life.put.1);
+    lives.sort_unstable_by_key(|life| (life.put.1, life.put.0));
     let found = explain(next, &lives, &empty)?;
     if found.is_ok() || guesses.is_empty() {
         return Some(found);
     }
-    // A take without an answer may have found what was lost: the oldest first.
     guesses.sort_unstable();
-    let mut guessed = lives.clone();
-    let lost = guessed.iter_mut().filter(|life| life.by[1].is_none());
-    lost.zip(guesses).for_each(|(life, invoked)| life.take = (invoked, OPEN));
-    if explain(next, &guessed, &empty)?.is_ok() {
-        return Some(Ok(()));
+    with_guesses(next, &lives, &empty, &guesses)
+}
+
+/// An answer that found nothing: its interval, and its number.
+type Empty = ((u32, u32), u32);
+
+/// How often deadlines are tightened before a search has to decide.
+const REPAIRS_MAX: usize = 200;
+
+/// Judges a container whose takes without an answer may have found the values that are lost.
+/// `guesses` has their invocations and numbers, in order. The earliest deadline gets the first.
+fn with_guesses(next: Next, lives: &[Life], empty: &[Empty], guesses: &[(u32, u32)]) -> Told {
+    let mut due = deadlines(next, lives, empty);
+    due.sort_unstable_by_key(|due| due.0);
+    let is_missed = |at: &usize| guesses.get(*at).is_none_or(|guess| guess.0 > due[*at].0);
+    if let Some(last) = (0..due.len()).find(is_missed) {
+        let lost = due[..=last]
+            .iter()
+            .flat_map(|(_, life, because)| [&pins([&lives[*life]])[..], because].concat());
+        return Some(Err(unique(lost.chain(guesses.iter().map(|guess| guess.1)).collect())));
     }
-    // What is wrong without them is wrong whatever was found.
-    lives.retain(|life| life.by[1].is_some());
-    explain(next, &lives, &empty).filter(Result::is_err)
+    // What is wrong if the first guess could take all that is lost is wrong whatever was found.
+    let lenient = |life: &Life| Life { take: (guesses[0].0, u32::MAX), ..*life };
+    let relaxed: Vec<Life> =
+        lives.iter().map(|life| if life.is_lost() { lenient(life) } else { *life }).collect();
+    if let Err(pins) = explain(next, &relaxed, empty)? {
+        return Some(Err(unique(
+            pins.into_iter().chain(guesses.iter().map(|guess| guess.1)).collect(),
+        )));
+    }
+    let mut due: Vec<(u32, usize)> = due.into_iter().map(|(due, life, _)| (due, life)).collect();
+    for _ in 0..REPAIRS_MAX {
+        let mut guessed = lives.to_vec();
+        for ((_, life), (invoked, at)) in due.iter().zip(guesses) {
+            (guessed[*life].take.0, guessed[*life].by[1]) = (*invoked, Some(*at));
+        }
+        let pins = match explain(next, &guessed, empty)? {
+            Ok(order) => return Some(Ok(order)),
+            Err(pins) => pins,
+        };
+        // A lost value is in the way. It has to be gone earlier than it is now.
+        let is_pinned = |life: &Life| life.by[0].is_some_and(|put| pins.contains(&put));
+        let answers = guessed.iter().filter(|life| is_pinned(life)).map(|life| life.take.1);
+        let in_the_way =
+            (0..lives.len()).filter(|at| lives[*at].is_lost() && is_pinned(&lives[*at]));
+        let life = in_the_way.max_by_key(|at| guessed[*at].take.0)?;
+        let by = answers.filter(|answer| *answer > lives[life].put.1).min().unwrap_or(OPEN);
+        due.retain(|(_, other)| *other != life);
+        let by = by.min(guessed[life].take.0.checked_sub(1)?);
+        due.insert(due.partition_point(|(other, _)| *other < by), (by, life));
+        if due.len() > guesses.len() || guesses[0].0 > by {
+            break;
+        }
+    }
+    None
+}
+
+fn unique(mut pins: Vec<u32>) -> Vec<u32> {
+    pins.sort_unstable();
+    pins.dedup();
+    pins
+}
+
+/// The lost values that must have been taken out: by when at the latest, their places in `lives`,
+/// and the operations that show it. They were in the way of a take, or the container was empty.
+fn deadlines(next: Next, lives: &[Life], empty: &[Empty]) -> Vec<(u32, usize, Vec<u32>)> {
+    // Whatever begins after a value was put, and ends here, needs that value gone.
+    let mut later: Vec<((u32, u32), Vec<u32>)> =
+        empty.iter().map(|(span, at)| (*span, vec![*at])).collect();
+    let found = || lives.iter().filter(|life| !life.is_lost());
+    later.extend(
+        found()
+            .filter(|_| next == Next::Oldest)
+            .map(|life| ((life.put.0, life.take.1), pins([life]))),
+    );
+    later.sort_unstable_by_key(|(span, _)| span.0);
+    let mut soonest: Vec<usize> = (0..later.len()).collect();
+    for at in (1..later.len()).rev() {
+        if later[soonest[at]].0.1 < later[at - 1].0.1 {
+            soonest[at - 1] = soonest[at];
+        }
+    }
+    let mut lost: Vec<usize> = (0..lives.len()).filter(|at| lives[*at].is_lost()).collect();
+    lost.sort_unstable_by_key(|at| lives[*at].put.0);
+    // The values that are certainly below in a stack, by the answers to their takes.
+    let (mut earlier, mut below) =
+        (found().filter(|_| next == Next::Newest).peekable(), BTreeMap::new());
+    let deadline = |at: usize| {
+        let life = &lives[at];
+        while let Some(other) = earlier.next_if(|other| other.put.1 < life.put.0) {
+            below.insert(other.take.1, other);
+        }
+        let covered = below.range(life.put.1..).find(|(_, other)| other.take.0 > life.put.1);
+        let covered = covered.map(|(by, other)| (*by, pins([*other])));
+        let first = soonest.get(later.partition_point(|(span, _)| span.0 < life.put.1));
+        let first = first.map(|first| (later[*first].0.1, later[*first].1.clone()));
+        covered.into_iter().chain(first).min().map(|(by, because)| (by, at, because))
+    };
+    lost.into_iter().filter_map(deadline).collect()
 }
 
 /// Values are in the order in which their puts were answered.
-fn explain(next: Next, lives: &[Life], empty: &[(Span, u32)]) -> Told {
+fn explain(next: Next, lives: &[Life], empty: &[Empty]) -> Told {
     let certain: Vec<Life> = lives.iter().filter(|life| life.is_certain()).copied().collect();
-    if let Some(found) = empty.iter().find_map(|one| filled(&certain, *one)) {
-        return Some(Err(found));
+    // The longest times in which some value is certainly there.
+    let mut filled: Vec<(u32, u32)> = Vec::new();
+    for life in &certain {
+        match filled.last_mut().filter(|last| life.put.1 < last.1) {
+            Some(last) => last.1 = last.1.max(life.take.0),
+            None => filled.push((life.put.1, life.take.0)),
+        }
     }
-    match next {
-        Next::Any => Some(Ok(())),
-        Next::Oldest => Some(queue(lives)),
-        Next::Newest => stack(&certain),
+    // Each operation with its linearization point: a place among the events, and a rank there.
+    let mut points: Vec<((u32, i64), Option<u32>)> = Vec::new();
+    for &((invoked, returned), at) in empty {
+        let before = filled[..filled.partition_point(|time| time.0 < invoked)].last();
+        let point = before.map_or(invoked, |time| time.1.max(invoked));
+        if point > returned {
+            let chain = chain(&certain, invoked, returned).unwrap_or(certain);
+            return Some(Err(pins(&chain).into_iter().chain([at]).collect()));
+        }
+        points.push(((point, i64::MAX), Some(at)));
     }
+    let times = match next {
+        Next::Oldest => return Some(queue(lives).map(|()| queue_order(lives, empty))),
+        Next::Any => certain.iter().map(|life| (*life, life.put.1, life.take.0)).collect(),
+        Next::Newest => match stack(&certain)? {
+            Ok(times) => times,
+            Err(pins) => return Some(Err(pins)),
+        },
+    };
+    for (depth, (life, from, until)) in (1..).zip(times) {
+        points.push(((from, depth), life.by[0]));
+        points.push(((until, -depth), life.by[1].filter(|_| until != STAYS)));
+    }
+    // A value whose put and take overlap is taken out at once.
+    for life in lives.iter().filter(|life| !life.is_certain()) {
+        points.extend(life.by.map(|by| ((life.put.0.max(life.take.0), 0), by)));
+    }
+    points.sort_by_key(|(point, _)| *point);
+    Some(Ok(points.into_iter().filter_map(|(_, at)| at).collect()))
+}
+
+/// A linearization of a queue that has one. A value is taken as early as it can be, and put as
+/// late; of those that can be put, the one whose take is asked for first.
+fn queue_order(lives: &[Life], empty: &[Empty]) -> Vec<u32> {
+    enum Event {
+        Offered(usize),
+        Empty(u32),
+        /// The put of this value must have taken effect now.
+        Due(usize),
+        Asked,
+    }
+    let mut events: Vec<(u32, Event)> =
+        empty.iter().map(|(span, at)| (span.0, Event::Empty(*at))).collect();
+    for (at, life) in lives.iter().enumerate() {
+        let due = life.put.1.min(life.take.1);
+        events.extend([(life.put.0, Event::Offered(at)), (due, Event::Due(at))]);
+        events.extend((life.take.0 != STAYS).then_some((life.take.0, Event::Asked)));
+    }
+    events.sort_unstable_by_key(|(place, _)| *place);
+    let (mut offered, mut inside) = (BTreeSet::new(), VecDeque::<usize>::new());
+    let (mut order, mut waiting) = (Vec::new(), Vec::new());
+    for (now, event) in events {
+        match event {
+            Event::Offered(at) => _ = offered.insert((lives[at].take.0, at)),
+            Event::Empty(at) => waiting.push(at),
+            Event::Due(_) | Event::Asked => {}
+        }
+        loop {
+            while let Some(first) = inside.front().filter(|at| lives[**at].take.0 <= now) {
+                order.extend(lives[*first].by[1]);
+                inside.pop_front();
+            }
+            if inside.is_empty() {
+                order.append(&mut waiting);
+            }
+            let is_due =
+                matches!(event, Event::Due(at) if offered.contains(&(lives[at].take.0, at)));
+            let Some((_, next)) = is_due.then(|| offered.pop_first()).flatten() else { break };
+            order.extend(lives[next].by[0]);
+            inside.push_back(next);
+        }
+    }
+    order
 }
 
 fn pins<'l>(lives: impl IntoIterator<Item = &'l Life>) -> Vec<u32> {
     lives.into_iter().flat_map(|life| life.by).flatten().collect()
-}
-
-/// The values because of which a container was never empty during an answer that says so.
-fn filled(certain: &[Life], (span, at): (Span, u32)) -> Option<Vec<u32>> {
-    let chain = chain(certain, span.invoked, span.returned?)?;
-    Some(pins(&chain).into_iter().chain([at]).collect())
 }
 
 /// A few values of which one at least was there at any moment from one place to another.
@@ -176,8 +340,12 @@ fn queue(lives: &[Life]) -> Result<(), Vec<u32>> {
     Ok(())
 }
 
-/// Takes values away from the bottom, as long as there is one that can have been there.
-fn stack(certain: &[Life]) -> Told {
+/// A value, and the places at which it is pushed and popped.
+type Stay = (Life, u32, u32);
+
+/// Takes values away from the bottom, as long as there is one that can have been there. Returns
+/// them with their times, each after those below it.
+fn stack(certain: &[Life]) -> Option<Result<Vec<Stay>, Vec<u32>>> {
     let mut places: Vec<u32> = certain.iter().flat_map(|life| [life.put.1, life.take.0]).collect();
     places.sort_unstable();
     places.dedup();
@@ -187,7 +355,7 @@ fn stack(certain: &[Life]) -> Told {
     let under_way = under_way(certain)?;
     let mut cover = Cover::new(places.len(), cells.iter().cloned());
     let mut is_left = vec![true; certain.len()];
-    let mut parts = cover.parts(0..places.len());
+    let (mut parts, mut stays) = (cover.parts(0..places.len()), Vec::new());
     while let Some(part) = parts.pop() {
         let (from, until) = (places[part.start], places[part.end]);
         let first = certain.partition_point(|life| life.put.1 < from);
@@ -202,10 +370,11 @@ fn stack(certain: &[Life]) -> Told {
             return Some(Err(pins(&chain)));
         };
         is_left[bottom] = false;
+        stays.push((certain[bottom], from, until));
         cover.remove(cells[bottom].clone());
         parts.extend(cover.parts(part));
     }
-    Some(Ok(()))
+    Some(Ok(stays))
 }
 
 /// For each push, those under way when it was answered, with itself; nothing, if they are too many.

@@ -1,7 +1,7 @@
 //! Locks and semaphores.
 
 use crate::history::Operation;
-use crate::keys::token;
+use crate::keys::{owner, permits, token};
 use crate::model::Model;
 use crate::value::Value;
 
@@ -21,19 +21,6 @@ pub(crate) struct Held {
     token: i64,
 }
 
-/// The client that an operation names, or else its process.
-fn owner(operation: &Operation) -> Value {
-    let values = operation.call.output.iter().chain([&operation.call.input]);
-    let client = |value: &Value| match value {
-        Value::Map(pairs) => {
-            let named = pairs.iter().find(|(key, _)| key.as_name() == Some("client"));
-            named.map(|(_, client)| client.clone())
-        }
-        _ => None,
-    };
-    values.into_iter().find_map(client).unwrap_or_else(|| operation.process.clone())
-}
-
 impl Model for Lock {
     type State = Held;
 
@@ -42,7 +29,7 @@ impl Model for Lock {
     }
 
     fn apply(&self, held: &Held, operation: &Operation) -> Option<Held> {
-        let by = owner(operation);
+        let by = owner(operation).clone();
         if operation.call.name == "release" {
             let theirs = held.owner.as_ref().is_some_and(|owner| !self.owned || *owner == by);
             if !theirs {
@@ -83,7 +70,7 @@ impl Model for Lock {
     }
 }
 
-/// A semaphore. Its state is the number of permits that are left; whoever wants can release one.
+/// A semaphore. Its state is the number of permits that are left; anybody can release some.
 pub(crate) struct Semaphore {
     pub(crate) permits: i64,
 }
@@ -96,9 +83,10 @@ impl Model for Semaphore {
     }
 
     fn apply(&self, left: &i64, operation: &Operation) -> Option<i64> {
+        let count = permits(&operation.call.input);
         match &*operation.call.name {
-            "release" => left.checked_add(1),
-            _ => (*left > 0).then(|| left - 1),
+            "release" => left.checked_add(count),
+            _ => (*left >= count).then(|| left - count),
         }
     }
 

@@ -16,4 +16,4 @@ pub(crate) use counter::Counter;
 pub(crate) use etcd::Etcd;
 pub(crate) use locks::{Lock, Semaphore};
 pub(crate) use numbered::Modelled;
-pub(crate) use registers::{Registers, Versioned};
+pub(crate) use registers::Versioned;

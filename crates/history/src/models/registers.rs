@@ -1,9 +1,6 @@
-//! Registers with versions, and several registers in one step.
-
-use std::collections::BTreeMap;
+//! Registers with versions.
 
 use crate::history::Operation;
-use crate::keys::{appends, step, steps};
 use crate::model::Model;
 use crate::object::Initial;
 use crate::value::Value;
@@ -95,78 +92,5 @@ impl Model for Versioned {
             Some(number) => format!("{value} in version {number}"),
             None => value,
         }
-    }
-}
-
-/// Registers that are read and written in one step.
-pub(crate) struct Registers {
-    /// The value of each at first; none if it is not known.
-    pub(crate) start: Option<Value>,
-}
-
-impl Registers {
-    pub(crate) fn new(initial: &Initial) -> Self {
-        let start = match initial {
-            Initial::Usual => Some(Value::Nil),
-            Initial::Value(value) => Some(value.clone()),
-            Initial::Unknown => None,
-        };
-        Self { start }
-    }
-}
-
-impl Model for Registers {
-    type State = BTreeMap<Value, Value>;
-
-    fn start(&self) -> Self::State {
-        BTreeMap::new()
-    }
-
-    fn apply(&self, held: &Self::State, operation: &Operation) -> Option<Self::State> {
-        let call = &operation.call;
-        let said = call.output.as_ref().filter(|output| **output != Value::Nil);
-        let mut held = held.clone();
-        for one in said.unwrap_or(&call.input).as_list()? {
-            let (is_write, key, value) = step(one)?;
-            if appends(one) {
-                let list = held.entry(key.clone()).or_insert_with(|| Value::List(Vec::new()));
-                let Value::List(parts) = list else { return None };
-                parts.push(value.clone());
-                continue;
-            }
-            if is_write {
-                held.insert(key.clone(), value.clone());
-                continue;
-            }
-            // A list that nobody appended to is empty, and so is nil.
-            let empty = Value::List(Vec::new());
-            let is_empty = *value == empty && !held.contains_key(key);
-            let value = if is_empty { &Value::Nil } else { value };
-            let there = held.get(key).or(self.start.as_ref());
-            match there.filter(|_| said.is_some()) {
-                Some(there) if there != value => return None,
-                None if said.is_some() => _ = held.insert(key.clone(), value.clone()),
-                _ => {}
-            }
-        }
-        Some(held)
-    }
-
-    fn reads(&self, operation: &Operation) -> bool {
-        let input = steps(&operation.call.input).unwrap_or_default();
-        self.start.is_some() && !input.iter().filter_map(step).any(|(is_write, ..)| is_write)
-    }
-
-    fn tells_processes_apart(&self) -> bool {
-        false
-    }
-
-    fn show(&self, held: &Self::State) -> String {
-        if held.is_empty() {
-            return "as at first".into();
-        }
-        let pairs: Vec<String> =
-            held.iter().map(|(key, value)| format!("{key} = {value}")).collect();
-        pairs.join(", ")
     }
 }

@@ -4,7 +4,7 @@
 
 use std::str::FromStr;
 
-use crate::event::BadHistory;
+use crate::event::{BadHistory, named};
 use crate::value::Value;
 
 /// How deep collections may stand in each other.
@@ -31,13 +31,15 @@ impl Mistake {
 pub(super) struct Reader<'t> {
     text: &'t str,
     at: usize,
+    /// The elements of the collections that are open, so that each is allocated once.
+    open: Vec<Value>,
 }
 
 impl<'t> Reader<'t> {
     /// Reads `text` from an offset, which must be between two characters.
     #[must_use]
     pub(super) fn new(text: &'t str, at: usize) -> Self {
-        Self { text, at }
+        Self { text, at, open: Vec::new() }
     }
 
     /// The offset of what comes next, after white space and comments.
@@ -178,7 +180,9 @@ impl<'t> Reader<'t> {
                 self.word();
                 Ok(Value::Word(self.text[at..self.at].into()))
             }
-            Some(_) => atom(self.word(), at),
+            Some(_) => {
+                self.digits().map_or_else(|| atom(self.word(), at), |number| Ok(Value::Int(number)))
+            }
         }
     }
 
@@ -221,19 +225,41 @@ impl<'t> Reader<'t> {
     fn many(&mut self, close: u8, depth: usize) -> Result<Vec<Value>, Mistake> {
         let open = self.at;
         self.at += 1;
-        // Most have two: what a compare-and-set takes, or a key and a value.
-        let mut parts = Vec::with_capacity(2);
+        let first = self.open.len();
         loop {
             self.skip_at(depth)?;
             if self.take(close) {
+                let mut parts = Vec::with_capacity(self.open.len() - first);
+                parts.extend(self.open.drain(first..));
                 return Ok(parts);
             }
             if self.peek().is_none() {
                 let what = format!("{} is never closed", &self.text[open..=open]);
                 return Err(Mistake::new(open, what));
             }
-            parts.push(self.form(depth + 1)?);
+            match self.digits() {
+                Some(number) => self.open.push(Value::Int(number)),
+                None => {
+                    let part = self.form(depth + 1)?;
+                    self.open.push(part);
+                }
+            }
         }
+    }
+
+    /// Takes the next word if it is a number of at most 18 digits, as most elements are.
+    #[inline]
+    fn digits(&mut self) -> Option<i64> {
+        let mut number = 0;
+        for (length, byte) in self.text.as_bytes()[self.at..].iter().enumerate().take(19) {
+            if !byte.is_ascii_digit() {
+                let is_word = length > 0 && ends_word(*byte);
+                self.at += if is_word { length } else { 0 };
+                return is_word.then_some(number);
+            }
+            number = i64::wrapping_mul(number, 10).wrapping_add(i64::from(byte - b'0'));
+        }
+        None
     }
 
     fn map(&mut self, depth: usize) -> Result<Value, Mistake> {
@@ -336,7 +362,7 @@ fn atom(word: &str, at: usize) -> Result<Value, Mistake> {
         "false" => Value::Bool(false),
         ":" => return Err(Mistake::new(at, "a keyword has a name after its colon")),
         _ => match word.strip_prefix(':') {
-            Some(name) => Value::Keyword(name.into()),
+            Some(name) => Value::Keyword(named(name)),
             None => integer(word).map_or_else(|| Value::Word(word.into()), Value::Int),
         },
     })

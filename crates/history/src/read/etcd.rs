@@ -44,7 +44,7 @@ use serde_json::value::RawValue;
 use crate::event::{BadHistory, Event, Kind, Recording};
 use crate::read::fields::Said;
 use crate::read::maps::cut_off;
-use crate::read::order::Unordered;
+use crate::read::order::{Sink, Unordered};
 use crate::read::places::Places;
 use crate::read::time::Moment;
 use crate::value::Value;
@@ -231,7 +231,7 @@ pub fn etcd_operations(texts: &[(&str, &str)]) -> Result<Recording, BadHistory> 
 /// Reads one file, and gives the line of an operation that its text ends in.
 fn operations(text: &str, found: &mut Unordered) -> Result<Option<u32>, BadHistory> {
     let text = text.trim_start_matches('\u{feff}');
-    let mut places = Places::new(text);
+    let mut places = Places::new(text, 1);
     let mut records = serde_json::Deserializer::from_str(text).into_iter::<&RawValue>();
     let mut count = 0_u32;
     let mut start = 0;
@@ -310,14 +310,15 @@ fn has(value: &Value, name: &str) -> bool {
 /// A map without the pairs that have no value.
 fn map<const N: usize>(pairs: [(&str, Option<Value>); N]) -> Value {
     let pairs = pairs.into_iter();
-    let mut pairs: Vec<(Value, Value)> =
-        pairs.filter_map(|(key, value)| Some((Value::Keyword(key.into()), value?))).collect();
+    let mut pairs: Vec<(Value, Value)> = pairs
+        .filter_map(|(key, value)| Some((Value::Keyword(crate::event::named(key)), value?)))
+        .collect();
     pairs.sort_unstable();
     Value::Map(pairs)
 }
 
 fn word(word: &str) -> Option<Value> {
-    Some(Value::Keyword(word.into()))
+    Some(Value::Keyword(crate::event::named(word)))
 }
 
 fn text(text: String) -> Option<Value> {

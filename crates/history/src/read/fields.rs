@@ -2,7 +2,7 @@
 
 use crate::event::{Event, Kind, named};
 use crate::read::names::{
-    ANSWERS, COMPARE_AND_SETS, FIRST_NAME, READS, ROLES, Role, is_nemesis, kind_of,
+    ANSWERS, COMPARE_AND_SETS, FIRST_NAME, READS, ROLES, Role, TESTS, is_nemesis, kind_of,
     operation_named, role_of,
 };
 use crate::read::time::{Moment, moment};
@@ -109,7 +109,15 @@ impl Fields {
     /// Says whether there is a field that only events have.
     pub(super) fn is_event(&self) -> bool {
         let has = |role: Role| self.known[role as usize].is_some();
-        has(Role::Process) || has(Role::Called) && has(Role::Returned)
+        has(Role::Process) || has(Role::Called) && has(Role::Returned) || self.has_type()
+    }
+
+    /// True if it has a value, and a type as Jepsen writes it. Then it can do without a process.
+    fn has_type(&self) -> bool {
+        let is_type = |(rank, word): &(usize, Value)| {
+            *rank == 0 && matches!(word.as_name(), Some("invoke" | "ok" | "fail" | "info"))
+        };
+        self.known[Role::Value as usize].is_some() && self.words.iter().any(is_type)
     }
 
     /// The type of the event and the name of the operation. If there is none, the word that stands
@@ -141,8 +149,8 @@ impl Fields {
 
     /// Puts the fields together, and leaves none.
     pub(super) fn said(&mut self, line: u32) -> Result<Said, String> {
-        let Some(process) = self.take(Role::Process).filter(|process| *process != Value::Nil)
-        else {
+        let process = self.take(Role::Process).filter(|process| *process != Value::Nil);
+        let Some(process) = process.or_else(|| self.has_type().then_some(Value::Nil)) else {
             let what = "this is no event, since it has no process: its field is process or client";
             return Err(what.into());
         };
@@ -154,7 +162,9 @@ impl Fields {
         let name = match name {
             None | Some(Value::Nil) => None,
             Some(Value::Text(name)) => Some(named(&operation_named(&name))),
-            Some(Value::Keyword(name) | Value::Word(name)) => Some(named(&name)),
+            Some(Value::Keyword(name)) => Some(name),
+            Some(Value::Word(name)) => Some(named(&name)),
+            Some(Value::Int(number @ 0..)) => Some(number.to_string().into()),
             Some(other) => {
                 return Err(format!(
                     "an operation is named by a word, as read, and not by {other}"
@@ -193,11 +203,14 @@ impl Fields {
         let value = self.take(Role::Value);
         let success = self.take(Role::Success);
         let given = pair(old, new, value);
-        if event.kind == Kind::Invoke {
-            event.value = input.or(given).unwrap_or(Value::Nil);
-            return Ok(Said::Event { event, index, time });
+        match event.kind {
+            Kind::Invoke => event.value = input.or(given).unwrap_or(Value::Nil),
+            _ => answer(&mut event, given.or(input), output, success)?,
         }
-        answer(&mut event, given.or(input), output, success)?;
+        if self.take(Role::Final) == Some(Value::Bool(true)) && is_one_of(&event, &["read", "poll"])
+        {
+            event.name = event.name.map(|name| format!("final-{name}").into());
+        }
         Ok(Said::Event { event, index, time })
     }
 
@@ -254,14 +267,13 @@ fn answer(
         _ => output,
     };
     let swaps = is_one_of(event, &COMPARE_AND_SETS);
-    let refused = swaps && (output == Some(Value::Bool(false)) || says_no(success.as_ref()));
-    if event.kind == Kind::Ok && refused {
-        event.kind = Kind::Fail;
-    } else if event.kind == Kind::Ok && says_no(success.as_ref()) {
-        event.kind = Kind::Info;
+    if event.kind == Kind::Ok && says_no(success.as_ref()) && output != Some(Value::Bool(false)) {
+        event.kind = if swaps { Kind::Fail } else { Kind::Info };
     }
+    let tests = is_one_of(event, &TESTS);
     let acknowledges = |output: &Value| match output {
-        Value::Bool(true) | Value::Nil => true,
+        Value::Bool(answer) => *answer && !tests,
+        Value::Nil => true,
         Value::Map(pairs) => pairs.is_empty(),
         Value::Text(word) => word.eq_ignore_ascii_case("ok"),
         _ => swaps,

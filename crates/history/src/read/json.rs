@@ -12,7 +12,7 @@ use crate::read::edn::DEPTH_MAX;
 use crate::read::fields::{Fields, Said};
 use crate::read::lines;
 use crate::read::maps::{cut_off, shortened};
-use crate::read::order::Unordered;
+use crate::read::order::{Sink, Unordered};
 use crate::read::places::Places;
 use crate::value::Value;
 
@@ -104,39 +104,53 @@ fn elements<'t>(text: &'t str, found: &mut Vec<&'t RawValue>) -> serde_json::Res
 
 /// The value that a part of a text stands for.
 pub(super) fn value(raw: &RawValue, depth: usize) -> Result<Value, String> {
+    next_value(&mut raw.get(), depth)
+}
+
+/// Takes a value from the beginning of valid JSON. serde's own values would lose long numbers.
+fn next_value(text: &mut &str, depth: usize) -> Result<Value, String> {
     if depth > DEPTH_MAX {
         return Err(format!("values stand in each other over {DEPTH_MAX} deep"));
     }
-    let text = raw.get();
-    let wrong = |error: serde_json::Error| said_by(&error);
-    Ok(match text.as_bytes().first() {
-        Some(b'{') => {
-            let Object(fields) = serde_json::from_str(text).map_err(wrong)?;
-            let mut pairs = Vec::with_capacity(fields.len());
-            for (name, raw) in fields {
-                pairs.push((Value::Text(name.into_owned()), value(raw, depth + 1)?));
+    let (whole, bytes) = (*text, text.as_bytes());
+    if let Some(open @ (b'{' | b'[')) = bytes.first() {
+        let (mut parts, mut rest) = (Vec::new(), &whole[1..]);
+        loop {
+            let is_blank = |byte: &u8| byte.is_ascii_whitespace() || matches!(byte, b',' | b':');
+            rest = &rest[rest.bytes().take_while(is_blank).count()..];
+            if matches!(rest.as_bytes().first(), Some(b']' | b'}') | None) {
+                *text = rest.get(1..).unwrap_or_default();
+                return if *open == b'[' { Ok(Value::List(parts)) } else { object(parts) };
             }
-            pairs.sort_unstable();
-            if let Some(two) = pairs.windows(2).find(|two| two[0].0 == two[1].0) {
-                return Err(format!("an object has its field {} twice", two[0].0));
-            }
-            Value::Map(pairs)
+            parts.push(next_value(&mut rest, depth + 1)?);
         }
-        Some(b'[') => {
-            let mut found = Vec::new();
-            elements(text, &mut found).map_err(wrong)?;
-            let parts = found.into_iter().map(|raw| value(raw, depth + 1));
-            Value::List(parts.collect::<Result<_, _>>()?)
-        }
-        Some(b'"') => {
-            let Name(text) = serde_json::from_str(text).map_err(wrong)?;
-            Value::Text(text.into_owned())
-        }
-        Some(b'n') => Value::Nil,
-        Some(b't') => Value::Bool(true),
-        Some(b'f') => Value::Bool(false),
-        _ => number(text),
+    }
+    if bytes.first() == Some(&b'"') {
+        let mut strings = serde_json::Deserializer::from_str(whole).into_iter::<String>();
+        let string = strings.next().transpose().map_err(|error| said_by(&error))?;
+        *text = &whole[strings.byte_offset()..];
+        return Ok(Value::Text(string.unwrap_or_default()));
+    }
+    let is_part = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'+' | b'.');
+    let word;
+    (word, *text) = whole.split_at(whole.bytes().take_while(is_part).count());
+    Ok(match word {
+        "null" => Value::Nil,
+        "true" | "false" => Value::Bool(word == "true"),
+        _ => number(word),
     })
+}
+
+/// The map whose keys and values alternate in a list.
+fn object(parts: Vec<Value>) -> Result<Value, String> {
+    let mut parts = parts.into_iter();
+    let mut pairs: Vec<(Value, Value)> =
+        std::iter::from_fn(|| parts.next().zip(parts.next())).collect();
+    pairs.sort_unstable();
+    match pairs.windows(2).find(|two| two[0].0 == two[1].0) {
+        Some(two) => Err(format!("an object has its field {} twice", two[0].0)),
+        None => Ok(Value::Map(pairs)),
+    }
 }
 
 /// An integer, also if it is written as `1.0`, and else the digits.
@@ -161,11 +175,24 @@ fn said_by(error: &serde_json::Error) -> String {
 
 /// Reads a history in JSON.
 pub(super) fn read(text: &str) -> Result<Recording, BadHistory> {
+    let mut found = Unordered::default();
+    let cut = read_into(text, 1, &mut found)?;
+    let mut recording = found.ordered()?;
+    recording.notes.extend(cut.map(cut_off));
+    Ok(recording)
+}
+
+/// Reads the events of a text that begins in a line. Returns the line of one that the text ends in.
+pub(super) fn read_into(
+    text: &str,
+    line: u32,
+    found: &mut dyn Sink,
+) -> Result<Option<u32>, BadHistory> {
     let mut history = History {
         text,
-        places: Places::new(text),
+        places: Places::new(text, line),
         fields: Fields::default(),
-        found: Unordered::default(),
+        found,
         cut: None,
     };
     if text.trim_start().starts_with('[') {
@@ -173,16 +200,14 @@ pub(super) fn read(text: &str) -> Result<Recording, BadHistory> {
     } else {
         history.objects()?;
     }
-    let mut recording = history.found.ordered()?;
-    recording.notes.extend(history.cut.map(cut_off));
-    Ok(recording)
+    Ok(history.cut)
 }
 
 struct History<'t> {
     text: &'t str,
     places: Places<'t>,
     fields: Fields,
-    found: Unordered,
+    found: &'t mut dyn Sink,
     /// The line of an event that the text ends in.
     cut: Option<u32>,
 }

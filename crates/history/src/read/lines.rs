@@ -80,7 +80,7 @@ pub(super) fn read(text: &str) -> Result<Recording, BadHistory> {
             }
             Ok(log.recording)
         }
-        Err(mistake) => Err(Places::new(text).bad(mistake)),
+        Err(mistake) => Err(Places::new(text, 1).bad(mistake)),
     }
 }
 
@@ -410,7 +410,7 @@ fn number(word: &str) -> Option<i64> {
 fn word(word: &str) -> Value {
     match (number(word), word.strip_prefix(':')) {
         (Some(number), _) => Value::Int(number),
-        (None, Some(name)) => Value::Keyword(name.into()),
+        (None, Some(name)) => Value::Keyword(named(name)),
         (None, None) => word.parse().map_or_else(|_| Value::Word(word.into()), Value::Int),
     }
 }

@@ -3,24 +3,34 @@
 use crate::event::{BadHistory, Recording};
 use crate::read::edn::{Mistake, Reader};
 use crate::read::fields::Fields;
-use crate::read::order::Unordered;
+use crate::read::order::{Sink, Unordered};
 use crate::read::places::Places;
 use crate::value::Value;
 
 /// Reads a history in EDN.
 pub(super) fn read(text: &str) -> Result<Recording, BadHistory> {
-    let mut places = Places::new(text);
     let mut found = Unordered::default();
-    let cut = match events(text, &mut places, &mut found) {
+    let cut = read_into(text, 1, &mut found)?;
+    let mut recording = found.ordered()?;
+    recording.notes.extend(cut.map(cut_off));
+    Ok(recording)
+}
+
+/// Reads the events of a text that begins in a line. Returns the line of one that the text ends in.
+pub(super) fn read_into(
+    text: &str,
+    line: u32,
+    found: &mut dyn Sink,
+) -> Result<Option<u32>, BadHistory> {
+    let mut places = Places::new(text, line);
+    let cut = match events(text, &mut places, found) {
         Ok(()) => None,
         // What a tester wrote when it ended says nothing of what was there before.
         Err(Stop::Unclosed(mistake)) if found.len() > 0 => Some(places.of(mistake.at).0),
         Err(Stop::Unclosed(mistake) | Stop::Wrong(mistake)) => return Err(places.bad(mistake)),
         Err(Stop::Bad(bad)) => return Err(bad),
     };
-    let mut recording = found.ordered()?;
-    recording.notes.extend(cut.map(cut_off));
-    Ok(recording)
+    Ok(cut)
 }
 
 /// The remark that the last event was not read.
@@ -36,7 +46,7 @@ enum Stop {
     Bad(BadHistory),
 }
 
-fn events(text: &str, places: &mut Places<'_>, found: &mut Unordered) -> Result<(), Stop> {
+fn events(text: &str, places: &mut Places<'_>, found: &mut dyn Sink) -> Result<(), Stop> {
     let mut reader = Reader::new(text, 0);
     let open = reader.skip().map_err(Stop::Wrong)?;
     let close = match reader.peek() {

@@ -18,6 +18,8 @@ pub(super) enum Role {
     Error,
     Success,
     Index,
+    /// Maelstrom marks the reads that come after all faults.
+    Final,
     Time,
     Called,
     Returned,
@@ -52,6 +54,7 @@ const NAMES: [(Role, &[&str]); ROLES] = [
     (Role::Error, &["error", "err", "reason", "exception"]),
     (Role::Success, &["ok", "success", "succeeded"]),
     (Role::Index, &["index"]),
+    (Role::Final, &["final?", "final"]),
     (Role::Time, &["time", "timestamp", "ts", "t"]),
     (
         Role::Called,
@@ -127,6 +130,10 @@ const UNITS: [&str; 6] = ["ns", "us", "ms", "nanos", "micros", "millis"];
 
 /// Operations whose answer is nothing without a value.
 pub(super) const READS: [&str; 8] = ["read", "get", "r", "dequeue", "pop", "poll", "peek", "list"];
+
+/// Operations of a set, whose answer `true` says more than that they were done.
+pub(super) const TESTS: [&str; 9] =
+    ["add", "insert", "remove", "delete", "del", "contains", "member", "has", "is-member"];
 
 pub(super) const COMPARE_AND_SETS: [&str; 3] = ["cas", "compare-and-set", "compare-and-swap"];
 

@@ -21,6 +21,15 @@ pub(super) struct Unordered {
     others: u32,
 }
 
+/// What takes the records of a text as they are read.
+pub(super) trait Sink {
+    /// Adds what a record says.
+    fn add(&mut self, said: Said) -> Result<(), BadHistory>;
+
+    /// The number of events that were added.
+    fn len(&self) -> usize;
+}
+
 /// One end of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct End {
@@ -35,9 +44,8 @@ fn bad(line: u32, what: impl Into<String>) -> BadHistory {
     BadHistory { line, column: None, what: what.into() }
 }
 
-impl Unordered {
-    /// Adds what a record says.
-    pub(super) fn add(&mut self, said: Said) -> Result<(), BadHistory> {
+impl Sink for Unordered {
+    fn add(&mut self, said: Said) -> Result<(), BadHistory> {
         let whole = matches!(said, Said::Operation { .. });
         match said {
             Said::Event { event, .. } | Said::Operation { asked: event, .. }
@@ -65,11 +73,12 @@ impl Unordered {
         Ok(())
     }
 
-    /// The number of events that were added.
-    pub(super) fn len(&self) -> usize {
+    fn len(&self) -> usize {
         self.events.len() + self.others as usize
     }
+}
 
+impl Unordered {
     /// Puts the events in order.
     pub(super) fn ordered(mut self) -> Result<Recording, BadHistory> {
         let mut notes = Vec::new();
@@ -87,7 +96,7 @@ impl Unordered {
             let ends = self.ends_of_events()?;
             self.events = scheduled(self.events, ends, &mut notes);
         }
-        Ok(Recording { events: self.events, others: self.others, notes, gap: None })
+        Ok(Recording { events: self.events, others: self.others, notes, ..Recording::default() })
     }
 
     fn sort_by_index(&mut self) -> Result<(), BadHistory> {

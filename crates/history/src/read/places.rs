@@ -10,18 +10,20 @@ pub(super) struct Places<'t> {
     /// The beginning of the line of `at`.
     start: usize,
     line: u32,
+    /// The line in which the text begins.
+    first: u32,
 }
 
 impl<'t> Places<'t> {
-    pub(super) fn new(text: &'t str) -> Self {
-        Self { text, at: 0, start: 0, line: 1 }
+    pub(super) fn new(text: &'t str, first: u32) -> Self {
+        Self { text, at: 0, start: 0, line: first, first }
     }
 
     /// The line of an offset, from 1, and the offset at which it begins.
     pub(super) fn of(&mut self, at: usize) -> (u32, usize) {
         let at = at.min(self.text.len());
         if at < self.at {
-            *self = Self::new(self.text);
+            *self = Self::new(self.text, self.first);
         }
         let mut last = None;
         for place in memchr::memchr_iter(b'\n', &self.text.as_bytes()[self.at..at]) {

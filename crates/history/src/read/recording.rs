@@ -9,7 +9,7 @@ use crate::event::{BadHistory, Recording};
 use crate::read::edn::Reader;
 use crate::read::fields::Fields;
 use crate::read::maps::shortened;
-use crate::read::{etcd, json, lines, maps};
+use crate::read::{etcd, json, lines, maps, sessions};
 
 /// A format of histories.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -23,11 +23,16 @@ pub enum Format {
     Json,
     /// The file `operations.json` of a client in etcd's robustness tests.
     EtcdOperations,
+    /// dbcop's JSON: a list of sessions, each a list of transactions.
+    Dbcop,
+    /// The text of Plume and PolySI: a line `r(key,value,session,transaction)` or `w(...)` a step.
+    Plume,
 }
 
 impl Format {
     /// All formats.
-    pub const ALL: [Self; 4] = [Self::JepsenLog, Self::Edn, Self::Json, Self::EtcdOperations];
+    pub const ALL: [Self; 6] =
+        [Self::JepsenLog, Self::Edn, Self::Json, Self::EtcdOperations, Self::Dbcop, Self::Plume];
 
     /// The word that people type for it.
     #[must_use]
@@ -37,6 +42,8 @@ impl Format {
             Self::Edn => "edn",
             Self::Json => "json",
             Self::EtcdOperations => "etcd-operations",
+            Self::Dbcop => "dbcop",
+            Self::Plume => "plume",
         }
     }
 
@@ -68,6 +75,8 @@ pub fn recording(text: &str, format: Option<Format>) -> Result<Recording, BadHis
         Format::JepsenLog => lines::read(&text),
         Format::Edn => maps::read(&text),
         Format::Json => json::read(&text),
+        Format::Dbcop => sessions::dbcop(&text),
+        Format::Plume => sessions::plume(&text),
         Format::EtcdOperations => etcd::etcd_operations(&[("", &text)]),
     };
     let mut recording = recording.map_err(|mut bad| {
@@ -180,7 +189,12 @@ fn plain(text: &str) -> Cow<'_, str> {
 
 /// The format that the beginning of a text has. What has a map without an event first may be a
 /// program's log.
-fn recognised(text: &str) -> Format {
+pub(super) fn recognised(text: &str) -> Format {
+    if sessions::is_plume(text) {
+        return Format::Plume;
+    } else if sessions::is_dbcop(text) {
+        return Format::Dbcop;
+    }
     let start = after_comments(text);
     let rest = text[start..].trim_start_matches(|c: char| c.is_whitespace() || "[(".contains(c));
     let listed = rest.len() < text[start..].len();

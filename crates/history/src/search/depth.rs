@@ -6,8 +6,6 @@
 //! first answer that is not yet explained, but for those listed. So an entry grows with what goes
 //! on at the same time, and not with the history.
 
-use std::time::Instant;
-
 use super::seen::Seen;
 use super::specification::{
     Class, LOST, Limits, Outcome, Span, Specification, Spent, Stuck, classes,
@@ -112,16 +110,10 @@ impl<'s> Search<'s> {
     }
 
     fn spent(&self, limits: Limits) -> Option<Spent> {
-        if self.looked > limits.configurations {
-            return Some(Spent::Configurations);
-        }
-        if limits.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-            return Some(Spent::Time);
-        }
         let stack = self.choices.capacity() * size_of::<(Choice, u32)>()
             + self.frames.capacity() * size_of::<Frame>();
         let held = stack + self.seen.bytes() + self.line.bytes() + self.object.bytes();
-        (held > limits.bytes).then_some(Spent::Memory)
+        limits.spent(self.looked, held)
     }
 
     /// Finds what can be done in a configuration that was not seen before.

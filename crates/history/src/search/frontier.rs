@@ -7,11 +7,11 @@
 //! answer; where there is one, a search in depth mostly finds it sooner.
 
 use std::collections::HashMap;
-use std::time::Instant;
 
 use rustc_hash::FxBuildHasher;
 
 use super::specification::{Class, Limits, Outcome, Span, Specification, Spent, Stuck, classes};
+use super::trails::{Move, Trails};
 
 type Map<K, V> = HashMap<K, V, FxBuildHasher>;
 
@@ -31,6 +31,8 @@ struct Configuration {
     hidden: u128,
     /// True if the last operation was not needed yet: whatever comes next must not overwrite it.
     is_seen: bool,
+    /// The last of the moves that led here.
+    trail: u32,
 }
 
 /// Counts of used operations by class. Each combination has a number.
@@ -79,6 +81,7 @@ struct Frontier<'s> {
     now: u32,
     looked: u64,
     next: Vec<u32>,
+    trails: Trails,
 }
 
 /// Follows all configurations through time. Gives nothing if too many operations are under way at
@@ -102,10 +105,27 @@ pub(crate) fn follow(
     let state = object.start();
     let (slots, next) = (Vec::new(), Vec::new());
     let left = classes.iter().map(|class| overwritten(object, state, class)).collect();
-    let mut frontier = Frontier { object, classes, left, uses, slots, now: 0, looked: 0, next };
-    let mut all = vec![Configuration { state, used, done: 0, hidden: 0, is_seen: false }];
+    let mut frontier = Frontier {
+        object,
+        classes,
+        left,
+        uses,
+        slots,
+        now: 0,
+        looked: 0,
+        next,
+        trails: Trails::default(),
+    };
+    let mut all = vec![Configuration {
+        state,
+        used,
+        done: 0,
+        hidden: 0,
+        is_seen: false,
+        trail: Trails::EMPTY,
+    }];
     let mut of = vec![0; spans.len()];
-    let mut outcome = Outcome::Linearizable(Vec::new());
+    let mut outcome = None;
     for (place, is_answer, operation) in events {
         frontier.now = place;
         if !is_answer {
@@ -115,19 +135,24 @@ pub(crate) fn follow(
             continue;
         }
         match frontier.answer(&all, of[operation as usize], limits) {
-            Ok(Ok(next)) => all = next,
+            Ok(Ok(next)) => {
+                all = next;
+                frontier.trails.collect(all.iter_mut().map(|one| &mut one.trail));
+            }
             Ok(Err(states)) => {
-                outcome = Outcome::Not(Stuck { place, states });
+                outcome = Some(Outcome::Not(Stuck { place, states }));
                 break;
             }
             Err(spent) => {
-                outcome = Outcome::Stopped(spent);
+                outcome = Some(Outcome::Stopped(spent));
                 break;
             }
         }
     }
     *configurations += frontier.looked;
-    Some(outcome)
+    outcome.or_else(|| {
+        Some(Outcome::Linearizable(frontier.trails.order(all[0].trail, frontier.object, spans)))
+    })
 }
 
 fn overwritten(object: &mut dyn Specification, state: u32, class: &Class) -> Option<u32> {
@@ -168,9 +193,15 @@ impl Frontier<'_> {
         if self.object.observes(operation) {
             one.done |= bit;
             one.is_seen = false;
+            one.trail = self.moved(one.trail, operation, one.state);
         } else {
             one.hidden |= bit;
         }
+    }
+
+    /// Notes that an operation takes effect now and leads to a state.
+    fn moved(&mut self, trail: u32, operation: u32, state: u32) -> u32 {
+        self.trails.add(trail, Move { operation, state, place: self.now })
     }
 
     /// The configurations in which the operation of a slot has taken effect, without that slot; or
@@ -243,13 +274,7 @@ impl Frontier<'_> {
         let bytes = held * 2 * size_of::<Configuration>()
             + self.uses.all.len() * (2 * self.classes.len() + 64)
             + self.object.bytes();
-        if limits.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-            return Err(Spent::Time);
-        }
-        if self.looked > limits.configurations {
-            return Err(Spent::Configurations);
-        }
-        if bytes > limits.bytes { Err(Spent::Memory) } else { Ok(()) }
+        limits.spent(self.looked, bytes + self.trails.bytes()).map_or(Ok(()), Err)
     }
 
     /// Every configuration after one more operation.
@@ -264,7 +289,9 @@ impl Frontier<'_> {
             let hidden = one.hidden | if overwrites { self.always(one.done) } else { 0 };
             let is_seen = self.object.fits_always(operation);
             for state in self.steps(one.state, operation) {
-                let next = Configuration { state, done, hidden: hidden & !done, is_seen, ..one };
+                let trail = self.moved(one.trail, operation, state);
+                let next =
+                    Configuration { state, done, hidden: hidden & !done, is_seen, trail, ..one };
                 self.found(next, &mut found);
             }
         }
@@ -279,7 +306,8 @@ impl Frontier<'_> {
             for state in self.steps(one.state, operation) {
                 if state != one.state {
                     let used = self.uses.one_more(one.used, class);
-                    let next = Configuration { state, used, hidden, is_seen: true, ..one };
+                    let trail = self.moved(one.trail, operation, state);
+                    let next = Configuration { state, used, hidden, is_seen: true, trail, ..one };
                     self.found(next, &mut found);
                 }
             }

@@ -9,8 +9,9 @@ mod depth;
 mod frontier;
 mod seen;
 mod specification;
+mod trails;
 
-pub(crate) use depth::in_depth;
+use depth::in_depth;
 use frontier::follow;
 pub(crate) use seen::Seen;
 pub(crate) use specification::{Class, LOST, classes};

@@ -84,6 +84,22 @@ impl Limits {
         early: 10,
         shrinks: true,
     };
+
+    /// True if the deadline has passed.
+    pub(crate) fn is_late(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
+    /// The limit that a search has met which has looked at so much, and holds so many bytes.
+    pub(crate) fn spent(&self, configurations: u64, bytes: usize) -> Option<Spent> {
+        if configurations > self.configurations {
+            Some(Spent::Configurations)
+        } else if self.is_late() {
+            Some(Spent::Time)
+        } else {
+            (bytes > self.bytes).then_some(Spent::Memory)
+        }
+    }
 }
 
 /// The limit that was reached.

@@ -1,13 +1,15 @@
-//! Anomalies: what a history shows that a consistency level forbids, in words.
+//! Anomalies in words: a shortest forbidden cycle among a few transactions, with Adya's name for
+//! it.
 
+use std::collections::VecDeque;
 use std::fmt::{self, Display};
 
+use super::constraints;
+use super::versions::{Repeats, Versions};
+use super::{Access, Isolation, Level, NONE, Precedence, Transactions};
+use crate::brief::brief;
+use crate::search::Limits;
 use crate::value::Value;
-
-use super::cycles::Hop;
-use super::graph::{Evidence, Kind, Proofs};
-use super::table::{Table, Written};
-use super::{Level, Outcome, Step};
 
 /// The reason why one transaction comes before another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -53,6 +55,8 @@ pub struct Edge {
     pub before: Option<Value>,
     /// The value that the second wrote.
     pub after: Option<Value>,
+    /// True if it rests on an order of two versions that no read shows.
+    pub is_assumed: bool,
     /// A sentence without its full stop. The first transaction of the anomaly is T1.
     pub because: String,
 }
@@ -61,34 +65,29 @@ impl Edge {
     /// In short: `rw x: 5 to 6`.
     #[must_use]
     pub fn label(&self) -> String {
-        let mut label = String::from(self.dependency.word());
-        if let Some(key) = &self.key {
-            label.push_str(&format!(" {key}:"));
-        }
-        let before = self.before.as_ref().map(|before| shown(Some(before)));
-        let after = self.after.as_ref().map(|after| shown(Some(after)));
-        match (before, after) {
-            (Some(before), Some(after)) => label + " " + &before + " to " + &after,
-            (Some(one), None) | (None, Some(one)) => label + " " + &one,
-            (None, None) => label,
-        }
+        let key = self.key.as_ref().map(|key| format!(" {}:", shown(key))).unwrap_or_default();
+        let values: Vec<String> = self.before.iter().chain(&self.after).map(shown).collect();
+        format!("{}{key} {}", self.dependency.word(), values.join(" to ")).trim_end().into()
     }
 }
 
-/// Something that a consistency level forbids.
+/// Something that an isolation level forbids.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Anomaly {
-    /// Its name, as elle has it but for `-item`: `G-single-realtime`.
+    /// Its name, as elle has it: `G-single-realtime`.
     pub name: &'static str,
-    /// The weakest level that forbids it. All stronger ones do so too.
+    /// A weakest level that forbids it.
     pub breaks: Level,
-    /// The places of the transactions that show it in the history. If it is a cycle, each comes
-    /// before the next one, and the last before the first.
-    pub transactions: Vec<usize>,
+    /// A minimal set of transactions that shows it, by their places in the history. Those of a
+    /// cycle come first, in its order.
+    pub transactions: Vec<u32>,
     /// If it is a cycle, its dependencies.
     pub edges: Vec<Edge>,
     /// One or several sentences.
     pub because: String,
+    /// True if the verifier has confirmed each edge, or has tried every order of the transactions.
+    /// False if an edge is assumed and they are too many for that.
+    pub is_verified: bool,
 }
 
 impl Display for Anomaly {
@@ -97,21 +96,183 @@ impl Display for Anomaly {
     }
 }
 
-/// The name of a cycle: of its kinds of dependencies, and of the time that it needs.
-fn name(hops: &[Hop], breaks: Level, same_process: bool) -> &'static str {
-    let count = |kind| hops.iter().filter(|hop| hop.arc.kind == kind).count();
-    let is_rw = |at: usize| hops[at % hops.len()].arc.kind == Kind::Rw;
-    let adjacent = (0..hops.len()).any(|at| is_rw(at) && is_rw(at + 1));
-    let shape = match (count(Kind::Rw), adjacent, count(Kind::Wr)) {
-        // Some order of versions may be known only because the level does not allow another.
-        _ if breaks == Level::Serializable => 4,
-        (0, ..) if breaks == Level::SnapshotIsolation => 2,
-        (0, _, 0) => 0,
-        (0, ..) => 1,
-        (1, ..) => 2,
-        (_, false, _) => 3,
-        _ => 4,
-    };
+/// A value for a sentence.
+pub(super) fn shown(value: &Value) -> String {
+    brief(&value.to_string(), 60).into_owned()
+}
+
+/// The most transactions among which a cycle is looked for. The time is cubic and more.
+const CYCLE_MAX: usize = 150;
+
+/// Explains why a few transactions violate a level.
+pub(super) fn explain(few: &Transactions, breaks: Level, initial: &[u32]) -> Anomaly {
+    let because = "no order of these transactions explains what they read".to_string();
+    let (transactions, edges) = Default::default();
+    let mut anomaly =
+        Anomaly { name: "no-order", breaks, transactions, edges, because, is_verified: false };
+    match Versions::new(few, breaks.isolation, initial, Repeats::Ignore) {
+        Err(local) => {
+            (anomaly.name, anomaly.because) = (local.name, local.because);
+            anomaly.transactions = local.transactions;
+        }
+        Ok(versions) if versions.ignored.is_none() && few.len() <= CYCLE_MAX => {
+            let graph = Dependencies::new(few, &versions, breaks);
+            let cycle = graph.cycle(false).or_else(|| graph.cycle(true));
+            cycle.inspect(|cycle| describe(&mut anomaly, few, cycle));
+        }
+        Ok(_) => {}
+    }
+    let others: Vec<u32> = few.places().filter(|at| !anomaly.transactions.contains(at)).collect();
+    anomaly.transactions.extend(others);
+    anomaly
+}
+
+/// An edge between two places of the history, with the numbers of its key and values or [`NONE`].
+#[derive(Clone, Copy)]
+struct Arc {
+    from: u32,
+    to: u32,
+    kind: Dependency,
+    key: u32,
+    values: [u32; 2],
+    is_assumed: bool,
+}
+
+/// The direct serialization graph (Adya, section 3.1.4) under a likely order of the versions.
+struct Dependencies {
+    level: Level,
+    /// By their sources.
+    arcs: Vec<Vec<Arc>>,
+}
+
+impl Dependencies {
+    fn new(few: &Transactions, versions: &Versions, level: Level) -> Self {
+        let mut graph = Self { level, arcs: vec![Vec::new(); few.len()] };
+        let committed = Level { isolation: Isolation::ReadCommitted, ..level };
+        let likely = constraints::order(few, versions, committed, Limits::NONE);
+        let likely = likely.map_or_else(|_| few.places().collect(), |found| found.order);
+        for key in 0..few.keys.len() as u32 {
+            graph.add_key(few, versions, key, &likely);
+        }
+        for (from, to) in likely.iter().flat_map(|from| likely.iter().map(move |to| (*from, *to))) {
+            let (one, other) = (&few.records[from as usize], &few.records[to as usize]);
+            let is_session = one.process == other.process && one.process != NONE;
+            let (kind, least) = match is_session {
+                true => (Dependency::Process, Precedence::Session),
+                false => (Dependency::Realtime, Precedence::RealTime),
+            };
+            if level.precedence >= least
+                && one.returned < other.invoked
+                && versions.took_effect[to as usize]
+            {
+                graph.add(Arc { from, to, kind, key: NONE, values: [NONE; 2], is_assumed: false });
+            }
+        }
+        graph
+    }
+
+    fn add(&mut self, arc: Arc) {
+        if arc.from != arc.to {
+            self.arcs[arc.from as usize].push(arc);
+        }
+    }
+
+    fn add_key(&mut self, few: &Transactions, versions: &Versions, key: u32, likely: &[u32]) {
+        let (writers, ordered) =
+            (versions.writers.of(key), versions.ordered[key as usize] as usize);
+        let is_open =
+            |at: &&u32| writers[ordered..].contains(at) && versions.took_effect[**at as usize];
+        let order: Vec<u32> =
+            writers[..ordered].iter().chain(likely.iter().filter(is_open)).copied().collect();
+        let value = |at: u32| {
+            let mut written = few.accesses_of(at).iter().filter_map(|access| match *access {
+                Access::Write { key: on, value } if on == key => Some(value),
+                _ => None,
+            });
+            written.next_back().unwrap_or(NONE)
+        };
+        let mut add = |kind, [from, to]: [u32; 2], values, is_assumed| {
+            self.add(Arc { from, to, kind, key, values, is_assumed });
+        };
+        for (index, &first) in order.iter().enumerate() {
+            for &second in &order[index + 1..] {
+                add(
+                    Dependency::Ww,
+                    [first, second],
+                    [value(first), value(second)],
+                    index >= ordered,
+                );
+            }
+        }
+        for (reader, version) in versions.reads(few, key) {
+            let source = versions.writer(key, version);
+            let seen = order.iter().position(|at| Some(*at) == source).map_or(0, |index| index + 1);
+            for &writer in &order[if few.has_lists() { 0 } else { seen.saturating_sub(1) }..seen] {
+                add(Dependency::Wr, [writer, reader], [value(writer), NONE], false);
+            }
+            for &writer in &order[seen..] {
+                let values = [source.map_or(NONE, value), value(writer)];
+                add(Dependency::Rw, [reader, writer], values, source.is_some() && !few.has_lists());
+            }
+        }
+    }
+
+    /// True if a cycle that the level forbids may have `next` directly after `before`.
+    fn may_follow(&self, before: Dependency, next: Dependency) -> bool {
+        match (self.level.isolation, next) {
+            (Isolation::ReadUncommitted, _) => next == Dependency::Ww,
+            (Isolation::Serializable, _) => true,
+            (Isolation::Snapshot, Dependency::Rw) => before != Dependency::Rw,
+            (Isolation::ReadCommitted, Dependency::Rw) => false,
+            (_, Dependency::Rw) => !matches!(before, Dependency::Rw | Dependency::Ww),
+            _ => true,
+        }
+    }
+
+    /// A shortest forbidden cycle, with or without assumed edges. It begins with its first place.
+    fn cycle(&self, assumes: bool) -> Option<Vec<Arc>> {
+        let arcs = self.arcs.iter().flatten().filter(|arc| assumes || !arc.is_assumed);
+        let cycles = arcs.filter_map(|first| self.cycle_from(*first, assumes));
+        let doubts = |cycle: &[Arc]| cycle.iter().filter(|arc| arc.is_assumed).count();
+        let mut cycle = cycles.min_by_key(|cycle| (cycle.len(), doubts(cycle)))?;
+        let first = (0..cycle.len()).min_by_key(|at| cycle[*at].from)?;
+        cycle.rotate_left(first);
+        Some(cycle)
+    }
+
+    fn cycle_from(&self, first: Arc, assumes: bool) -> Option<Vec<Arc>> {
+        let isolation = self.level.isolation;
+        // Below prefix consistency, the one anti-dependency must be to a transaction that is
+        // visible.
+        let is_allowed = |path: &[Arc], next: &Arc| match (isolation, first.kind, next.kind) {
+            _ if isolation >= Isolation::Prefix => true,
+            (_, _, Dependency::Rw) | (_, Dependency::Rw, Dependency::Ww) => false,
+            (Isolation::ReadAtomic, Dependency::Rw, _) => path.len() == 1,
+            _ => true,
+        };
+        let mut seen = vec![[false; 5]; self.arcs.len()];
+        let mut queue = VecDeque::from([vec![first]]);
+        while let Some(path) = queue.pop_front() {
+            let last = path[path.len() - 1];
+            if last.to == first.from && self.may_follow(last.kind, first.kind) {
+                return Some(path);
+            }
+            for next in self.arcs[last.to as usize].iter().filter(|arc| assumes || !arc.is_assumed)
+            {
+                if self.may_follow(last.kind, next.kind)
+                    && is_allowed(&path, next)
+                    && !std::mem::replace(&mut seen[next.to as usize][next.kind as usize], true)
+                {
+                    queue.push_back([&path[..], &[*next]].concat());
+                }
+            }
+        }
+        None
+    }
+}
+
+/// Adya's name of a cycle, with elle's ending for the order of processes or of real time.
+fn name(cycle: &[Arc]) -> &'static str {
     const NAMES: [[&str; 3]; 5] = [
         ["G0", "G0-process", "G0-realtime"],
         ["G1c", "G1c-process", "G1c-realtime"],
@@ -119,237 +280,67 @@ fn name(hops: &[Hop], breaks: Level, same_process: bool) -> &'static str {
         ["G-nonadjacent", "G-nonadjacent-process", "G-nonadjacent-realtime"],
         ["G2-item", "G2-item-process", "G2-item-realtime"],
     ];
-    let time = match (breaks, same_process) {
-        (Level::StrictSerializable, true) => 1,
-        (Level::StrictSerializable, false) => 2,
-        _ => 0,
+    let count = |kind| cycle.iter().filter(|arc| arc.kind == kind).count();
+    let is_rw = |at: usize| cycle[at % cycle.len()].kind == Dependency::Rw;
+    let shape = match count(Dependency::Rw) {
+        0 => count(Dependency::Wr).min(1),
+        1 => 2,
+        _ => 3 + usize::from((0..cycle.len()).any(|at| is_rw(at) && is_rw(at + 1))),
     };
-    NAMES[shape][time]
+    NAMES[shape]
+        [if count(Dependency::Realtime) > 0 { 2 } else { count(Dependency::Process).min(1) }]
 }
 
-/// What is needed to speak of the versions of keys.
-pub(super) struct Teller<'a, 't> {
-    pub(super) table: &'a Table<'t>,
-    pub(super) written: &'a Written<'t>,
-    /// For lists, the longest one that was read of each key.
-    pub(super) longest: &'a [&'t [Value]],
-    /// For registers, the value of each version. It is missing if it is an unknown initial one.
-    pub(super) versions: &'a [Option<&'t Value>],
-    /// The reasons for the order of versions that follow from other dependencies.
-    pub(super) proofs: &'a Proofs,
-}
-
-impl<'t> Teller<'_, 't> {
-    /// The anomaly that a cycle is.
-    pub(super) fn cycle(&self, hops: &[Hop], breaks: Level) -> Anomaly {
-        let process = |of: u32| &self.table.transactions[of as usize].process;
-        let is_process = |hop: &Hop| match hop.arc.kind {
-            Kind::Time => process(hop.from) == process(hop.to),
-            _ => !matches!(hop.arc.evidence, Evidence::Earlier | Evidence::Between),
-        };
-        let name = name(hops, breaks, hops.iter().all(is_process));
-        let edge = |(at, hop): (usize, &Hop)| self.edge(at, (at + 1) % hops.len(), hop);
-        let edges: Vec<Edge> = hops.iter().enumerate().map(edge).collect();
-        let transactions = hops.iter().map(|hop| hop.from as usize).collect();
-        let all: Vec<&str> = edges.iter().map(|edge| edge.because.as_str()).collect();
-        let order: Vec<String> = (0..=hops.len()).map(|at| t(at % hops.len())).collect();
-        let because =
-            format!("{}. So each comes before the next: {}", all.join("; "), order.join(", "));
-        Anomaly { name, breaks, transactions, edges, because }
-    }
-
-    fn edge(&self, from: usize, to: usize, hop: &Hop) -> Edge {
-        let (one, other) = (t(from), t(to));
-        let transactions = &self.table.transactions;
-        let process = |of: u32| &transactions[of as usize].process;
-        if hop.arc.kind == Kind::Time {
-            let same = process(hop.from) == process(hop.to);
-            let dependency = if same { Dependency::Process } else { Dependency::Realtime };
-            let because = format!("{one} had returned before {other} began");
-            let (key, before, after) = (None, None, None);
-            return Edge { from, to, dependency, key, before, after, because };
-        }
-        let key = self.table.keys[hop.arc.key as usize];
-        let before = self.before(hop);
-        let after = self.after(hop);
-        let (dependency, because) = match (hop.arc.kind, self.table.lists) {
-            (Kind::Wr, true) => {
-                let what = shown(before);
-                (
-                    Dependency::Wr,
-                    format!("{other} read key {key} with {what}, which {one} appended"),
-                )
+fn describe(anomaly: &mut Anomaly, few: &Transactions, cycle: &[Arc]) {
+    let edge = |(from, arc): (usize, &Arc)| {
+        let to = (from + 1) % cycle.len();
+        let (one, other) = (format!("T{}", from + 1), format!("T{}", to + 1));
+        let key = (arc.key != NONE).then(|| few.key(arc.key));
+        let [before, after] = arc.values.map(|value| (value != NONE).then(|| few.value(value)));
+        let [on, old, new] = [&key, &before, &after]
+            .map(|value| value.as_ref().map_or("the initial value".into(), shown));
+        let because = match (arc.kind, few.has_lists()) {
+            (Dependency::Process | Dependency::Realtime, _) => {
+                format!("{one} had returned before {other} began")
             }
-            (Kind::Wr, false) => {
-                let what = shown(before);
-                (Dependency::Wr, format!("{other} read {what} from key {key}, which {one} wrote"))
+            (Dependency::Wr, true) => {
+                format!("{other} read key {on} with {old}, which {one} appended")
             }
-            (Kind::Ww, true) => {
-                let (old, new) = (shown(before), shown(after));
-                let what =
-                    format!("{one} appended {old} to key {key}, and {other} appended {new} later");
-                (Dependency::Ww, what)
+            (Dependency::Wr, false) => {
+                format!("{other} read {old} from key {on}, which {one} wrote")
             }
-            (Kind::Ww, false) => {
-                let (old, new) = (shown(before), shown(after));
-                let what = format!("{one} wrote {old} to key {key}, and {other} wrote {new} later");
-                (Dependency::Ww, what)
+            (Dependency::Ww, true) => {
+                format!("{one} appended {old} to key {on}, and {other} appended {new} later")
             }
-            (_, true) => {
-                let new = shown(after);
-                let what = format!("{one} read key {key} without {new}, which {other} appended");
-                (Dependency::Rw, what)
+            (Dependency::Ww, false) => {
+                format!("{one} wrote {old} to key {on}, and {other} wrote {new} later")
             }
-            (_, false) => {
-                let (old, new) = (self.seen(before), shown(after));
-                let what =
-                    format!("{one} read {old} from key {key}, and {other} replaced it by {new}");
-                (Dependency::Rw, what)
+            (Dependency::Rw, true) => {
+                format!("{one} read key {on} without {new}, which {other} appended")
+            }
+            (Dependency::Rw, false) => {
+                format!("{one} read {old} from key {on}, and {other} wrote {new} later")
             }
         };
-        let because = because + &self.order(hop, before, after);
-        let (key, before) = (Some(key.clone()), before.cloned());
-        let after = if hop.arc.kind == Kind::Wr { None } else { after.cloned() };
-        Edge { from, to, dependency, key, before, after, because }
-    }
-
-    fn seen(&self, value: Option<&Value>) -> String {
-        value.map_or_else(|| "the initial value".into(), Value::to_string)
-    }
-
-    /// The value that the source of a dependency read or wrote.
-    fn before(&self, hop: &Hop) -> Option<&'t Value> {
-        let version = hop.arc.version as usize;
-        if self.table.lists {
-            self.longest[hop.arc.key as usize].get(version.checked_sub(1)?)
-        } else {
-            self.versions[version]
+        Edge {
+            from,
+            to,
+            dependency: arc.kind,
+            key,
+            before,
+            after,
+            is_assumed: arc.is_assumed,
+            because,
         }
-    }
-
-    /// The value that the target of a dependency wrote after it.
-    fn after(&self, hop: &Hop) -> Option<&'t Value> {
-        let on_key = |(key, step): (u32, &'t Step)| step.written().filter(|_| key == hop.arc.key);
-        let mut written = self.table.steps(hop.to).filter_map(on_key);
-        if !self.table.lists {
-            return written.next_back();
-        }
-        written.find(|value| {
-            let known = self.written.possible.get(&(hop.arc.key, *value));
-            let position = known.map_or(0, |writer| writer.position);
-            position == 0 || position > hop.arc.version
-        })
-    }
-
-    /// The reason why one value of a register came before another, if it does not go without
-    /// saying.
-    fn order(&self, hop: &Hop, old: Option<&Value>, new: Option<&Value>) -> String {
-        match hop.arc.evidence {
-            Evidence::Seen | Evidence::First => String::new(),
-            // Nobody doubts that the initial one came first.
-            Evidence::Updated if (hop.arc.version as usize) < self.table.keys.len() => {
-                String::new()
-            }
-            Evidence::Updated => format!(
-                " ({} came first: a transaction that reads a key and writes it puts its value \
-                 directly after the one that it read)",
-                self.seen(old)
-            ),
-            Evidence::Between => self.between(hop, old, new),
-            Evidence::Earlier => self.earlier(hop.arc.key, old, new),
-        }
-    }
-
-    /// The reason in other dependencies: who saw the one value comes before who saw the other.
-    fn between(&self, hop: &Hop, old: Option<&Value>, new: Option<&Value>) -> String {
-        let wrote = |version: &u32| self.versions[*version as usize] == new;
-        let proofs = self
-            .proofs
-            .iter()
-            .filter(|((before, after), _)| *before == hop.arc.version && wrote(after));
-        let line = |of: u32| self.table.transactions[of as usize].line;
-        let lines = proofs.map(|(_, (one, other))| (line(*one), line(*other))).min();
-        let Some((one, other)) = lines else { return String::new() };
-        let (old, new) = (self.seen(old), shown(new));
-        format!(
-            " ({old} came first: the transaction of line {one}, which saw it, comes before that of \
-             line {other}, which saw {new}, by what they and others read)"
-        )
-    }
-
-    /// The reason in time: who saw the one value returned before who saw the other began.
-    fn earlier(&self, key: u32, old: Option<&Value>, new: Option<&Value>) -> String {
-        let saw = |of: u32, value: Option<&Value>| {
-            self.table.steps(of).any(|(on, step)| {
-                let known = match step {
-                    Step::Read { value, .. } => value.as_ref(),
-                    step => step.written(),
-                };
-                on == key && known.is_some() && known == value
-            })
-        };
-        let all = &self.table.transactions;
-        let took = (0..all.len() as u32).filter(|at| all[*at as usize].outcome != Outcome::Aborted);
-        let (mut first, mut last) = (None, None);
-        for at in took {
-            let one = &all[at as usize];
-            let ends = one.returned.filter(|_| one.outcome == Outcome::Committed);
-            if let Some(ends) = ends.filter(|_| saw(at, old)) {
-                first = first.min(Some((ends, one.line))).or(Some((ends, one.line)));
-            }
-            if saw(at, new) {
-                last = last.max(Some((one.invoked, one.line)));
-            }
-        }
-        let (Some((_, first)), Some((_, last))) = (first, last) else { return String::new() };
-        let (old, new) = (self.seen(old), shown(new));
-        format!(
-            " ({old} came first: the transaction of line {first}, which saw it, had returned \
-             before that of line {last}, which saw {new}, began)"
-        )
-    }
-}
-
-/// The name of a transaction in a sentence.
-pub(super) fn t(at: usize) -> String {
-    format!("T{}", at + 1)
-}
-
-/// The longest value that is written out, in characters.
-const SHOWN_MAX: usize = 60;
-
-pub(super) fn shown(value: Option<&Value>) -> String {
-    let text = value.map(Value::to_string).unwrap_or_default();
-    if text.chars().count() <= SHOWN_MAX {
-        return text;
-    }
-    // The end of a list is what was written last.
-    let (head, tail) = (SHOWN_MAX / 4, SHOWN_MAX - SHOWN_MAX / 4 - 3);
-    let letters: Vec<char> = text.chars().collect();
-    let (head, tail) = (&letters[..head], &letters[letters.len() - tail..]);
-    head.iter().chain(&['.', '.', '.']).chain(tail).collect()
-}
-
-/// Collects anomalies, and some only of each name.
-#[derive(Default)]
-pub(super) struct Found {
-    pub(super) anomalies: Vec<Anomaly>,
-    pub(super) left_out: usize,
-    /// True if a transaction did not see its own write.
-    pub(super) own: bool,
-}
-
-/// The most anomalies of one name.
-const SAME_MAX: usize = 8;
-
-impl Found {
-    /// Adds an anomaly that is no cycle.
-    pub(super) fn add(&mut self, name: &'static str, breaks: Level, of: &[u32], because: String) {
-        if self.anomalies.iter().filter(|one| one.name == name).count() >= SAME_MAX {
-            self.left_out += 1;
-            return;
-        }
-        let transactions = of.iter().map(|one| *one as usize).collect();
-        self.anomalies.push(Anomaly { name, breaks, transactions, edges: Vec::new(), because });
+    };
+    anomaly.name = name(cycle);
+    anomaly.transactions = cycle.iter().map(|arc| arc.from).collect();
+    anomaly.edges = cycle.iter().enumerate().map(edge).collect();
+    let reasons: Vec<&str> = anomaly.edges.iter().map(|edge| edge.because.as_str()).collect();
+    let order: Vec<String> = (1..=cycle.len()).chain([1]).map(|at| format!("T{at}")).collect();
+    anomaly.because =
+        format!("{}. So each comes before the next: {}", reasons.join("; "), order.join(", "));
+    if cycle.iter().any(|arc| arc.is_assumed) {
+        anomaly.because += ". Every other order of the writes has a forbidden cycle too";
     }
 }

@@ -1,194 +1,121 @@
-//! Dependencies as a graph. Its first nodes are transactions. The others are junctions: where each
-//! of many transactions comes before each of many others, they are joined through junctions, so
-//! that the number of arcs stays linear.
+//! A directed graph of events that must happen in order: topological sorting and short cycles.
 
-use super::{Level, Map};
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
 
-/// What an arc stands for.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Kind {
-    /// A write, and a later one of the same key.
-    Ww,
-    /// A write, and a read of it.
-    Wr,
-    /// A read, and a write of the version after the one that was read.
-    Rw,
-    /// An answer, and a later invocation.
-    Time,
-    /// The way on from a junction: it belongs to the arc that led there.
-    On,
-}
+use super::NONE;
 
-/// The evidence for the order of two versions.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Evidence {
-    /// None is needed, or a list was read that has both.
-    Seen,
-    /// One of them is the initial version.
-    First,
-    /// One was written by a transaction that had read the other, or by those that did so in turn.
-    Updated,
-    /// One was seen by a transaction that had returned before another, which saw the other, began.
-    Earlier,
-    /// One was seen by a transaction that comes before another, which saw the other.
-    Between,
-}
-
-/// For two versions, the older one first, a transaction that saw the one, and a later one that saw
-/// the other.
-pub(super) type Proofs = Map<(u32, u32), (u32, u32)>;
-
-/// A dependency between two nodes.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Arc {
-    pub(super) to: u32,
-    pub(super) kind: Kind,
-    pub(super) evidence: Evidence,
-    /// The weakest level at which it counts.
-    pub(super) level: Level,
-    /// The key that it is about.
-    pub(super) key: u32,
-    /// The version that its source wrote or read: for a list, the number of elements.
-    pub(super) version: u32,
-}
-
-impl Kind {
-    /// The weakest level at which such a dependency counts.
-    const fn level(self) -> Level {
-        match self {
-            Self::Ww | Self::On => Level::ReadUncommitted,
-            Self::Wr => Level::ReadCommitted,
-            Self::Rw => Level::SnapshotIsolation,
-            Self::Time => Level::StrictSerializable,
-        }
-    }
-}
-
-impl Arc {
-    /// An arc on a key that counts at each level that looks at its kind.
-    pub(super) fn new(to: u32, kind: Kind, key: u32, version: u32) -> Self {
-        Self { to, kind, evidence: Evidence::Seen, level: kind.level(), key, version }
-    }
-}
-
-/// A transaction from which arcs leave, their kind, and the version that it wrote or read.
-pub(super) type Source = (u32, Kind, u32);
-
-/// All dependencies.
-pub(super) struct Graph {
-    /// The number of nodes that are transactions.
-    pub(super) transactions: u32,
+/// Items by group, in compressed sparse rows.
+pub(super) struct Groups<T> {
     starts: Vec<u32>,
-    arcs: Vec<Arc>,
+    items: Vec<T>,
+}
+
+impl<T> Default for Groups<T> {
+    fn default() -> Self {
+        Self { starts: vec![0], items: Vec::new() }
+    }
+}
+
+impl<T: Copy + Default> Groups<T> {
+    /// Sorts items into `count` groups by counting, and keeps their order. `all` is called twice.
+    pub(super) fn new<I: Iterator<Item = (u32, T)>>(count: usize, all: impl Fn() -> I) -> Self {
+        let mut starts = vec![0; count + 2];
+        all().for_each(|(group, _)| starts[group as usize + 2] += 1);
+        (2..starts.len()).for_each(|at| starts[at] += starts[at - 1]);
+        let mut items = vec![T::default(); starts[count + 1] as usize];
+        all().for_each(|(group, item)| {
+            let next = &mut starts[group as usize + 1];
+            items[*next as usize] = item;
+            *next += 1;
+        });
+        Self { starts, items }
+    }
+
+    /// Adds the next group to those that were added in the same way.
+    pub(super) fn push(&mut self, items: &[T]) {
+        self.items.extend_from_slice(items);
+        self.starts.push(self.items.len() as u32);
+    }
+
+    pub(super) fn of(&self, group: u32) -> &[T] {
+        &self.items[self.starts[group as usize] as usize..self.starts[group as usize + 1] as usize]
+    }
+}
+
+/// A graph while it is built.
+#[derive(Default)]
+pub(super) struct Graph {
+    /// For each node, the transaction that it belongs to, or [`NONE`].
+    pub(super) owners: Vec<u32>,
+    /// For each node, about when it happened. Of the nodes that may come next, the earliest does.
+    pub(super) times: Vec<u32>,
+    edges: Vec<(u32, u32)>,
 }
 
 impl Graph {
-    /// The number of nodes.
-    pub(super) fn len(&self) -> u32 {
-        self.starts.len() as u32 - 1
+    pub(super) fn add_node(&mut self, owner: u32, time: u32) -> u32 {
+        self.owners.push(owner);
+        self.times.push(time);
+        self.owners.len() as u32 - 1
     }
 
-    /// The places of the arcs that leave a node.
-    pub(super) fn places(&self, node: u32) -> std::ops::Range<u32> {
-        self.starts[node as usize]..self.starts[node as usize + 1]
+    pub(super) fn add_edge(&mut self, from: u32, to: u32) {
+        self.edges.push((from, to));
     }
 
-    pub(super) fn arc(&self, place: u32) -> Arc {
-        self.arcs[place as usize]
+    /// The successors of each node.
+    pub(super) fn successors(&self) -> Groups<u32> {
+        Groups::new(self.owners.len(), || self.edges.iter().copied())
     }
 
-    /// The same graph with more arcs.
-    pub(super) fn with(&self, more: Vec<(u32, Arc)>) -> Self {
-        let mut builder = Builder::new(self.transactions as usize);
-        builder.nodes = self.len();
-        let known = (0..self.len())
-            .flat_map(|node| self.places(node).map(move |place| (node, self.arc(place))));
-        known.chain(more).for_each(|(from, arc)| builder.add(from, arc));
-        builder.build()
-    }
-}
-
-/// A graph that still grows.
-#[derive(Default)]
-pub(super) struct Builder {
-    transactions: u32,
-    nodes: u32,
-    arcs: Vec<(u32, Arc)>,
-}
-
-impl Builder {
-    pub(super) fn new(transactions: usize) -> Self {
-        Self { transactions: transactions as u32, nodes: transactions as u32, arcs: Vec::new() }
-    }
-
-    /// A new junction.
-    pub(super) fn junction(&mut self) -> u32 {
-        self.nodes += 1;
-        self.nodes - 1
-    }
-
-    /// Adds an arc. No transaction depends on itself.
-    pub(super) fn add(&mut self, from: u32, arc: Arc) {
-        if from != arc.to {
-            self.arcs.push((from, arc));
-        }
-    }
-
-    /// Adds the way on from a junction.
-    pub(super) fn go_on(&mut self, from: u32, to: u32) {
-        self.add(from, Arc::new(to, Kind::On, 0, 0));
-    }
-
-    /// Adds an arc from each of `from` to each of `to`, but to itself.
-    pub(super) fn add_all(&mut self, from: &[Source], to: &[u32], key: u32, evidence: Evidence) {
-        let arc =
-            |to, (_, kind, version): Source| Arc { evidence, ..Arc::new(to, kind, key, version) };
-        if from.len() * to.len() <= from.len() + 4 * to.len() {
-            for one in from {
-                for other in to {
-                    self.add(one.0, arc(*other, *one));
+    /// The nodes in topological order (Kahn 1962), or else the transactions of a short cycle.
+    pub(super) fn sort(&self, successors: &Groups<u32>) -> Result<Vec<u32>, Vec<u32>> {
+        let mut waiting = vec![0_u32; self.owners.len()];
+        successors.items.iter().for_each(|to| waiting[*to as usize] += 1);
+        let entry =
+            |node: u32| Reverse(u64::from(self.times[node as usize]) << 32 | u64::from(node));
+        let sources = (0..self.owners.len() as u32).filter(|node| waiting[*node as usize] == 0);
+        let mut ready: BinaryHeap<_> = sources.map(entry).collect();
+        let mut order = Vec::with_capacity(waiting.len());
+        while let Some(Reverse(next)) = ready.pop() {
+            order.push(next as u32);
+            for &to in successors.of(next as u32) {
+                waiting[to as usize] -= 1;
+                if waiting[to as usize] == 0 {
+                    ready.push(entry(to));
                 }
             }
-            return;
         }
-        // A junction that leads to the first ones, for each number of them, and one for the last.
-        let first: Vec<u32> = to.iter().map(|_| self.junction()).collect();
-        let last: Vec<u32> = to.iter().map(|_| self.junction()).collect();
-        for (at, target) in to.iter().enumerate() {
-            self.go_on(first[at], *target);
-            self.go_on(last[at], *target);
-            if at > 0 {
-                self.go_on(first[at], first[at - 1]);
-                self.go_on(last[at - 1], last[at]);
-            }
+        let Some(mut node) = waiting.iter().position(|count| *count > 0) else { return Ok(order) };
+        // Each node that is left has a predecessor that is left, so going back leads into a cycle.
+        let mut before = vec![NONE; waiting.len()];
+        for (from, to) in self.edges.iter().filter(|(from, _)| waiting[*from as usize] > 0) {
+            before[*to as usize] = *from;
         }
-        let places: Map<u32, usize> = to.iter().enumerate().map(|(at, to)| (*to, at)).collect();
-        for one in from {
-            let ways = match places.get(&one.0) {
-                None => [last.first(), None],
-                Some(at) => [at.checked_sub(1).map(|at| &first[at]), last.get(at + 1)],
-            };
-            for way in ways.into_iter().flatten() {
-                self.add(one.0, arc(*way, *one));
-            }
+        while std::mem::take(&mut waiting[node]) > 0 {
+            node = before[node] as usize;
         }
+        let first = self.cycle_through(node as u32, successors);
+        let others = first.iter().take(8).map(|node| self.cycle_through(*node, successors));
+        let shortest = others.min_by_key(Vec::len).unwrap_or_default();
+        Err(shortest.into_iter().map(|node| self.owners[node as usize]).collect())
     }
 
-    pub(super) fn build(self) -> Graph {
-        let mut starts = vec![0_u32; self.nodes as usize + 1];
-        for (from, _) in &self.arcs {
-            starts[*from as usize + 1] += 1;
+    /// The nodes with an owner in a cycle through `start` that has the fewest of them.
+    fn cycle_through(&self, start: u32, successors: &Groups<u32>) -> Vec<u32> {
+        let is_owned = |node: &u32| self.owners[*node as usize] != NONE;
+        let mut before = vec![NONE; self.owners.len()];
+        let mut queue = VecDeque::from([start]);
+        while let Some(from) = queue.pop_front().filter(|_| before[start as usize] == NONE) {
+            for &to in successors.of(from) {
+                if before[to as usize] == NONE {
+                    before[to as usize] = from;
+                    if is_owned(&to) { queue.push_back(to) } else { queue.push_front(to) }
+                }
+            }
         }
-        for node in 0..self.nodes as usize {
-            starts[node + 1] += starts[node];
-        }
-        let mut next = starts.clone();
-        let mut arcs = vec![Arc::new(0, Kind::On, 0, 0); self.arcs.len()];
-        for (from, arc) in self.arcs {
-            let place = &mut next[from as usize];
-            arcs[*place as usize] = arc;
-            *place += 1;
-        }
-        Graph { transactions: self.transactions, starts, arcs }
+        let back = |node: &u32| Some(before[*node as usize]).filter(|node| *node != start);
+        std::iter::successors(Some(start), back).filter(is_owned).collect()
     }
 }

@@ -1,71 +1,72 @@
-//! Transactions on several keys, and the consistency levels that they keep.
+//! Transactions on several keys, and the isolation levels that they keep.
 //!
-//! A level forbids cycles of dependencies between transactions, as Adya defines them ("Weak
-//! Consistency", MIT 1999, chapter 3; Adya, Liskov and O'Neil, ICDE 2000). Dependencies are found
-//! in what the transactions read, as elle does it (Kingsbury and Alvaro, VLDB 2020, section 4). So
-//! every written value has to be unique.
-//!
-//! A key holds a list that is appended to, or a register that is overwritten. A read of a list says
-//! in which order it was written, and then every level but snapshot isolation is decided in linear
-//! time. A read of a register does not. There, a cycle is a proof that a level is broken, and an
-//! order that explains all reads is a proof that it is kept. If neither is found, all orders of a
-//! small history are tried, and of a large one it is said that nothing was found.
+//! A key holds a list that is appended to, or a register that is overwritten. docs/histories.md
+//! defines the levels. Reads tell which version each transaction saw (`versions`), as in elle
+//! (Kingsbury and Alvaro, VLDB 2020). A level turns that into a graph that must be acyclic
+//! (`constraints`). Where reads leave the order of versions open, `solver` chooses it. No verdict
+//! is given before a verifier has checked its certificate.
 //!
 //! ```
-//! use quorate_history::{Initial, Limits};
-//! use quorate_history::transactions::{Level, Outcome, Step, Transaction, Verdict, judge};
-//! use quorate_history::Value::{Int, Nil};
+//! use quorate_history::transactions::{Level, Transactions, Verdict, judge};
+//! use quorate_history::{History, Initial, Limits, recording};
 //!
 //! // Each reads what the other writes, and neither sees it: write skew.
-//! let one = |process, reads, writes| Transaction {
-//!     process: Int(process),
-//!     steps: vec![
-//!         Step::Read { key: Int(reads), value: Some(Nil) },
-//!         Step::Write { key: Int(writes), value: Int(1) },
-//!     ],
-//!     invoked: process as u32,
-//!     returned: Some(2 + process as u32),
-//!     outcome: Outcome::Committed,
-//!     line: 1 + process as u32,
-//! };
-//! let findings = judge(&[one(0, 7, 8), one(1, 8, 7)], &Initial::default(), Limits::NONE)?;
-//! let Verdict::Violated(anomaly) = findings.verdict(Level::Serializable) else { panic!() };
+//! let text = "0 :invoke :txn [[:r x nil] [:w y 1]]\n1 :invoke :txn [[:r y nil] [:w x 1]]\n\
+//!             0 :ok :txn [[:r x nil] [:w y 1]]\n1 :ok :txn [[:r y nil] [:w x 1]]\n";
+//! let all = Transactions::of(&History::new(recording(text, None)?, None)?)?;
+//! let verdict = |level| judge(&all, level, &Initial::Usual, Limits::NONE);
+//! let Verdict::Violated(anomaly) = verdict(Level::SERIALIZABLE) else { panic!() };
 //! assert_eq!(anomaly.name, "G2-item");
-//! assert_eq!(findings.verdict(Level::ReadCommitted), Verdict::Holds);
+//! assert!(matches!(verdict(Level::SNAPSHOT_ISOLATION), Verdict::Holds(_)));
 //! # Ok::<(), quorate_history::BadHistory>(())
 //! ```
 
 mod anomaly;
-mod cycles;
-mod exact;
-mod findings;
+mod constraints;
 mod graph;
-mod lists;
-mod order;
+mod judge;
+mod level;
 mod reading;
-mod registers;
-mod saturate;
-mod snapshot;
+mod serial;
+mod solver;
 mod table;
-mod times;
+mod versions;
+mod visibility;
 
-use std::collections::HashMap;
 use std::fmt::{self, Display};
-
-use rustc_hash::FxBuildHasher;
 
 use crate::value::Value;
 
 pub use anomaly::{Anomaly, Dependency, Edge};
-pub use findings::{Findings, Verdict, judge};
-pub use reading::transactions;
+pub use judge::{Verdict, judge};
+pub use level::{Isolation, Level, Precedence};
+pub use table::Transactions;
+pub(crate) use table::{Access, Builder, NONE};
 
-type Map<K, V> = HashMap<K, V, FxBuildHasher>;
+/// The witness that a history keeps a level.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Certificate {
+    /// The transactions that took effect, in commit order, by their places in the history.
+    pub order: Vec<u32>,
+    /// What they read from.
+    pub snapshots: Snapshots,
+}
+
+/// The snapshots of a [`Certificate`]. Snapshot k is the state after the first k commits.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Snapshots {
+    /// Each transaction sees all commits before its own.
+    Latest,
+    /// One for each transaction, by its place in the history.
+    Transactions(Vec<u32>),
+    /// One for each step, by its number: see [`Transactions::steps`].
+    Steps(Vec<u32>),
+}
 
 /// A transaction: what a client asked for in one request, to take effect at once or not at all.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Transaction {
-    /// The process that asked for it.
+    /// The process that asked for it. Nil stands for none: it is in no session.
     pub process: Value,
     /// What it did, in order.
     pub steps: Vec<Step>,
@@ -125,49 +126,4 @@ pub enum Outcome {
     Unknown,
     /// It certainly took no effect.
     Aborted,
-}
-
-/// A consistency level. Each one allows less than those before it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Level {
-    /// Writes of two transactions are not interleaved: PL-1 of Adya, section 3.2.1.
-    ReadUncommitted,
-    /// What is read was committed, and no information flows in a circle: PL-2, section 3.2.2.
-    ReadCommitted,
-    /// Each transaction reads from one snapshot, and of two that run at the same time one only
-    /// writes a key. The snapshot may be an old one (Cerone and Gotsman, JACM 2018, theorem 4.1).
-    SnapshotIsolation,
-    /// Some order of the transactions explains all reads: PL-3, section 3.2.3.
-    Serializable,
-    /// Such an order has each transaction after those that had returned before it began.
-    StrictSerializable,
-}
-
-impl Level {
-    /// All of them, the weakest first.
-    pub const ALL: [Self; 5] = [
-        Self::ReadUncommitted,
-        Self::ReadCommitted,
-        Self::SnapshotIsolation,
-        Self::Serializable,
-        Self::StrictSerializable,
-    ];
-
-    /// Its name: `snapshot-isolation`.
-    #[must_use]
-    pub const fn word(self) -> &'static str {
-        match self {
-            Self::ReadUncommitted => "read-uncommitted",
-            Self::ReadCommitted => "read-committed",
-            Self::SnapshotIsolation => "snapshot-isolation",
-            Self::Serializable => "serializable",
-            Self::StrictSerializable => "strict-serializable",
-        }
-    }
-
-    /// The strongest level that is weaker than this one.
-    #[must_use]
-    pub fn weaker(self) -> Option<Self> {
-        Self::ALL.into_iter().rev().find(|level| *level < self)
-    }
 }

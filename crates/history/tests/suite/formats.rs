@@ -212,7 +212,7 @@ fn json_has_the_names_that_testers_choose() {
         {"process":1,"type":"invoke","f":"cas","expected":2,"value":3}
         {"process":1,"type":"return","f":"cas","expected":2,"new":3,"result":false}"#;
     let found =
-        ["1 :invoke :cas [1 2]", "1 :ok :cas [1 2]", "1 :invoke :cas [2 3]", "1 :fail :cas [2 3]"];
+        ["1 :invoke :cas [1 2]", "1 :ok :cas [1 2]", "1 :invoke :cas [2 3]", "1 :ok :cas false"];
     assert_eq!(events(swaps), found);
     let pretty = r#"[
       {
@@ -401,7 +401,7 @@ fn a_format_that_is_named_is_not_guessed() {
         );
     }
     let words = Format::ALL.map(Format::word);
-    assert_eq!(words, ["jepsen-log", "edn", "json", "etcd-operations"]);
+    assert_eq!(words, ["jepsen-log", "edn", "json", "etcd-operations", "dbcop", "plume"]);
 }
 
 /// Texts that each format reads, to be damaged.

@@ -16,6 +16,7 @@ mod search;
 mod spellings;
 mod transactions;
 mod witnesses;
+mod workloads;
 
 use quorate_history::{BadHistory, History, Judgement, Limits, Object, Verdict, Witness};
 use quorate_history::{judge, recording};

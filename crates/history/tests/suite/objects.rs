@@ -1,8 +1,9 @@
 //! Locks, containers, counters and versions are judged as their definitions say, on small histories
 //! drawn at random.
 
+use quorate_history::transactions::{self, Level, Transactions};
 use quorate_history::{
-    Call, History, Initial, Limits, Object, Operation, Value, Verdict, explain, judge,
+    Call, History, Initial, Limits, Object, Operation, Value, Verdict, judge, judge_from,
 };
 
 use crate::random::Draw;
@@ -266,6 +267,16 @@ fn drawn(seed: u64, object: Object, longest: u64) -> History {
     History { object, operations, failed: Vec::new() }
 }
 
+fn is_strictly_serializable(history: &History) -> bool {
+    let all = Transactions::of(history).expect("these are transactions");
+    let initial = Initial::Value(Value::Nil);
+    match transactions::judge(&all, Level::STRICT_SERIALIZABLE, &initial, Limits::NONE) {
+        transactions::Verdict::Holds(_) => true,
+        transactions::Verdict::Violated(_) => false,
+        other => panic!("{other:?}"),
+    }
+}
+
 #[test]
 fn locks_containers_and_counters_are_judged_by_their_definitions() {
     for object in OBJECTS {
@@ -275,7 +286,10 @@ fn locks_containers_and_counters_are_judged_by_their_definitions() {
             let history = drawn(seed, object, longest);
             let all = &history.operations;
             let explained = explained(object, all, &Vec::new(), &mut vec![false; all.len()]);
-            let holds = witness(&history).is_none();
+            let holds = match object {
+                Object::Registers => is_strictly_serializable(&history),
+                _ => witness(&history).is_none(),
+            };
             assert_eq!(holds, explained, "{object:?} {seed}: {all:#?}");
             violated += u32::from(!explained);
         }
@@ -291,9 +305,32 @@ fn containers_are_judged_by_their_values_as_by_a_search() {
         for seed in 1..=SEEDS {
             let history = drawn(seed, object, 16);
             let holds = judge(&history, Limits::NONE).verdict == Verdict::Holds;
-            let order = explain(&history, &Initial::Usual, Limits::NONE).remove(0).1;
-            let none_answered = history.operations.iter().all(|one| one.returned.is_none());
-            let found = none_answered || !order.is_empty();
+            // With an element at first, which is taken out at once, only the search is left.
+            let (put, first) = (Value::Int(-1), Initial::Value(Value::List(vec![Value::Int(-1)])));
+            let call = match object {
+                Object::Set => Call { output: Some(Value::Bool(true)), ..Call::new("remove", put) },
+                Object::Stack => Call { output: Some(put), ..Call::new("pop", Value::Nil) },
+                _ => Call { output: Some(put), ..Call::new("dequeue", Value::Nil) },
+            };
+            let take = Operation {
+                process: Value::Nil,
+                key: None,
+                call,
+                invoked: 0,
+                returned: Some(1),
+                line: 0,
+            };
+            let later = |one: &Operation| Operation {
+                invoked: one.invoked + 2,
+                returned: one.returned.map(|at| at + 2),
+                ..one.clone()
+            };
+            let operations =
+                [take].into_iter().chain(history.operations.iter().map(later)).collect();
+            let searched =
+                judge_from(&History { operations, ..history.clone() }, &first, Limits::NONE);
+            assert_eq!(searched.defect, None);
+            let found = searched.verdict == Verdict::Holds;
             assert_eq!(holds, found, "{object:?} {seed}: {:#?}", history.operations);
         }
     }

@@ -1,8 +1,6 @@
 //! Questions whose answer depends on something that a history does not say.
 
-use quorate_history::{
-    Consistency, Doubt, Initial, Limits, Object, Promise, Question, Value, explain,
-};
+use quorate_history::{Consistency, Doubt, Initial, Limits, Object, Promise, Question, Value};
 
 use crate::{history, read};
 
@@ -99,8 +97,11 @@ fn an_order_of_transactions_on_lists_explains_what_they_read() {
          1 :ok :txn {read}\n0 :ok :txn [[:append x 1]]\n2 :invoke :txn [[:r z nil]]\n\
          2 :ok :txn [[:r z []]]\n"
     );
-    let orders = explain(&history(&text), &Initial::Usual, Limits::NONE);
-    assert_eq!(orders, [(None, vec![0, 1, 2])]);
-    let lost = text.replace(":r x [1]", ":r x [3]");
-    assert_eq!(explain(&history(&lost), &Initial::Usual, Limits::NONE), [(None, vec![])]);
+    let order = |text: &str| {
+        let (initial, promise, limits) = (Initial::Usual, Promise::default(), Limits::NONE);
+        let answer = Question { initial, promise, is_named: false, limits }.ask(&history(text));
+        answer.expect("it is a history").certificate.map(|found| found.order)
+    };
+    assert_eq!(order(&text), Some(vec![0, 1, 2]));
+    assert_eq!(order(&text.replace(":r x [1]", ":r x [3]")), None);
 }

@@ -134,7 +134,7 @@ struct Plain {
 
 fn map(pairs: &[(&str, Value)]) -> Value {
     let mut pairs: Vec<(Value, Value)> =
-        pairs.iter().map(|(key, value)| (Value::Keyword((*key).into()), value.clone())).collect();
+        pairs.iter().map(|(key, value)| (keyword(key), value.clone())).collect();
     pairs.sort();
     Value::Map(pairs)
 }
@@ -264,7 +264,7 @@ impl Plain {
 }
 
 fn keyword(word: &str) -> Value {
-    Value::Keyword(word.into())
+    Value::Keyword(word.to_string().into())
 }
 
 fn drawn_range(draw: &mut Draw) -> Vec<(&'static str, Value)> {

@@ -47,6 +47,17 @@ impl<'o> Etcd<'o> {
     }
 }
 
+impl Etcd<'_> {
+    /// True if the answers have more revisions than all requests can have made.
+    pub(crate) fn lacks_writers(&self) -> bool {
+        let writers = self.exchanges.iter().filter(|one| !one.observes());
+        let writers =
+            writers.filter(|one| matches!(one.request, Request::Txn { .. } | Request::Revoke(_)));
+        self.exchanges.iter().map(Exchange::revision).max().unwrap_or(0) as usize
+            > 1 + writers.count()
+    }
+}
+
 impl Part for Etcd<'_> {
     fn count(&self) -> u32 {
         self.exchanges.len() as u32

@@ -1,7 +1,7 @@
 //! Transactions out of events.
 
-use quorate_history::transactions::{Outcome, Step, transactions};
-use quorate_history::{History, Object, Value, recording};
+use quorate_history::transactions::{Outcome, Step, Transaction, Transactions};
+use quorate_history::{History, Object, Unstreamed, Value, recording};
 
 /// The history of lines such as `0 :invoke :txn [[:r 1 nil]]`.
 fn history(text: &str) -> History {
@@ -11,12 +11,16 @@ fn history(text: &str) -> History {
     History::new(recording, Some(Object::Registers)).expect("answers fit")
 }
 
+fn listed(all: &Transactions) -> Vec<Transaction> {
+    (0..all.len() as u32).map(|at| all.get(at)).collect()
+}
+
 #[test]
 fn answers_say_what_was_read_and_when() {
     let text = "0 :invoke [[:r 1 nil] [:append 2 5]]\n1 :invoke [[\"r\" 1 nil]]\n\
-                2 :invoke [:w x 1]\n1 :fail [[\"r\" 1 nil]]\n0 :ok [[:r 1 [3]] [:append 2 5]]\n\
-                2 :info [:w x 1]\n";
-    let all = transactions(&history(text)).expect("they are transactions");
+                2 :invoke [:append x 1]\n1 :fail [[\"r\" 1 nil]]\n0 :ok [[:r 1 [3]] [:append 2 5]]\n\
+                2 :info [:append x 1]\n";
+    let all = listed(&Transactions::of(&history(text)).expect("they are transactions"));
     let outcomes: Vec<Outcome> = all.iter().map(|one| one.outcome).collect();
     assert_eq!(outcomes, [Outcome::Committed, Outcome::Aborted, Outcome::Unknown]);
     assert_eq!((all[0].invoked, all[0].returned, all[0].line), (0, Some(4), 1));
@@ -36,8 +40,43 @@ fn what_is_no_transaction_is_refused_with_its_line() {
         ("0 :invoke [[:w 1 1]]\n0 :ok []", 1, "has other steps than the request"),
     ];
     for (text, line, what) in bad {
-        let bad = transactions(&history(text)).expect_err(text);
+        let bad = Transactions::of(&history(text)).expect_err(text);
         assert_eq!(bad.line, line, "{text}");
         assert!(bad.what.contains(what), "{text}: {}", bad.what);
     }
+}
+
+/// 3,000 transactions, each of which appends to a key and reads it. `event` writes an event.
+fn long(event: impl Fn(usize, &str, &str) -> String, between: &str) -> String {
+    let transaction = |at: usize| {
+        let steps = |list: &str| format!(r#"[["append", {at}, 1], ["r", {at}, {list}]]"#);
+        [event(2 * at, "invoke", &steps("null")), event(2 * at + 1, "ok", &steps("[1]"))]
+    };
+    (0..3_000).flat_map(transaction).collect::<Vec<_>>().join(between)
+}
+
+#[test]
+fn a_stream_has_the_transactions_of_the_whole_text() {
+    let json = |at, kind: &str, value: &str| {
+        format!(r#"{{"index":{at},"process":0,"type":"{kind}","value":{value}}}"#)
+    };
+    let edn = |_, kind: &str, value: &str| {
+        format!("#jepsen.history.Op{{:type :{kind},\n :value {}}}", value.replace("null", "nil"))
+    };
+    let lines = long(json, "\n");
+    let cut = lines[..lines.len() - 9].to_string();
+    for text in [format!("[{}]", long(json, ",")), format!("[{}]\n", long(edn, "\n")), lines, cut] {
+        let whole = recording(&text, None).expect("it is a recording");
+        let (streamed, notes) =
+            Transactions::stream(text.as_bytes(), None, false, usize::MAX).expect("it fits");
+        assert_eq!(notes, whole.notes);
+        let whole = Transactions::of(&History::new(whole, None).expect("answers fit"));
+        assert_eq!(listed(&streamed), listed(&whole.expect("they are transactions")));
+    }
+    let stream =
+        |text: String, bytes| Transactions::stream(text.as_bytes(), None, false, bytes).map(drop);
+    let swapped =
+        long(|at, kind, value| json(if at < 4_000 { at + 9_000 } else { at }, kind, value), "\n");
+    assert_eq!(stream(swapped, usize::MAX), Err(Unstreamed::Unfit));
+    assert_eq!(stream(long(json, "\n"), 50_000), Err(Unstreamed::TooLarge));
 }
