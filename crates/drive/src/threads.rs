@@ -4,13 +4,27 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use rustix::process::Signal;
+
 /// System calls that sleep for a time, with the argument that says how long, where 0 or -1 stands
 /// for ever. Others sleep until something happens.
 #[cfg(target_arch = "x86_64")]
-const SLEEPS: &[(u64, usize)] =
-    &[(7, 2), (23, 4), (35, 0), (202, 3), (230, 2), (232, 3), (270, 4), (271, 2), (281, 3)];
+const SLEEPS: &[(u64, usize)] = &[
+    (7, 2),
+    (23, 4),
+    (35, 0),
+    (128, 2),
+    (202, 3),
+    (230, 2),
+    (232, 3),
+    (270, 4),
+    (271, 2),
+    (281, 3),
+    (441, 3),
+];
 #[cfg(target_arch = "aarch64")]
-const SLEEPS: &[(u64, usize)] = &[(22, 3), (72, 4), (73, 2), (98, 3), (101, 0), (115, 2)];
+const SLEEPS: &[(u64, usize)] =
+    &[(22, 3), (72, 4), (73, 2), (98, 3), (101, 0), (115, 2), (137, 2), (441, 3)];
 #[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
 const SLEEPS: &[(u64, usize)] = &[];
 
@@ -49,6 +63,7 @@ impl Activity {
                 all.sleeps &= state.starts_with(['S', 'Z', 'X']) || state.is_empty();
                 all.has_timer = all.has_timer || has_timer(&thread);
             }
+            all.has_timer = all.has_timer || all.sleeps && has_kernel_timer(process);
         }
         all
     }
@@ -93,6 +108,26 @@ fn has_timer(thread: &Path) -> bool {
         }
         _ => true,
     }
+}
+
+/// True if a process may have a timer that no thread sleeps for: a timerfd, a POSIX timer, or an
+/// alarm. Linux does not show alarms, so a handler for SIGALRM counts as one, unless SIGPROF has a
+/// handler too: Go's runtime handles all signals.
+fn has_kernel_timer(process: u32) -> bool {
+    let read =
+        |name: &str| fs::read_to_string(format!("/proc/{process}/{name}")).unwrap_or_default();
+    let status = read("status");
+    let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:"));
+    let caught = caught.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).unwrap_or(0);
+    let handles = |signal: Signal| caught >> (signal.as_raw() - 1) & 1 == 1;
+    let is_armed = |file: fs::DirEntry| {
+        let info = fs::read_to_string(file.path()).unwrap_or_default();
+        info.lines().any(|line| line.starts_with("it_value:") && !line.ends_with("(0, 0)"))
+    };
+    let files = fs::read_dir(format!("/proc/{process}/fdinfo"));
+    handles(Signal::ALARM) && !handles(Signal::PROF)
+        || !read("timers").is_empty()
+        || files.into_iter().flatten().flatten().any(is_armed)
 }
 
 /// The seconds of a `timespec` in the memory of a thread.

@@ -51,6 +51,8 @@ struct Model {
     object: Object,
     /// True if additions to a set are answered with true or false.
     tells: bool,
+    /// The value of a register at first; 0 is nil.
+    first: usize,
 }
 
 impl Model {
@@ -147,7 +149,7 @@ pub(crate) fn draw(random: &mut Rng) -> Case {
     if object == Object::Set && random.bool() {
         names = &names[..3];
     }
-    let model = Model { object, tells: random.bool() };
+    let model = Model { object, tells: random.bool(), first: 0 };
     let consistency = match random.u32(..4) {
         0 => Consistency::Sequential,
         1 | 2 if object == Object::Register => Consistency::Causal,
@@ -191,15 +193,19 @@ pub(crate) fn draw(random: &mut Rng) -> Case {
         one.precedes(other)
             && (consistency == Consistency::Linearizable || one.process == other.process)
     };
-    let holds = match consistency {
+    let is_unknown = matches!(object, Object::Register | Object::Cas)
+        && consistency != Consistency::Causal
+        && random.u32(..4) == 0;
+    // No value is above 9, so 10 stands for all others.
+    let holds = (0..=if is_unknown { 10 } else { 0 }).any(|first| match consistency {
         Consistency::Causal => is_causal(model, &all, &precedes),
-        _ => has_order(model, &all, &precedes),
-    };
-    let initial = Initial::Value(if object == Object::Semaphore {
-        Value::Int(PERMITS as i64)
-    } else {
-        Value::Nil
+        _ => has_order(Model { first, ..model }, &all, &precedes),
     });
+    let initial = match object {
+        _ if is_unknown => Initial::Unknown,
+        Object::Semaphore => Initial::Value(Value::Int(PERMITS as i64)),
+        _ => Initial::Value(Value::Nil),
+    };
     Case { text, object, initial, promise: Promise::Operations(consistency), holds }
 }
 
@@ -270,7 +276,8 @@ fn run(
 /// True if an order of the answered operations and any others explains all answers.
 fn has_order(model: Model, all: &[Operation], precedes: &dyn Fn(usize, usize) -> bool) -> bool {
     let is_answered = |at: usize| all[at].timing.fate == Fate::Answered;
-    let (mut next, mut seen) = (vec![(0_u32, State::default())], HashSet::new());
+    let first = State((model.first > 0).then_some(model.first).into_iter().collect(), 0);
+    let (mut next, mut seen) = (vec![(0_u32, first)], HashSet::new());
     while let Some((done, state)) = next.pop() {
         let left: Vec<usize> = (0..all.len()).filter(|at| done >> at & 1 == 0).collect();
         if !left.iter().any(|at| is_answered(*at)) {

@@ -16,7 +16,8 @@ pub(crate) fn draw(random: &mut Rng) -> Case {
     let (mut all, faults) =
         (Vec::new(), ([0, 15][random.usize(..2)], [2, 99, 99, 99, 99][random.usize(..5)]));
     load.run(random, faults, |one, is_last| all.extend(is_last.then(|| one.clone())));
-    if all.iter().all(|one| one.timing.fate != Fate::Answered) {
+    let reads = |one: &Transaction| one.steps.iter().any(|step| matches!(step, Step::Read(..)));
+    if !all.iter().any(|one| one.timing.fate == Fate::Answered && reads(one)) {
         return draw(random);
     }
     match random.u32(..4) {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::{History, Operation};
 use crate::keys::{found, is_acknowledgement, left, token};
-use crate::object::Object;
+use crate::object::{Object, plain};
 use crate::transactions::{Outcome, Transactions};
 use crate::value::Value;
 
@@ -69,10 +69,12 @@ pub(crate) fn no_evidence(history: &History) -> Option<String> {
             && !matches!(history.object, Object::Versioned)
             && !is_checked(history.object, one)
     };
-    answered
-        .all(writes)
-        .then(|| "only writes were answered: nobody has read anything that could be wrong".into())
+    answered.all(writes).then(|| NO_READS.into())
 }
+
+/// The reason why a history of writes alone shows nothing.
+pub(crate) const NO_READS: &str =
+    "only writes were answered: nobody has read anything that could be wrong";
 
 /// True if an operation that changes its object has an answer that the model checks.
 fn is_checked(object: Object, one: &Operation) -> bool {
@@ -101,7 +103,7 @@ pub(crate) fn unchecked(history: &History) -> Vec<String> {
             }
         }
         Object::Kafka => {
-            let has = |name: &str| all.iter().any(|one| one.call.name == name);
+            let has = |name: &str| all.iter().any(|one| plain(&one.call.name) == plain(name));
             let topics = [
                 ("txn", "isolation of transactions"),
                 ("list-committed-offsets", "how recent committed offsets are"),

@@ -51,17 +51,20 @@ impl Keyed {
     }
 
     /// Moves the key from the values to its own field.
-    pub(crate) fn split(self, operation: &mut Operation) {
+    pub(crate) fn split(self, operation: &mut Operation) -> Result<(), BadHistory> {
         if !self.0 {
-            return;
+            return Ok(());
         }
-        let call = &mut operation.call;
-        if let Some(key) = take_key(&mut call.input) {
-            operation.key = Some(key);
+        let asked = take_key(&mut operation.call.input);
+        if let (Some(asked), Some(answered)) =
+            (&asked, operation.call.output.as_mut().and_then(take_key))
+            && *asked != answered
+        {
+            let what = format!("the request is about key {asked}, and its answer about {answered}");
+            return Err(BadHistory { line: operation.line, column: None, what });
         }
-        if let Some(output) = &mut call.output {
-            take_key(output);
-        }
+        operation.key = asked.or(operation.key.take());
+        Ok(())
     }
 }
 

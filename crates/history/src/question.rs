@@ -2,7 +2,9 @@
 //! held at first, and whether anything happened at all.
 
 use crate::event::BadHistory;
-use crate::evidence::{Counts, early, expected, finds_failed_write, no_evidence, unchecked};
+use crate::evidence::{
+    Counts, NO_READS, early, expected, finds_failed_write, no_evidence, unchecked,
+};
 use crate::history::{History, Operation};
 use crate::judge::{Judgement, Shows, Verdict, Witness, judge_with};
 use crate::levels::{Consistency, judge_at};
@@ -88,6 +90,12 @@ impl Promise {
             Self::Operations(Consistency::Sequential) => "sequential consistency",
             _ => self.level().name(),
         })
+    }
+
+    /// True if it keeps the order of operations in real time.
+    #[must_use]
+    pub fn has_real_time(self) -> bool {
+        self.level().precedence == Precedence::RealTime
     }
 
     /// What it means for transactions.
@@ -226,6 +234,8 @@ impl Question {
                 *initial == Initial::Value(Value::Nil)
             }
             (Queue | Bag | Stack | Set | Semaphore | PnCounter, _) => false,
+            (Object::Bank | Object::OverdraftBank, _) => true,
+            (_, initial) if object.invariant().is_some() => *initial == Initial::Value(Value::Nil),
             _ => true,
         };
         let what = match (self.promise, object.invariant()) {
@@ -368,7 +378,10 @@ impl Question {
         }
         let mut answer = Answer::new();
         let counts = Counts::of_transactions(all);
-        answer.doubt = counts.no_answers().map(Doubt::NoEvidence);
+        let (has_reads, lacks_values) = all.answered_reads();
+        let no_reads = || (!has_reads).then(|| NO_READS.into());
+        answer.doubt = counts.no_answers().or_else(no_reads).map(Doubt::NoEvidence);
+        answer.unchecked.extend(lacks_values.then(|| "reads whose answers have no value".into()));
         if answer.doubt.is_some() {
             return Ok(answer);
         }
@@ -386,7 +399,10 @@ impl Question {
                 answer.doubt = Some(first.doubt());
                 return Ok(answer);
             }
-            answer.notes.push(format!("the value that line {} read had not been written: it is taken for the initial value", first.line));
+            answer.notes.push(format!(
+                "the value that line {} read had not been written: it is taken for the initial value",
+                first.line
+            ));
         }
         match verdict {
             transactions::Verdict::Holds(certificate) => {

@@ -159,12 +159,13 @@ impl Seen {
             one.call.input == Value::Nil
                 && one.call.output.as_ref().is_some_and(|given| keys::token(given).is_some())
         };
+        let has_sum = |one: &Operation| matches!(&one.call.output, Some(sum @ Value::Int(_)) if *sum != one.call.input);
         Self {
             lists: any(|value| matches!(value, Value::List(_) | Value::Set(_))),
             texts: any(|value| matches!(value, Value::Text(_))),
             numbers: any(|value| matches!(value, Value::Int(_))),
             tests: all().any(|one| matches!(one.call.output, Some(Value::Bool(_)))),
-            sums: all().any(|one| matches!(&one.call.output, Some(sum @ Value::Int(_)) if *sum != one.call.input)),
+            sums: all().any(has_sum),
             written: !all().all(|one| Object::Counter.canonical(&one.call.name) == Some("read")),
             versions: keys::versioned(history, keyed),
             tokens: all().any(acquired),
@@ -215,9 +216,12 @@ impl History {
         if matches!(object, Object::Registers | Object::Lists | Object::Etcd) {
             return Ok(());
         }
-        if object.invariant().is_none() {
+        if workloads::has_keys(object) {
             let keyed = keys::Keyed::recognise(self);
-            self.operations.iter_mut().chain(&mut self.failed).for_each(|one| keyed.split(one));
+            self.operations
+                .iter_mut()
+                .chain(&mut self.failed)
+                .try_for_each(|one| keyed.split(one))?;
         }
         if matches!(object, Object::Counter | Object::FetchAndAdd) {
             self.spell_sums();
@@ -231,6 +235,8 @@ impl History {
             if object.invariant().is_none() {
                 operation.call.name = Cow::Borrowed(name);
                 keys::shape(object, operation)?;
+            } else if let Some(what) = workloads::misfit(object, operation) {
+                return Err(BadHistory { line: operation.line, column: None, what });
             }
         }
         let grows = self.operations.iter().any(|one| one.call.name == "append");

@@ -124,6 +124,10 @@ impl Shown<'_> {
         if let quorate_drive::Verdict::Inconclusive(why) = &self.outcome.verdict {
             notes.push(why.clone());
         }
+        let holds = self.outcome.verdict == quorate_drive::Verdict::Holds;
+        if holds && self.outcome.plan.workload == Workload::Kafka {
+            notes.push("not checked: how recent committed offsets are".into());
+        }
         if self.verdict() == Verdict::NoViolation {
             notes.push(format!(
                 "none of {} runs failed; the counts are those of the last",

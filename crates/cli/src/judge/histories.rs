@@ -82,7 +82,7 @@ pub(crate) fn judge(args: &JudgeArgs) -> Result<Judged, Failure> {
     let mut files = Vec::new();
     for read in recordings(args)? {
         let started = Instant::now();
-        let Read { file, recorded, mut notes, gap, is_untimed, is_named, bytes } = read;
+        let Read { file, recorded, mut notes, gap, is_untimed, has_ties, is_named, bytes } = read;
         let limits = limits(args, started)?;
         let question = Question {
             initial: initial(args, &recorded)?,
@@ -117,6 +117,9 @@ pub(crate) fn judge(args: &JudgeArgs) -> Result<Judged, Failure> {
                  with the file and the command `{}`.",
                 reproduce(args)
             )));
+        }
+        if has_ties && !answer.is_violated() {
+            answer.unchecked.push("the order of a process's operations that touch in time".into());
         }
         if is_untimed {
             answer.notes.retain(|note| !note.contains("concurrent"));
@@ -433,7 +436,7 @@ impl One {
     /// An anomaly of transactions, for programs.
     fn anomaly(&self) -> Option<Json> {
         let (anomaly, transactions) = self.answer.anomaly.as_ref()?;
-        let edge = |edge: &Edge| json!({"from": edge.from, "to": edge.to, "is": edge.label(), "assumed": edge.is_assumed});
+        let edge = |edge @ Edge { from, to, is_assumed, .. }: &Edge| json!({"from": from, "to": to, "is": edge.label(), "assumed": is_assumed});
         Some(json!({
             "anomaly": anomaly.name,
             "breaks": anomaly.breaks.word(),

@@ -31,6 +31,8 @@ pub(crate) struct Read {
     pub(crate) notes: Vec<String>,
     pub(crate) gap: Option<u32>,
     pub(crate) is_untimed: bool,
+    /// True if operations of a process that touch in time are taken as concurrent.
+    pub(crate) has_ties: bool,
     /// True if the user has named the object, or has given the folder with all clients of an etcd.
     pub(crate) is_named: bool,
     /// About how many bytes of memory it takes to hold operations and prepare their search.
@@ -44,6 +46,11 @@ impl Read {
         mut recording: Recording,
         bytes: u64,
     ) -> Result<Self, Failure> {
+        if let Some(events) = recording.in_sessions.take_if(|_| !args.consistency.has_real_time()) {
+            recording.events = events;
+            recording.notes.retain(|note| !note.contains("several operations at once"));
+        }
+        let has_ties = recording.in_sessions.take().is_some();
         recording.name_operations(&args.operations);
         let (notes, gap, is_untimed) =
             (recording.notes.clone(), recording.gap, recording.is_untimed);
@@ -53,7 +60,16 @@ impl Read {
             true => (Recorded::Transactions(Transactions::of(&history).map_err(bad)?), 0),
             false => (Recorded::Operations(history), bytes),
         };
-        Ok(Self { file, recorded, notes, gap, is_untimed, is_named: args.model.is_some(), bytes })
+        Ok(Self {
+            file,
+            recorded,
+            notes,
+            gap,
+            is_untimed,
+            has_ties,
+            is_named: args.model.is_some(),
+            bytes,
+        })
     }
 
     /// Reads transactions as they come, which takes little memory.
@@ -76,6 +92,7 @@ impl Read {
             notes,
             gap: None,
             is_untimed: false,
+            has_ties: false,
             is_named: args.model.is_some(),
             bytes: 0,
         })

@@ -128,6 +128,14 @@ fn what_is_no_node_is_named() {
     }
 }
 
+/// Its timer was once not seen, so that the final reads came before its first gossip.
+#[test]
+#[ignore = "needs python3"]
+fn a_node_that_gossips_by_an_alarm_is_waited_for() {
+    let few = Options { requests: 10, ..options(Workload::Broadcast) };
+    assert_eq!(verdict(&node("alarm.py"), &few), Verdict::Holds);
+}
+
 fn verdict(program: &Program, options: &Options) -> Verdict {
     run(program, &Plan::new(options)).expect("the nodes work").verdict
 }

@@ -75,6 +75,8 @@ pub(crate) struct Accesses {
     pub(crate) unsure: Option<Unsure>,
     /// An access that reads and writes in one step.
     pub(crate) swap: Option<u32>,
+    /// The reads that have shown what a register held at first, where that was not known.
+    pub(crate) first_reads: Vec<usize>,
 }
 
 /// Those who wrote a value, in the order in which they asked, and whether it was there at first.
@@ -136,9 +138,12 @@ impl Accesses {
             self.all.push(Access::new(origin, process(origin), self.keys, writes, returned));
         }
         self.keys += 1;
-        let unwritten = || {
-            let answered = reads.iter().zip(&subject.spans).filter(|(_, s)| s.returned.is_some());
-            answered.filter_map(|(read, _)| *read).find(|token| !writers.contains_key(token))
+        let mut unwritten = || {
+            let answered = (0..reads.len()).filter(|at| subject.spans[*at].returned.is_some());
+            let mut tokens = answered.filter_map(|at| Some((at, reads[at]?)));
+            let (at, token) = tokens.find(|(_, token)| !writers.contains_key(token))?;
+            self.first_reads.push(subject.origin[at]);
+            Some(token)
         };
         let start = match subject.start() {
             Some(&[token]) => Some(token),
@@ -187,7 +192,12 @@ impl Accesses {
     /// The same accesses, each with a likely source. If these have an order, it is one of theirs.
     pub(crate) fn guessed(&self) -> Self {
         let guessed = |one: &Access| Access { source: one.guess, ..*one };
-        Self { all: self.all.iter().map(guessed).collect(), unsure: None, ..*self }
+        Self {
+            all: self.all.iter().map(guessed).collect(),
+            unsure: None,
+            first_reads: Vec::new(),
+            ..*self
+        }
     }
 
     /// The accesses among some operations that took effect. The others may have done so at any

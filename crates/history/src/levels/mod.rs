@@ -340,6 +340,13 @@ impl Work<'_> {
                 Shows::Latest
             }
         };
+        // Without the read that has shown an unknown initial value, any other could have been there.
+        let key = |at: u32| &self.history.operations[at as usize].key;
+        let first_reads = one.accesses.iter().flat_map(|all| &all.first_reads).map(|at| *at as u32);
+        let is_needed = |at: &u32| !few.contains(at) && few.iter().any(|one| key(*one) == key(*at));
+        let needed: Vec<u32> = first_reads.filter(is_needed).collect();
+        let shows = if shows == Shows::Least && !needed.is_empty() { Shows::Enough } else { shows };
+        few.extend(needed);
         few.sort_unstable();
         let operations: Vec<usize> = few.into_iter().map(|at| at as usize).collect();
         let mut keys = operations.iter().map(|at| &self.history.operations[*at].key);

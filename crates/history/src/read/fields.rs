@@ -1,6 +1,7 @@
 //! The fields of a record, under the names that testers give them.
 
 use crate::event::{Event, Kind, named};
+use crate::object::Object;
 use crate::read::names::{
     ANSWERS, COMPARE_AND_SETS, FIRST_NAME, READS, ROLES, Role, TESTS, is_nemesis, kind_of,
     operation_named, role_of,
@@ -147,18 +148,23 @@ impl Fields {
         (kind, self.words.pop().map(|(_, value)| value))
     }
 
-    /// Puts the fields together, and leaves none.
+    /// Puts the fields together.
     pub(super) fn said(&mut self, line: u32) -> Result<Said, String> {
         let process = self.take(Role::Process).filter(|process| *process != Value::Nil);
         let Some(process) = process.or_else(|| self.has_type().then_some(Value::Nil)) else {
             let what = "this is no event, since it has no process: its field is process or client";
             return Err(what.into());
         };
-        if process.as_name().is_some_and(is_nemesis) {
-            return Ok(Said::Other);
-        }
         let failed = self.take(Role::Error).filter(|error| !is_nothing(error));
         let (kind, name) = self.words(failed.is_some());
+        // A client may have a name that begins so. It invokes what an object offers.
+        if let Some(process) = process.as_name().filter(|process| is_nemesis(process)) {
+            let offered = |name: &str| Object::ALL.iter().any(|one| one.canonical(name).is_some());
+            let is_client = name.as_ref().and_then(Value::as_name).is_some_and(offered);
+            if process.trim_start_matches(':') == "nemesis" || !is_client {
+                return Ok(Said::Other);
+            }
+        }
         let name = match name {
             None | Some(Value::Nil) => None,
             Some(Value::Text(name)) => Some(named(&operation_named(&name))),

@@ -34,11 +34,16 @@ pub(super) trait Sink {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct End {
     time: Moment,
+    /// Its place among the ends at the same time: see [`rank_touching`].
+    rank: u32,
     is_answer: bool,
     /// The place of the event in the file.
     event: usize,
     operation: usize,
 }
+
+/// The rank of an answer that nothing at the same time is known to follow.
+const LAST: u32 = u32::MAX;
 
 fn bad(line: u32, what: impl Into<String>) -> BadHistory {
     BadHistory { line, column: None, what: what.into() }
@@ -81,10 +86,9 @@ impl Sink for Unordered {
 impl Unordered {
     /// Puts the events in order.
     pub(super) fn ordered(mut self) -> Result<Recording, BadHistory> {
-        let mut notes = Vec::new();
+        let mut ends = Vec::new();
         if !self.spans.is_empty() {
-            let ends = self.ends_of_operations();
-            self.events = scheduled(self.events, ends, &mut notes);
+            ends = self.ends_of_operations();
         } else if self.indexes.len() == self.events.len() {
             self.sort_by_index()?;
         } else if let Some(at) = self.times.windows(2).position(|two| two[0] > two[1]) {
@@ -93,10 +97,20 @@ impl Unordered {
                             put the events in order, or give each a time";
                 return Err(bad(self.events[at + 1].line, what));
             }
-            let ends = self.ends_of_events()?;
-            self.events = scheduled(self.events, ends, &mut notes);
+            ends = self.ends_of_events()?;
         }
-        Ok(Recording { events: self.events, others: self.others, notes, ..Recording::default() })
+        let Self { mut events, others, .. } = self;
+        let (mut notes, mut in_sessions) = (Vec::new(), None);
+        if !ends.is_empty() {
+            let mut ranked = ends.clone();
+            if rank_touching(&events, &mut ranked) {
+                in_sessions = Some(scheduled(events.clone(), ranked, &mut Vec::new()));
+            } else {
+                ends = ranked;
+            }
+            events = scheduled(events, ends, &mut notes);
+        }
+        Ok(Recording { events, others, notes, in_sessions, ..Recording::default() })
     }
 
     fn sort_by_index(&mut self) -> Result<(), BadHistory> {
@@ -121,8 +135,8 @@ impl Unordered {
         let ends = |(operation, (called, returned)): (usize, &(Moment, Moment))| {
             let event = 2 * operation;
             [
-                End { time: *called, is_answer: false, event, operation },
-                End { time: *returned, is_answer: true, event: event + 1, operation },
+                End { time: *called, rank: 0, is_answer: false, event, operation },
+                End { time: *returned, rank: LAST, is_answer: true, event: event + 1, operation },
             ]
         };
         self.spans.iter().enumerate().flat_map(ends).collect()
@@ -151,10 +165,45 @@ impl Unordered {
             if !is_answer {
                 open.insert(&event.process, operation);
             }
-            ends.push(End { time: self.times[place], is_answer, event: place, operation });
+            let rank = if is_answer { LAST } else { 0 };
+            ends.push(End { time: self.times[place], rank, is_answer, event: place, operation });
         }
         Ok(ends)
     }
+}
+
+/// Puts an answer before the invocation that the same process makes at the same time, unless that
+/// process has operations that truly overlap. True if two processes do so at one time: then any
+/// order of the events says more about real time than is known.
+fn rank_touching(events: &[Event], ends: &mut [End]) -> bool {
+    let mut operations: HashMap<usize, [Option<usize>; 2], FxBuildHasher> = HashMap::default();
+    for (at, end) in ends.iter().enumerate() {
+        operations.entry(end.operation).or_default()[usize::from(end.is_answer)] = Some(at);
+    }
+    let mut sessions: HashMap<&Value, Vec<_>, FxBuildHasher> = HashMap::default();
+    for [invoked, returned] in operations.into_values() {
+        let Some(invoked) = invoked else { continue };
+        let times = (ends[invoked].time, ends[returned.unwrap_or(invoked)].time);
+        let session = sessions.entry(&events[ends[invoked].event].process).or_default();
+        session.push((times, ends[invoked].event, invoked, returned));
+    }
+    let mut touches = Vec::new();
+    for session in sessions.values_mut() {
+        session.sort_unstable();
+        if session.windows(2).any(|two| two[0].0.1 > two[1].0.0) {
+            continue;
+        }
+        for two in session.windows(2) {
+            let (((begin, end), _, invoked, returned), ((next, _), _, follows, _)) =
+                (two[0], two[1]);
+            let Some(returned) = returned.filter(|_| end == next) else { continue };
+            let rank = if begin == end { ends[invoked].rank } else { 0 };
+            (ends[returned].rank, ends[follows].rank) = (rank + 1, rank + 2);
+            touches.extend((rank == 0).then_some(end));
+        }
+    }
+    touches.sort_unstable();
+    touches.windows(2).any(|two| two[0] == two[1])
 }
 
 /// The operations of one client that go on at once: each has a place.

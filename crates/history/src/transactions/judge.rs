@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::anomaly::{Anomaly, explain, shown};
 use super::constraints::{self, Unsolved};
 use super::versions::{Repeats, Versions};
-use super::{Access, Certificate, Isolation, Level, Transactions, serial};
+use super::{Access, Certificate, Isolation, Level, NONE, Transactions, serial};
 use crate::judge::{half, least_part};
 use crate::object::Initial;
 use crate::search::{Limits, Spent};
@@ -54,13 +54,33 @@ pub fn judge(all: &Transactions, level: Level, initial: &Initial, limits: Limits
                 Err(why) => Verdict::Defect(format!("in the order that was found, {why}")),
             }
         }
-        Decided::Violated(seeds) => question.violation(all, &seeds),
+        Decided::Violated(seeds) => match question.violation(all, &seeds) {
+            Verdict::Violated(anomaly) if initial.known().is_none() => unless_guessed(all, anomaly),
+            verdict => verdict,
+        },
         Decided::Stopped(spent) => Verdict::Stopped(spent),
         Decided::Repeated(key, value) => Verdict::Undecided(format!(
             "{} was written to key {} more than once, so nobody can tell which write was read; \
              give each write of a key a value of its own",
             shown(&all.value(value)),
             shown(&all.key(key))
+        )),
+    }
+}
+
+/// An anomaly is no violation if it has a read of a register whose initial value was guessed.
+fn unless_guessed(all: &Transactions, anomaly: Anomaly) -> Verdict {
+    let certain = all.first_unwritten(false);
+    let mut accesses = anomaly.transactions.iter().flat_map(|at| all.accesses_of(*at));
+    let is_guessed =
+        |one: &&Access| matches!(one, Access::Read { key, .. } if certain[*key as usize] == NONE);
+    match accesses.find(is_guessed) {
+        None => Verdict::Violated(anomaly),
+        Some(read) => Verdict::Undecided(format!(
+            "there is an anomaly ({}), unless key {} had one of its later values at first; give the \
+             initial value with --initial",
+            anomaly.name,
+            shown(&all.key(read.key()))
         )),
     }
 }

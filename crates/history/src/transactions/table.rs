@@ -250,19 +250,43 @@ impl Transactions {
             + self.values.all.len() * 160
     }
 
+    /// True if a committed transaction has read a value, and true if one has a read without any.
+    pub(crate) fn answered_reads(&self) -> (bool, bool) {
+        let committed = || self.places().filter(|at| self.is_committed(*at));
+        let any = |is: fn(&Access) -> bool| committed().flat_map(|at| self.accesses_of(at)).any(is);
+        let has_value = any(|one| matches!(one, Access::Read { .. } | Access::List { .. }));
+        (has_value, any(|one| matches!(one, Access::Unknown { .. })))
+    }
+
     /// The value of each register at first. An unknown one is the first that is read and that no
-    /// transaction writes.
+    /// transaction writes. Failing that, it is guessed: one that is read before its write began.
     pub(crate) fn initial(&self, initial: &Initial) -> Vec<u32> {
-        let known = initial.known().map(|value| self.values.find(value).unwrap_or(NONE));
-        let mut all = vec![known.unwrap_or(NONE); self.keys.len()];
-        if known.is_none() && !self.has_lists {
-            let written = self.first_writes();
-            for access in self.places().flat_map(|at| self.accesses_of(at)) {
-                if let Access::Read { key, value } = *access
-                    && all[key as usize] == NONE
-                    && !written.contains_key(&(key, value))
-                {
-                    all[key as usize] = value;
+        match initial.known() {
+            Some(value) => vec![self.values.find(value).unwrap_or(NONE); self.keys.len()],
+            None => {
+                let both = self.first_unwritten(false).into_iter().zip(self.first_unwritten(true));
+                both.map(|(certain, guess)| if certain == NONE { guess } else { certain }).collect()
+            }
+        }
+    }
+
+    /// For each register, the first value that is read and that nobody writes, or [`NONE`]. With
+    /// `so_far`, only the writes of earlier transactions that have not failed count.
+    pub(crate) fn first_unwritten(&self, so_far: bool) -> Vec<u32> {
+        let mut all = vec![NONE; self.keys.len()];
+        let mut written = if so_far { FxHashMap::default() } else { self.first_writes() };
+        for at in self.places().filter(|_| !self.has_lists) {
+            for access in self.accesses_of(at) {
+                match *access {
+                    Access::Read { key, value }
+                        if all[key as usize] == NONE && !written.contains_key(&(key, value)) =>
+                    {
+                        all[key as usize] = value;
+                    }
+                    Access::Write { key, value } if self.outcome(at) != Outcome::Aborted => {
+                        written.insert((key, value), at);
+                    }
+                    _ => {}
                 }
             }
         }

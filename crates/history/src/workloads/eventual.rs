@@ -65,7 +65,11 @@ impl<'h> Check<'h> {
                 first.get(value).is_some_and(|invoked| Some(*invoked) < read.1.returned)
             };
             if let Some(odd) = elements(answer).iter().find(|value| !is_sent(value)) {
-                let is_refused = self.history.failed.iter().any(|add| add.call.input == *odd);
+                let is_refused = self
+                    .history
+                    .failed
+                    .iter()
+                    .any(|add| add.call.input == *odd && add.key == read.1.key);
                 let why = if is_refused { "was refused" } else { "nobody sent before" };
                 return violated(
                     format!("{} has {}, which {why}", self.who(read), shown(odd)),

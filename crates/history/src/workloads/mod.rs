@@ -7,10 +7,13 @@ mod bank;
 mod eventual;
 mod kafka;
 
+use std::collections::BTreeMap;
+
 use rustc_hash::FxHashMap;
 
 use crate::brief::brief;
 use crate::history::{History, Operation};
+use crate::keys::Keyed;
 use crate::object::{Initial, Object, plain};
 use crate::value::Value;
 
@@ -30,6 +33,8 @@ type Placed<'h> = (usize, &'h Operation);
 #[derive(Clone, Copy)]
 struct Check<'h> {
     history: &'h History,
+    /// The places of the operations on one key.
+    places: &'h [usize],
     name: &'h dyn Fn(&Operation) -> String,
 }
 
@@ -43,15 +48,53 @@ pub fn check(
     initial: &Initial,
     name: &dyn Fn(&Operation) -> String,
 ) -> Result<(), Objection> {
-    let check = Check { history, name };
-    match history.object {
-        Object::Broadcast | Object::GSet => check.elements(),
-        Object::PnCounter => check.sums(initial),
-        Object::Bank | Object::OverdraftBank => check.balances(initial),
-        Object::Kafka => check.logs(),
-        Object::UniqueIds => check.ids(),
-        Object::Echo => check.echoes(),
-        _ => Ok(()),
+    let mut keys: BTreeMap<Option<&Value>, Vec<usize>> = BTreeMap::new();
+    for (at, one) in history.operations.iter().enumerate() {
+        keys.entry(one.key.as_ref().filter(|_| has_keys(history.object))).or_default().push(at);
+    }
+    let mut verdict = Ok(());
+    for (key, places) in &keys {
+        let check = Check { history, places, name };
+        let found = match history.object {
+            Object::Broadcast | Object::GSet => check.elements(),
+            Object::PnCounter => check.sums(initial),
+            Object::Bank | Object::OverdraftBank => check.balances(initial),
+            Object::Kafka => check.logs(),
+            Object::UniqueIds => check.ids(),
+            Object::Echo => check.echoes(),
+            _ => Ok(()),
+        };
+        let on = key.map(|key| format!("on key {}, ", shown(key))).unwrap_or_default();
+        match found {
+            Ok(()) => {}
+            Err(Objection::Undecided(why)) => {
+                verdict = verdict.and(Err(Objection::Undecided(on + &why)));
+            }
+            Err(Objection::Violated(why, places)) => {
+                return Err(Objection::Violated(on + &why, places));
+            }
+        }
+    }
+    verdict
+}
+
+/// True if a history of a workload may be about several independent objects, one for each key.
+pub(crate) fn has_keys(object: Object) -> bool {
+    !matches!(object, Object::Kafka | Object::UniqueIds | Object::Echo)
+}
+
+/// A sentence on a value that an operation of a workload cannot have.
+pub(crate) fn misfit(object: Object, one: &Operation) -> Option<String> {
+    let (input, output) = (&one.call.input, one.call.output.as_ref());
+    let is_set = |value: &&Value| matches!(value, Value::List(_) | Value::Set(_) | Value::Nil);
+    match object {
+        Object::PnCounter if !is_read(one) && input.as_int().is_none() => {
+            Some(format!("an addition to a counter is an integer, and {} is none", shown(input)))
+        }
+        Object::Broadcast | Object::GSet if is_read(one) => output
+            .filter(|value| !is_set(value))
+            .map(|value| format!("a read gives a list or a set, and {} is none", shown(value))),
+        _ => None,
     }
 }
 
@@ -60,8 +103,11 @@ pub(crate) fn recognise(history: &History, names: &[&str]) -> Option<Object> {
     let has = |name: &str| names.iter().any(|one| plain(one) == name);
     let all = || history.operations.iter().chain(&history.failed);
     let is_kafka = |one: &Operation| kafka::steps(&one.call.input).next().is_some();
-    let reads_numbers =
-        || all().any(|one| is_read(one) && matches!(one.call.output, Some(Value::Int(_))));
+    let reads_numbers = || {
+        let keyed = Keyed::recognise(history);
+        let mut reads = all().filter(|one| is_read(one)).filter_map(|one| one.call.output.as_ref());
+        reads.any(|answer| matches!(keyed.value(answer), Value::Int(_)))
+    };
     let object = match () {
         () if has("broadcast") => Object::Broadcast,
         () if has("transfer") => Object::Bank,
@@ -97,7 +143,7 @@ fn violated(because: String, operations: &[Placed<'_>]) -> Result<(), Objection>
 
 impl<'h> Check<'h> {
     fn operations(self) -> impl Iterator<Item = Placed<'h>> + Clone {
-        self.history.operations.iter().enumerate()
+        self.places.iter().map(move |at| (*at, &self.history.operations[*at]))
     }
 
     /// The operations that were answered, with their answers.
