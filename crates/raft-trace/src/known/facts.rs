@@ -49,7 +49,7 @@ pub(crate) struct Stored {
     pub(crate) last_at: Option<Event>,
     /// The index up to which its log is the same in all states that may be on the disk.
     pub(crate) same: u64,
-    /// The term in which it last removed entries.
+    /// The term in which it last removed entries, or may have before its trace begins.
     pub(crate) cut_in: u64,
 }
 
@@ -150,6 +150,8 @@ impl Facts {
         if is_new {
             return Ok(());
         }
+        // It may have replaced entries that it had acknowledged, and its disk may still have them.
+        member.stored.cut(0, state.term);
         let log = member.log.clone();
         let term = self.terms.get_mut(state.term);
         let part = term.part_mut(event.node);

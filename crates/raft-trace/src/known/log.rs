@@ -48,6 +48,12 @@ impl Log {
         (run.term != UNKNOWN).then_some(run.term)
     }
 
+    /// The earliest term that the last entry can have. Terms never decrease along a log.
+    pub(crate) fn least_last_term(&self) -> u64 {
+        let known = self.runs.iter().rev().find(|run| run.term != UNKNOWN);
+        known.map_or(self.last.min(1), |run| run.term)
+    }
+
     /// Appends entries of one term up to an index.
     pub(crate) fn extend(&mut self, last: u64, term: u64) {
         if last <= self.last {

@@ -40,6 +40,8 @@ struct RawMessage<'a> {
 pub(crate) struct Etcd {
     /// The nodes that are being created: their state is not loaded yet.
     starting: Nodes,
+    /// The nodes that have had a line.
+    seen: Nodes,
 }
 
 impl Etcd {
@@ -72,7 +74,11 @@ impl Etcd {
             },
             voters: voters.read(raw.voters, names)?,
         };
+        let is_first = self.seen & node.alone() == 0;
+        self.seen |= node.alone();
         let what = match (raw.name, raw.message) {
+            // The log begins during a restart, before the term and the commit index are loaded.
+            (b"ApplyConfChange", _) if is_first && raw.term == 0 => return Ok(None),
             (b"InitState", _) => {
                 self.starting |= node.alone();
                 return Ok(None);
@@ -82,6 +88,8 @@ impl Etcd {
                 What::Start
             }
             _ if self.starting & node.alone() != 0 => return Ok(None),
+            // The log begins within a step. Its cause is not shown, and its effects are to come.
+            (b"BecomeFollower", _) if is_first && raw.term > 0 => return Ok(None),
             (name, Some(message)) => match message.read(names)? {
                 Some(message) if name.starts_with(b"Send") => What::Send(message),
                 Some(message) if name.starts_with(b"Receive") => What::Receive(message),

@@ -140,7 +140,8 @@ impl Facts {
     fn vote(&mut self, event: &Event, message: &Message) -> Checked {
         let (node, to) = (event.node, message.to);
         let log = &self.members[node.at()].log;
-        let own = (log.term(log.last()), log.last());
+        let (own_term, own_last) = (log.least_last_term(), log.last());
+        let or_later = if log.term(own_last).is_some() { "" } else { " or later" };
         let term = self.terms.get_mut(message.term);
         let is_second = term.part(node).and_then(|part| part.vote);
         if let Some((vote, cause)) = is_second.filter(|(vote, _)| *vote != to) {
@@ -151,13 +152,12 @@ impl Facts {
         let asked = self.members[node.at()].asked.filter(|(request, _)| request.from == to);
         let Some((request, cause)) = asked else { return Ok(()) };
         let Body::RequestVote { last, last_term } = request.body else { return Ok(()) };
-        let (Some(own_term), own_last) = own else { return Ok(()) };
         if request.term != message.term || (last_term, last) >= (own_term, own_last) {
             return Ok(());
         }
         let says = format!(
             "{} votes for {}, whose last entry is {last} of term {last_term}; its own is \
-             {own_last} of term {own_term}",
+             {own_last} of term {own_term}{or_later}",
             self.called(node),
             self.names.name(to)
         );

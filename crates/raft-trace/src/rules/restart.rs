@@ -49,7 +49,6 @@ impl Facts {
         member.log.cut(state.last);
         member.reached = state.term;
         member.received = None;
-        member.answers.clear();
         member.stored.same = u64::MAX;
         member.is_new = state.last == 0;
         Ok(())

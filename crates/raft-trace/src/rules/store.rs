@@ -222,6 +222,11 @@ impl Facts {
         let had = member.log.last();
         received.same = last.max(event.state.commit);
         received.commit = last.max(member.state.commit);
+        // A log that has the last entry of the snapshot keeps the entries after it.
+        let is_same = member.log.term(last).is_some_and(|own| leaders.term(last) == Some(own));
+        if had > last && (is_same || last <= member.state.commit) {
+            return;
+        }
         // A log of the same length may have had other entries. Then only the commit index tells.
         if has == last && (has != had || event.state.commit > member.state.commit) {
             member.stored.cut(member.state.commit, term);

@@ -1,12 +1,13 @@
-//! One wrong field or one missing line, at every place of the recorded runs where it can be: each
-//! is found, at the line where the run departs.
+//! One wrong field or one missing line, at every place of a correct run where it can be: each is
+//! found, at the line where the run departs.
 
 use std::collections::BTreeMap;
 
 use quorate_raft_trace::{Checker, Event, Line, Lines, Violation};
 use serde_json::{Value, json};
 
-use crate::recorded::{files, text};
+use crate::simulated;
+use crate::trace::Trace;
 
 /// The number of lines after the damage within which it has to be found.
 const SOON: usize = 400;
@@ -287,22 +288,15 @@ fn events(text: &str) -> Vec<Value> {
 }
 
 #[test]
-#[ignore = "needs recorded traces"]
 fn each_damage_is_found() {
-    damage_everywhere(11);
-}
-
-#[test]
-#[ignore = "slow: some 70,000 damaged runs, made from the recorded traces"]
-fn each_damage_is_found_wherever_it_can_be() {
-    damage_everywhere(1);
+    check_damage(&simulated::traces(), 11);
 }
 
 /// Does each damage at one place of so many, and expects it to be found there.
-fn damage_everywhere(every: usize) {
+pub(crate) fn check_damage(traces: &[Trace], every: usize) {
     let mut found: BTreeMap<&str, (usize, Vec<String>)> = BTreeMap::new();
-    for path in files() {
-        let events = events(&text(&path));
+    for trace in traces {
+        let events = events(&trace.text);
         let mut run = Run::default();
         let mut last: BTreeMap<&str, &Value> = BTreeMap::new();
         for (at, event) in events.iter().enumerate() {
@@ -324,8 +318,7 @@ fn damage_everywhere(every: usize) {
                     Ok(()) => other.departs(at + 1, &events),
                 };
                 if departs != Some(at as u64 + 1) {
-                    let file = path.file_name().unwrap_or_default().to_string_lossy();
-                    missed.push(format!("{file}:{}: {departs:?} {damaged}", at + 1));
+                    missed.push(format!("{}:{}: {departs:?} {damaged}", trace.name, at + 1));
                 }
             }
             run.push(at, event).expect("a correct run");
@@ -366,36 +359,45 @@ fn needed(events: &[Value], at: usize) -> Option<usize> {
 }
 
 #[test]
-#[ignore = "needs recorded traces"]
 fn no_majority_lacks_a_vote_or_an_acknowledgement() {
-    for path in files() {
-        let events = events(&text(&path));
+    check_majorities(&simulated::traces());
+}
+
+pub(crate) fn check_majorities(traces: &[Trace]) {
+    for trace in traces {
+        let events = events(&trace.text);
         let mut run = Run::default();
         let mut places = 0;
         for (at, event) in events.iter().enumerate() {
             if let Some(line) = needed(&events, at) {
                 places += 1;
                 let departs = run.clone().departs(at + 1, &events);
-                assert_eq!(departs, Some(line as u64 + 1), "{}:{}", path.display(), at + 1);
+                assert_eq!(departs, Some(line as u64 + 1), "{}:{}", trace.name, at + 1);
             }
             run.push(at, event).expect("a correct run");
         }
-        assert!(places > 20, "{places} places in {}", path.display());
+        assert!(places > 20, "{places} places in {}", trace.name);
     }
 }
 
 #[test]
-#[ignore = "needs recorded traces"]
 fn nobody_votes_for_a_candidate_whose_log_is_behind() {
+    check_election_restriction(&simulated::traces());
+}
+
+pub(crate) fn check_election_restriction(traces: &[Trace]) {
     let mut places = 0;
-    for path in files() {
-        let events = events(&text(&path));
+    for trace in traces {
+        let events = events(&trace.text);
         let mut run = Run::default();
         for (at, event) in events.iter().enumerate() {
-            let answers = |event: &Value| event["name"] == "SendRequestVoteResponse";
+            // The answer is the node's next line, but for a change of its term. A request that
+            // has none may be followed by a duplicate that has one.
+            let answers = |event: &Value| event["name"] != "BecomeFollower";
             let answer = next(&events, at, answers).filter(|answer| {
                 let (asked, answer) = (&event["msg"], &events[*answer]["msg"]);
                 event["name"] == "ReceiveRequestVoteRequest"
+                    && (&answer["type"], &answer["from"]) == (&json!("MsgVoteResp"), &event["nid"])
                     && (&asked["from"], &asked["term"]) == (&answer["to"], &answer["term"])
                     && answer["reject"] == false
             });
@@ -406,7 +408,7 @@ fn nobody_votes_for_a_candidate_whose_log_is_behind() {
                 other.push(at, &behind).expect("nothing is wrong so far");
                 let departs = other.departs(at + 1, &events);
                 let expected = Some(answer as u64 + 1);
-                assert_eq!(departs, expected, "{}:{}", path.display(), at + 1);
+                assert_eq!(departs, expected, "{}:{}", trace.name, at + 1);
             }
             run.push(at, event).expect("a correct run");
         }
