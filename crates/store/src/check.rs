@@ -8,7 +8,7 @@ use crate::lease::TTL_MAX;
 use crate::request::{Compare, Delete, Operation, Put, Range, Txn, Wanted};
 use crate::store::Store;
 
-/// The number of operations or comparisons a transaction has at most, on each side.
+/// etcd's default for the limit of [`Txn::check_with_limit`].
 pub const OPERATIONS_MAX: usize = 128;
 
 impl Range {
@@ -109,23 +109,32 @@ impl Txn {
     /// # Errors
     /// If it is.
     pub fn check(&self) -> Result<(), Error> {
-        self.check_operations()?;
+        self.check_with_limit(usize::MAX)
+    }
+
+    /// The same, and each side has at most `limit` operations or comparisons. As in etcd, a nested
+    /// transaction may have what the longest side of the outer one leaves of the limit.
+    ///
+    /// Members may have different limits, so [`Store::apply`] has none.
+    ///
+    /// # Errors
+    /// If it is refused.
+    pub fn check_with_limit(&self, limit: usize) -> Result<(), Error> {
+        self.check_operations(limit)?;
         Changes::of(&self.success)?;
         Changes::of(&self.failure)?;
         Ok(())
     }
 
-    fn check_operations(&self) -> Result<(), Error> {
-        let many = [self.compare.len(), self.success.len(), self.failure.len()];
-        if many.iter().any(|many| *many > OPERATIONS_MAX) {
-            return Err(Error::TooManyOperations);
-        }
+    fn check_operations(&self, limit: usize) -> Result<(), Error> {
+        let longest = self.compare.len().max(self.success.len()).max(self.failure.len());
+        let left = limit.checked_sub(longest).ok_or(Error::TooManyOperations)?;
         self.compare.iter().try_for_each(|compare| compare.wanted().check())?;
         self.success.iter().chain(&self.failure).try_for_each(|operation| match operation {
             Operation::Range(range) => range.check(),
             Operation::Put(put) => put.check(),
             Operation::Delete(delete) => delete.check(),
-            Operation::Txn(inner) => inner.check_operations(),
+            Operation::Txn(inner) => inner.check_operations(left),
         })
     }
 }
