@@ -10,6 +10,10 @@ pub enum Error {
     /// It has no hash at its end, or another one than it should: the file is damaged or not whole,
     /// or it is a copy of a database that etcd had open.
     Hash,
+    /// It is the database of an etcd that still runs.
+    InUse,
+    /// It is a folder without a database of etcd.
+    NoDatabase,
     /// Something in it is not as it should be.
     Damaged(&'static str),
     /// The system says no.
@@ -30,8 +34,14 @@ impl fmt::Display for Error {
                  written",
             ),
             Self::Hash => out.write_str(
-                "its end is not the SHA-256 of the rest: it is damaged, cut off, or a copy of a \
-                 database that etcd had open; use another backup",
+                "its end is not the SHA-256 of the rest: it is damaged or cut off; use another \
+                 backup",
+            ),
+            Self::InUse => out.write_str(
+                "a running etcd has it open: stop that etcd, or use `etcdctl snapshot save`",
+            ),
+            Self::NoDatabase => out.write_str(
+                "it is a folder without member/snap/db: name a backup, or the data folder of etcd",
             ),
             Self::Damaged(what) => write!(out, "{what}: use another backup"),
             Self::System(error) => error.fmt(out),

@@ -1,6 +1,7 @@
 //! A store as a file that etcd writes and reads: what `etcdctl snapshot save` saves.
 //!
 //! [`save`] writes one while the store goes on changing, and [`load`] reads one of ours or etcd's.
+//! [`load_from`] also reads the database of an etcd that has ended.
 //! [`Hashed`] adds the SHA-256 that stands at its end.
 
 mod bolt;
@@ -13,5 +14,5 @@ mod users;
 
 pub use error::Error;
 pub use hashed::{HASH_BYTES, Hashed};
-pub use load::load;
+pub use load::{Checksum, load, load_from};
 pub use save::{Part, Wanted, save};

@@ -1,6 +1,8 @@
 //! Reads a store from a file.
 
+use std::fs::{File, TryLockError};
 use std::io::{Read, Seek, SeekFrom};
+use std::path::Path;
 
 use prost::Message;
 use quorate_store::{Builder, Store};
@@ -13,12 +15,56 @@ use crate::{Error, HASH_BYTES, Hashed};
 /// The number of bytes that are hashed at once.
 const CHUNK: usize = 1 << 16;
 
+/// The size of a database is a multiple of this. So etcd tells whether a hash follows it.
+const SECTOR: u64 = 512;
+
+/// The state of the SHA-256 at the end of a file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Checksum {
+    /// It is that of the rest.
+    Right,
+    /// There is none, as in etcd's own database. That may lack writes that only etcd's log has.
+    Missing,
+    /// It is not that of the rest: the file is damaged.
+    Wrong,
+}
+
+/// Reads a backup, the file `member/snap/db` of an etcd that has ended, or that etcd's data folder.
+///
+/// # Errors
+/// As [`load`], but a missing hash is none, nor is a wrong one with `skip_hash_check`. Also if etcd
+/// still has the file open, or the folder has none.
+pub fn load_from(path: &Path, skip_hash_check: bool) -> Result<(Store, Checksum), Error> {
+    let mut within = ["member/snap/db", "snap/db", "db"].into_iter().map(|name| path.join(name));
+    let mut file = match path.is_dir() {
+        true => File::open(within.find(|file| file.is_file()).ok_or(Error::NoDatabase)?)?,
+        false => File::open(path)?,
+    };
+    if let Err(TryLockError::WouldBlock) = file.try_lock_shared() {
+        return Err(Error::InUse);
+    }
+    let size = file.metadata()?.len();
+    let (bytes, checksum) = match size % SECTOR {
+        0 => (size, Checksum::Missing),
+        _ => match check_hash(&mut file) {
+            Err(Error::Hash) if skip_hash_check => (size, Checksum::Wrong),
+            checked => (checked?, Checksum::Right),
+        },
+    };
+    Ok((read(file, bytes)?, checksum))
+}
+
 /// Reads a file that etcdctl or [`crate::save`] has written, with its hash.
 ///
 /// # Errors
 /// If it is damaged, none of these, or cannot be read.
 pub fn load(mut from: impl Read + Seek) -> Result<Store, Error> {
     let bytes = check_hash(&mut from)?;
+    read(from, bytes)
+}
+
+/// Reads a database of so many bytes.
+fn read(from: impl Read + Seek, bytes: u64) -> Result<Store, Error> {
     let mut builder = Builder::default();
     let (mut compacted, mut compacts, mut users) = (None, None, UserRows::default());
     let revision = |row: &[u8]| read_revision(row).map(|(at, _)| at.main);

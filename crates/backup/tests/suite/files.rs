@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::fs::File;
 use std::io::{Cursor, Read, Seek, SeekFrom};
 
-use quorate_backup::{Error, Hashed, Part, load, save};
+use quorate_backup::{Checksum, Error, Hashed, Part, load, load_from, save};
 use quorate_store::{Command, Put, Range, Store, Wanted};
 
 use crate::draw::Draw;
@@ -110,6 +110,28 @@ fn what_is_no_backup_is_refused() {
     let mut changed = whole.clone();
     changed[9_000] ^= 1;
     assert!(matches!(refused(&changed), Error::Hash));
+}
+
+#[test]
+fn a_hash_may_be_missing_but_is_wrong_only_on_request() {
+    let mut store = Store::default();
+    (0..300).for_each(|at| put(&mut store, &format!("{at}"), 50));
+    let whole = saved(|wanted| Part::of(&store, wanted));
+    let folder = tempfile::tempdir().expect("a folder");
+    assert!(matches!(load_from(folder.path(), false), Err(Error::NoDatabase)));
+    let read = |bytes: &[u8], skip| {
+        std::fs::write(folder.path().join("db"), bytes).expect("there is room");
+        let (loaded, checksum) = load_from(folder.path(), skip)?;
+        same(&store, &loaded);
+        Ok::<_, Error>(checksum)
+    };
+    let bare = &whole[..whole.len() - 32];
+    let wrong = [bare, &[0; 32]].concat();
+    assert!(matches!(read(&whole, false), Ok(Checksum::Right)));
+    assert!(matches!(read(bare, false), Ok(Checksum::Missing)));
+    assert!(matches!(read(&wrong, false), Err(Error::Hash)));
+    assert!(matches!(read(&wrong, true), Ok(Checksum::Wrong)));
+    assert!(matches!(read(&bare[..bare.len() - 4096], true), Err(Error::Damaged(_))));
 }
 
 /// Whoever changes a file and its hash makes nothing worse than an error, or another store.
