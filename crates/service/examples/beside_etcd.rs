@@ -14,6 +14,7 @@ mod beside;
 #[allow(dead_code)]
 #[path = "../../store/tests/suite/draw.rs"]
 mod draw;
+#[allow(dead_code)]
 #[path = "../tests/suite/etcd.rs"]
 mod etcd;
 #[allow(dead_code)]
@@ -54,7 +55,7 @@ async fn connect(url: &str) -> Result<Server, String> {
 async fn run() -> Result<(), String> {
     let requests = after("--requests")?.unwrap_or(100_000);
     let seed = after("--seed")?.unwrap_or(1);
-    let etcd = Etcd::start().await.ok_or("etcd is not installed here: install etcd 3.4")?;
+    let etcd = Etcd::start().await.ok_or("etcd is not installed here: install etcd 3.5.30")?;
     let running = Running::start(Trouble::default()).await;
     let url = after::<String>("--endpoint")?.unwrap_or_else(|| running.url.clone());
     let (mut ours, mut theirs) = (connect(&url).await?, connect(&etcd.url).await?);

@@ -26,6 +26,7 @@ struct Batch<S> {
     bytes: Vec<u8>,
     /// The number of them that have left.
     sent: usize,
+    has_written: bool,
 }
 
 impl<S> Clone for Batched<S> {
@@ -36,7 +37,12 @@ impl<S> Clone for Batched<S> {
 
 impl<S> Batched<S> {
     pub(crate) fn new(stream: S) -> Self {
-        Self(Arc::new(Mutex::new(Batch { stream, bytes: Vec::new(), sent: 0 })))
+        Self(Arc::new(Mutex::new(Batch { stream, bytes: Vec::new(), sent: 0, has_written: false })))
+    }
+
+    /// True if anything was ever written.
+    pub(crate) fn has_written(&self) -> bool {
+        self.batch().has_written
     }
 
     fn batch(&self) -> MutexGuard<'_, Batch<S>> {
@@ -47,7 +53,7 @@ impl<S> Batched<S> {
 impl<S: AsyncWrite + Unpin> Batched<S> {
     /// Sends all that was written.
     pub(crate) fn poll_send(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let Batch { stream, bytes, sent } = &mut *self.batch();
+        let Batch { stream, bytes, sent, .. } = &mut *self.batch();
         if bytes.is_empty() {
             return Poll::Ready(Ok(()));
         }
@@ -84,7 +90,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Batched<S> {
         if self.batch().bytes.len() >= BATCH {
             ready!(self.poll_send(cx))?;
         }
-        let bytes = &mut self.batch().bytes;
+        let Batch { bytes, has_written, .. } = &mut *self.batch();
+        *has_written = true;
         let taken = buf.len().min(BATCH - bytes.len());
         bytes.extend_from_slice(&buf[..taken]);
         Poll::Ready(Ok(taken))

@@ -11,7 +11,6 @@ use tonic::body::Body;
 use tonic::codegen::{BoxFuture, Service, StdError};
 use tonic::server::NamedService;
 
-use crate::REQUEST_MAX;
 use crate::counts::{Answered, Counts};
 use crate::gate::Gate;
 use crate::guard::{Rule, rule};
@@ -60,8 +59,9 @@ where
 impl<R: Replica> Calls<R> {
     pub(crate) fn new(gate: Gate<R>) -> Self {
         let shared = || gate.clone();
+        let message_bytes = gate.options.max_request_bytes.saturating_add(OVERHEAD);
         let services = [
-            named(KvServer::new(shared()).max_decoding_message_size(REQUEST_MAX + OVERHEAD)),
+            named(KvServer::new(shared()).max_decoding_message_size(message_bytes)),
             named(WatchServer::new(shared())),
             named(LeaseServer::new(shared())),
             named(LockServer::new(shared())),

@@ -1,7 +1,6 @@
 //! Calls and their bytes, counted under the names that etcd has for them, so that its dashboards
 //! and rules work.
 
-use std::fmt::Write;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -15,7 +14,7 @@ use prost_reflect::MethodDescriptor;
 use tonic::body::Body;
 use tonic::{Code, Status};
 
-use crate::histogram::Histogram;
+use crate::metrics::{Histogram, Scrape};
 
 /// The header, or trailer, with the code of an answer.
 const CODE: HeaderName = HeaderName::from_static("grpc-status");
@@ -53,7 +52,9 @@ pub(crate) struct Counts {
 #[derive(Debug)]
 struct Method {
     path: String,
-    labels: String,
+    name: String,
+    service: String,
+    kind: &'static str,
     is_unary: bool,
     begun: AtomicU64,
     ended: [AtomicU64; CODES.len()],
@@ -73,9 +74,9 @@ impl Counts {
             };
             all.push(Method {
                 path: format!("/{service}/{name}"),
-                labels: format!(
-                    "grpc_method=\"{name}\",grpc_service=\"{service}\",grpc_type=\"{kind}\""
-                ),
+                name: name.into(),
+                service,
+                kind,
                 is_unary: kind == "unary",
                 begun: AtomicU64::default(),
                 ended: Default::default(),
@@ -99,33 +100,29 @@ impl Counts {
 
     /// The counts for Prometheus. A method has a line for each code: who asks how often something
     /// fails wants to know that it never did.
-    pub(crate) fn text(&self) -> String {
-        let mut text = String::new();
-        let name = "grpc_server_started_total";
-        let _ = writeln!(text, "# HELP {name} Calls that began.\n# TYPE {name} counter");
+    pub(crate) fn scrape(&self, scrape: &mut Scrape) {
         for method in &self.methods {
-            let _ = writeln!(text, "{name}{{{}}} {}", method.labels, method.begun.load(Relaxed));
-        }
-        let name = "grpc_server_handled_total";
-        let _ = writeln!(text, "# HELP {name} Calls that ended.\n# TYPE {name} counter");
-        for method in &self.methods {
-            let labels = &method.labels;
-            for (code, count) in CODES.iter().zip(&method.ended) {
-                let count = count.load(Relaxed);
-                let _ = writeln!(text, "{name}{{grpc_code=\"{code}\",{labels}}} {count}");
+            let labels @ [name, service, kind] = [
+                ("grpc_method", &*method.name),
+                ("grpc_service", &*method.service),
+                ("grpc_type", method.kind),
+            ];
+            let begun = method.begun.load(Relaxed);
+            scrape.counter("grpc_server_started_total", "Calls that began.", &labels, begun);
+            for (code, ended) in CODES.into_iter().zip(&method.ended) {
+                let labels = [("grpc_code", code), name, service, kind];
+                let ended = ended.load(Relaxed);
+                scrape.counter("grpc_server_handled_total", "Calls that ended.", &labels, ended);
             }
-        }
-        let name = "grpc_server_handling_seconds";
-        let _ = writeln!(text, "# HELP {name} How long calls took.\n# TYPE {name} histogram");
-        for method in self.methods.iter().filter(|method| !method.took.is_empty()) {
-            method.took.write(&mut text, name, &method.labels);
+            if !method.took.is_empty() {
+                let name = "grpc_server_handling_seconds";
+                scrape.histogram(name, "How long calls took.", &labels, &method.took);
+            }
         }
         for (way, bytes) in [("received", &self.received_bytes), ("sent", &self.sent_bytes)] {
             let name = format!("etcd_network_client_grpc_{way}_bytes_total");
-            let _ = writeln!(text, "# HELP {name} Bytes of calls of clients.");
-            let _ = writeln!(text, "# TYPE {name} counter\n{name} {}", bytes.load(Relaxed));
+            scrape.counter(&name, &format!("Bytes {way} in calls."), &[], bytes.load(Relaxed));
         }
-        text
     }
 }
 

@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tonic::metadata::MetadataMap;
 
 use crate::answers;
 use crate::login::{Passwords, Sessions};
+use crate::options::Options;
 use crate::proto::etcdserverpb::ResponseHeader;
 use crate::refused;
 use crate::replica::{Replica, Unavailable};
+use crate::snapshot::SNAPSHOTS;
 use crate::watch_index::Index;
 
 /// True if somebody wants to hear at once that there is no leader.
@@ -25,6 +27,9 @@ pub(crate) struct Gate<R> {
     pub(crate) passwords: Arc<Passwords>,
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) watches: Arc<Index>,
+    pub(crate) options: Arc<Options>,
+    /// A permit for each snapshot that may be sent now.
+    pub(crate) snapshots: Arc<Semaphore>,
 }
 
 impl<R> Clone for Gate<R> {
@@ -35,6 +40,8 @@ impl<R> Clone for Gate<R> {
             passwords: Arc::clone(&self.passwords),
             sessions: Arc::clone(&self.sessions),
             watches: Arc::clone(&self.watches),
+            options: Arc::clone(&self.options),
+            snapshots: Arc::clone(&self.snapshots),
         }
     }
 }
@@ -42,7 +49,8 @@ impl<R> Clone for Gate<R> {
 impl<R: Replica> Gate<R> {
     pub(crate) fn new(replica: Arc<R>, stopped: watch::Receiver<bool>) -> Self {
         let (passwords, sessions, watches) = Default::default();
-        Self { replica, stopped, passwords, sessions, watches }
+        let (options, snapshots) = (replica.options().into(), Semaphore::new(SNAPSHOTS).into());
+        Self { replica, stopped, passwords, sessions, watches, options, snapshots }
     }
 
     /// True if a request is taken. A learner takes only what it can answer by itself; whoever says

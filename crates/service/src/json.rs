@@ -45,7 +45,7 @@ async fn asked<R: Replica>(
     request: Request<Body>,
 ) -> Response {
     let Some(call) = call(&path) else {
-        return (StatusCode::NOT_FOUND, "Not Found\n").into_response();
+        return refused(&Status::not_found("Not Found"));
     };
     match *request.method() {
         Method::POST => {}
@@ -76,6 +76,7 @@ async fn answer<R: Replica>(
     request: Request<Body>,
 ) -> Result<Response, Status> {
     let (parts, body) = request.into_parts();
+    let body = Objects::new(body, services.gate.options.max_request_bytes);
     let sent = if call.asks_many { many(&call, body).await? } else { one(&call, body).await? };
     let mut asked = Request::post(call.path()).body(sent).map_err(broken)?;
     metadata(&parts.headers, asked.headers_mut());
@@ -136,8 +137,7 @@ fn lines(
 }
 
 /// The first object of a body, as a message.
-async fn one(call: &Call, body: Body) -> Result<Body, Status> {
-    let mut objects = Objects::new(body);
+async fn one(call: &Call, mut objects: Objects) -> Result<Body, Status> {
     let message = match objects.next().await? {
         Some(object) => call.read(&object)?,
         None => call.read(b"{}")?,
@@ -146,8 +146,7 @@ async fn one(call: &Call, body: Body) -> Result<Body, Status> {
 }
 
 /// All objects of a body, as they come.
-async fn many(call: &Call, body: Body) -> Result<Body, Status> {
-    let mut objects = Objects::new(body);
+async fn many(call: &Call, mut objects: Objects) -> Result<Body, Status> {
     let unknown = |status: Status| Status::unknown(status.message());
     let first = match objects.next().await.map_err(unknown)? {
         Some(object) => call.read(&object).map_err(unknown)?,
@@ -202,14 +201,15 @@ fn http_status(code: Code) -> StatusCode {
     match code {
         Code::Ok => StatusCode::OK,
         Code::Cancelled => StatusCode::REQUEST_TIMEOUT,
-        Code::InvalidArgument | Code::OutOfRange => StatusCode::BAD_REQUEST,
+        Code::InvalidArgument | Code::OutOfRange | Code::FailedPrecondition => {
+            StatusCode::BAD_REQUEST
+        }
         Code::DeadlineExceeded => StatusCode::GATEWAY_TIMEOUT,
         Code::NotFound => StatusCode::NOT_FOUND,
         Code::AlreadyExists | Code::Aborted => StatusCode::CONFLICT,
         Code::PermissionDenied => StatusCode::FORBIDDEN,
         Code::Unauthenticated => StatusCode::UNAUTHORIZED,
         Code::ResourceExhausted => StatusCode::TOO_MANY_REQUESTS,
-        Code::FailedPrecondition => StatusCode::PRECONDITION_FAILED,
         Code::Unimplemented => StatusCode::NOT_IMPLEMENTED,
         Code::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
         Code::Unknown | Code::Internal | Code::DataLoss => StatusCode::INTERNAL_SERVER_ERROR,

@@ -2,7 +2,8 @@
 
 use std::fmt::Debug;
 
-use quorate_store::{Caller, Command, Done, Error, Store, Txn};
+use quorate_store::{Caller, Command, Done, Error, Order, Range, Ranged, Store, Target, Txn};
+use tonic::codegen::BoxStream;
 use tonic::{Request, Response, Status};
 
 use crate::gate::Gate;
@@ -10,8 +11,9 @@ use crate::guard::caller;
 use crate::proto::etcdserverpb as pb;
 use crate::proto::etcdserverpb::kv_server::Kv;
 use crate::proto::etcdserverpb::request_op;
+use crate::range_stream::{self, Parts};
 use crate::replica::{Outcome, Read, Replica, Unavailable};
-use crate::{REQUEST_MAX, answers, refused, requests};
+use crate::{answers, refused, requests};
 
 impl<R: Replica> Gate<R> {
     /// Has a command done everywhere, if its caller may give it. What is refused whatever is stored
@@ -26,7 +28,7 @@ impl<R: Replica> Gate<R> {
             self.replica.read(|store| store.permit(caller, command)).map_err(refused::error)?;
         }
         let bytes = command.encode_by(caller);
-        if bytes.len() > REQUEST_MAX {
+        if bytes.len() > self.options.max_request_bytes {
             return Err(refused::too_large());
         }
         let outcome = self.replica.propose(bytes).await.map_err(refused::unavailable)?;
@@ -48,6 +50,19 @@ impl<R: Replica> Gate<R> {
         let done = self.read(what, serializable, may, |store| store.read_txn(txn)).await?;
         let done = done.ok_or_else(refused::other)?.map_err(refused::error)?;
         Ok(answers::txn(self.header(done.revision), done))
+    }
+
+    async fn read_range(
+        &self,
+        caller: &Caller,
+        range: &Range,
+        serializable: bool,
+    ) -> Result<Ranged, Status> {
+        range.check().map_err(refused::error)?;
+        let what = || Read::Range(range.clone());
+        let may = |store: &Store| store.permit_range(caller, range);
+        let done = self.read(what, serializable, may, |store| store.range(range)).await?;
+        done.map_err(refused::error)
     }
 
     /// Reads, if the caller may, and says so to whoever writes down what clients see.
@@ -90,6 +105,8 @@ fn is_serializable(txn: &pb::TxnRequest) -> bool {
 
 #[tonic::async_trait]
 impl<R: Replica> Kv for Gate<R> {
+    type RangeStreamStream = BoxStream<pb::RangeStreamResponse>;
+
     async fn range(
         &self,
         request: Request<pb::RangeRequest>,
@@ -98,13 +115,31 @@ impl<R: Replica> Kv for Gate<R> {
         let serializable = asked.serializable;
         self.pass(&metadata, serializable)?;
         let range = requests::range(asked).map_err(refused::error)?;
-        range.check().map_err(refused::error)?;
-        let what = || Read::Range(range.clone());
-        let caller = caller(&extensions);
-        let may = |store: &Store| store.permit_range(&caller, &range);
-        let done = self.read(what, serializable, may, |store| store.range(&range)).await?;
-        let done = done.map_err(refused::error)?;
+        let done = self.read_range(&caller(&extensions), &range, serializable).await?;
         Ok(Response::new(answers::range(self.header(done.revision), done)))
+    }
+
+    async fn range_stream(
+        &self,
+        request: Request<pb::RangeRequest>,
+    ) -> Result<Response<Self::RangeStreamStream>, Status> {
+        let (metadata, extensions, asked) = request.into_parts();
+        let serializable = asked.serializable;
+        self.pass(&metadata, serializable)?;
+        let range = requests::range(asked).map_err(refused::error)?;
+        let caller = caller(&extensions);
+        let filters =
+            [range.modified_min, range.modified_max, range.created_min, range.created_max];
+        if range.target != Target::Key || range.order == Order::Descending || filters != [0; 4] {
+            self.replica
+                .read(|store| store.permit_range(&caller, &range))
+                .map_err(refused::error)?;
+            return Err(refused::missing("RangeStream with sorting or with a filter by revision"));
+        }
+        let range = Range { order: Order::None, ..range };
+        let first = self.read_range(&caller, &range_stream::first(&range), serializable).await?;
+        let parts = Parts::new(self.clone(), caller, range, first);
+        Ok(Response::new(Box::pin(tokio_stream::iter(parts))))
     }
 
     async fn put(
@@ -140,8 +175,8 @@ impl<R: Replica> Kv for Gate<R> {
         let serializable = is_serializable(&asked);
         let txn = requests::txn(asked).map_err(refused::error)?;
         let caller = caller(&extensions);
+        txn.check_with_limit(self.options.max_txn_ops).map_err(refused::error)?;
         if txn.only_reads() {
-            txn.check().map_err(refused::error)?;
             return self.read_txn(&caller, &txn, serializable).await.map(Response::new);
         }
         match self.done(&caller, &Command::Txn(txn)).await? {

@@ -3,7 +3,7 @@
 //! locks and elections, and what is asked of a member.
 //!
 //! Whoever has a replica implements [`Replica`] and calls [`serve`]. Answers, errors and their
-//! texts are those of etcd 3.4.23.
+//! texts are those of etcd 3.5.30.
 
 mod alarms;
 mod answers;
@@ -12,13 +12,13 @@ mod batched;
 mod calls;
 mod client;
 mod cluster;
+mod compactor;
 mod connection;
 mod counts;
 mod election;
 mod gate;
 mod guard;
 mod health;
-mod histogram;
 mod http;
 mod json;
 mod kv;
@@ -26,7 +26,10 @@ mod lease;
 mod lock;
 mod login;
 mod maintenance;
+mod metrics;
+mod options;
 pub mod proto;
+mod range_stream;
 mod refused;
 mod replica;
 mod requests;
@@ -39,14 +42,18 @@ mod watch_index;
 
 pub use client::connect;
 pub use connection::{Certificates, Listener};
-pub use histogram::Histogram;
+pub use metrics::{Histogram, Scrape};
+pub use options::{Options, Retention};
 pub use replica::{
     ChangeRefused, ClusterChange, LeaseTime, Member, Outcome, Read, Replica, Status, Unavailable,
 };
 pub use serve::serve;
 
 /// The version of etcd whose answers are given.
-pub const VERSION: &str = "3.4.23";
+pub const VERSION: &str = "3.5.30";
 
-/// The number of bytes that a request that changes something has at most, as etcd has it.
+/// The version of the cluster and of the format of snapshots, as etcd reports them.
+const CLUSTER_VERSION: &str = "3.5.0";
+
+/// The default of [`Options::max_request_bytes`], as in etcd.
 pub const REQUEST_MAX: usize = 3 << 19;

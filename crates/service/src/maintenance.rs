@@ -6,10 +6,13 @@ use tonic::codegen::BoxStream;
 use tonic::{Request, Response, Status};
 
 use crate::gate::Gate;
+use crate::guard::caller;
 use crate::proto::etcdserverpb as pb;
+use crate::proto::etcdserverpb::alarm_request::AlarmAction;
+use crate::proto::etcdserverpb::downgrade_request::DowngradeAction;
 use crate::proto::etcdserverpb::maintenance_server::Maintenance;
 use crate::replica::{Member, Replica, Unavailable};
-use crate::{alarms, refused};
+use crate::{CLUSTER_VERSION, alarms, refused};
 
 fn size(bytes: u64) -> i64 {
     i64::try_from(bytes).unwrap_or(i64::MAX)
@@ -24,8 +27,18 @@ impl<R: Replica> Maintenance for Gate<R> {
         request: Request<pb::AlarmRequest>,
     ) -> Result<Response<pb::AlarmResponse>, Status> {
         self.pass(request.metadata(), false)?;
+        if request.get_ref().action() != AlarmAction::Get {
+            let caller = caller(request.extensions());
+            let may = || self.replica.read(|store| store.users().check_root(&caller));
+            // The role may have been granted at another member.
+            if may().is_err() {
+                self.barrier().await?;
+            }
+            may().map_err(refused::user)?;
+        }
         let alarms = self.answer_alarm(*request.get_ref()).await?;
-        Ok(Response::new(pb::AlarmResponse { header: None, alarms }))
+        let header = self.header(self.replica.read(|store| store.revision()));
+        Ok(Response::new(pb::AlarmResponse { header, alarms }))
     }
 
     async fn status(
@@ -47,6 +60,9 @@ impl<R: Replica> Maintenance for Gate<R> {
             errors: leaderless.into_iter().chain(alarms).collect(),
             db_size_in_use: size(status.size_used),
             is_learner: status.learner,
+            storage_version: CLUSTER_VERSION.into(),
+            db_size_quota: size(self.replica.read(|store| store.quota().limit())),
+            downgrade_info: Some(pb::DowngradeInfo::default()),
         }))
     }
 
@@ -68,6 +84,7 @@ impl<R: Replica> Maintenance for Gate<R> {
             hash: hash.map_err(refused::error)?,
             // As etcd says that it never was.
             compact_revision: compacted.unwrap_or(-1),
+            hash_revision: if asked == 0 { revision } else { asked },
         }))
     }
 
@@ -113,10 +130,22 @@ impl<R: Replica> Maintenance for Gate<R> {
         Ok(Response::new(pb::MoveLeaderResponse { header: None }))
     }
 
+    /// There is no older version of etcd to go to, so no downgrade is valid or in progress.
     async fn downgrade(
         &self,
-        _: Request<pb::DowngradeRequest>,
+        request: Request<pb::DowngradeRequest>,
     ) -> Result<Response<pb::DowngradeResponse>, Status> {
-        Err(refused::missing("a downgrade"))
+        self.pass(request.metadata(), false)?;
+        let asked = request.get_ref();
+        let numbers: Option<Vec<u64>> = asked.version.split('.').map(|n| n.parse().ok()).collect();
+        Err(match (asked.action(), numbers.as_deref()) {
+            (DowngradeAction::Cancel, _) => {
+                Status::failed_precondition("etcdserver: no inflight downgrade job")
+            }
+            (_, Some([_, _] | [_, _, _])) => {
+                Status::invalid_argument("etcdserver: invalid downgrade target version")
+            }
+            _ => Status::invalid_argument("etcdserver: wrong downgrade target version format"),
+        })
     }
 }

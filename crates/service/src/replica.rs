@@ -8,6 +8,8 @@ use std::{error, fmt};
 use quorate_store::{Done, Error, Range, Store, Txn};
 use tokio::sync::watch;
 
+use crate::options::Options;
+
 /// A member of a group that keeps a [`Store`] by a replicated log, as the interface sees it. It is
 /// asked by many tasks at once.
 pub trait Replica: Send + Sync + 'static {
@@ -105,6 +107,11 @@ pub trait Replica: Send + Sync + 'static {
     /// snapshot.
     fn folder(&self) -> PathBuf {
         std::env::temp_dir()
+    }
+
+    /// The settings of the server. They are read once, when it starts.
+    fn options(&self) -> Options {
+        Options::default()
     }
 
     /// What `/metrics` answers: text in the format of Prometheus.

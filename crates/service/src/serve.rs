@@ -4,23 +4,26 @@ use std::convert::Infallible;
 use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::task::Poll;
 
 use axum::Router;
 use axum::http::{Request, Response};
+use axum::routing::get;
 use http_body_util::Either;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinSet;
+use tokio::time::sleep;
 use tower::ServiceExt;
 
 use crate::authority::Lenient;
 use crate::batched::Batched;
 use crate::calls::Calls;
-use crate::connection::{Connection, Listener};
+use crate::connection::{Accepted, Listener};
 use crate::counts::Answered;
 use crate::gate::Gate;
 use crate::replica::Replica;
@@ -38,6 +41,8 @@ const CONNECTION_WINDOW: u32 = 16 << 20;
 struct Server<R> {
     calls: Arc<Calls<R>>,
     plain: Router,
+    /// The part of `plain` that a port for monitoring serves.
+    monitoring: Router,
 }
 
 /// Answers clients on all listeners until `shutdown`, and then what was asked before it. HTTP/1 and
@@ -49,13 +54,19 @@ pub async fn serve<R: Replica>(
 ) {
     let (stop, stopped) = watch::channel(false);
     let calls = Arc::new(Calls::new(Gate::new(replica, stopped)));
-    let plain = http::router(calls.gate.clone(), calls.counts.clone());
+    let (gate, options) = (calls.gate.clone(), *calls.gate.options);
+    let monitoring = http::monitoring(gate.clone(), calls.counts.clone());
+    let plain = monitoring.clone().route("/version", get(http::version));
     let plain = plain.merge(json::router(calls.clone())).fallback(http::missing);
-    let server = Arc::new(Server { calls, plain });
+    let server = Arc::new(Server { calls, plain, monitoring: monitoring.fallback(http::missing) });
+    let clients = Arc::new(Semaphore::new(options.max_connections.min(Semaphore::MAX_PERMITS)));
     let (accepted, mut connections) = mpsc::channel(1);
-    let (mut ports, mut open, mut shutdown) = (JoinSet::new(), JoinSet::new(), pin!(shutdown));
+    let (mut tasks, mut open, mut shutdown) = (JoinSet::new(), JoinSet::new(), pin!(shutdown));
     for listener in listeners {
-        ports.spawn(listener.accept(accepted.clone()));
+        tasks.spawn(listener.accept(accepted.clone(), Arc::clone(&clients)));
+    }
+    if let Some(retention) = options.retention {
+        tasks.spawn(gate.compact_automatically(retention));
     }
     loop {
         tokio::select! {
@@ -66,35 +77,48 @@ pub async fn serve<R: Replica>(
             () = &mut shutdown => break,
         }
     }
-    ports.shutdown().await;
+    tasks.shutdown().await;
     stop.send_replace(true);
     while open.join_next().await.is_some() {}
 }
 
 impl<R: Replica> Server<R> {
     /// Answers the requests of one connection until it is closed, or the server ends.
-    async fn converse(self: Arc<Self>, connection: Connection) {
-        let peer = connection.peer();
+    async fn converse(self: Arc<Self>, accepted: Accepted) {
+        let Accepted { connection, permit: _permit, is_monitoring } = accepted;
+        let (peer, has_asked) = (connection.peer(), AtomicBool::new(false));
         let service = service_fn(|mut request: Request<Incoming>| {
             if let Some(peer) = &peer {
                 request.extensions_mut().insert(peer.clone());
             }
-            Arc::clone(&self).answer(request)
+            has_asked.store(true, Relaxed);
+            Arc::clone(&self).answer(request, is_monitoring)
         });
         let mut builder = Builder::new(TokioExecutor::new());
+        let timeout = self.calls.gate.options.client_timeout;
+        builder.http1().timer(TokioTimer::new()).header_read_timeout(timeout);
         builder
             .http2()
+            .timer(TokioTimer::new())
+            .keep_alive_interval(2 * timeout)
+            .keep_alive_timeout(timeout)
             .auto_date_header(false)
             .max_concurrent_streams(STREAMS)
             .initial_stream_window_size(WINDOW)
             .initial_connection_window_size(CONNECTION_WINDOW);
         let stream = Batched::new(Lenient::new(connection));
+        // hyper has no timeout until it knows the version of HTTP. With HTTP/2 it writes then.
+        let stays_silent = async {
+            sleep(timeout).await;
+            !has_asked.load(Relaxed) && !stream.has_written()
+        };
         let mut conversation = pin!(async {
             let mut open = pin!(builder.serve_connection(TokioIo::new(stream.clone()), service));
             // Whether it ends well or not, the client is gone.
             tokio::select! {
                 biased;
                 _ = open.as_mut() => return,
+                true = stays_silent => return,
                 () = self.calls.gate.ends() => open.as_mut().graceful_shutdown(),
             }
             let _ = open.await;
@@ -120,11 +144,13 @@ impl<R: Replica> Server<R> {
     async fn answer(
         self: Arc<Self>,
         request: Request<Incoming>,
+        is_monitoring: bool,
     ) -> Result<Response<Either<Answered, axum::body::Body>>, Infallible> {
-        Ok(match self.calls.method(request.uri().path()) {
+        let router = if is_monitoring { &self.monitoring } else { &self.plain };
+        Ok(match self.calls.method(request.uri().path()).filter(|_| !is_monitoring) {
             Some(method) => self.calls.call(method, request).await.map(Either::Left),
             // On the heap, or each call of gRPC would carry room for it.
-            None => Box::pin(self.plain.clone().oneshot(request)).await?.map(Either::Right),
+            None => Box::pin(router.clone().oneshot(request)).await?.map(Either::Right),
         })
     }
 }

@@ -11,20 +11,23 @@ use tonic::codegen::BoxStream;
 
 use crate::gate::Gate;
 use crate::proto::etcdserverpb::SnapshotResponse;
-use crate::refused;
 use crate::replica::{Replica, Unavailable};
+use crate::{CLUSTER_VERSION, refused};
 
 /// The number of bytes in one answer, as etcd has it.
 const BLOB: usize = 32 << 10;
 /// The number of answers that may wait for somebody who reads slowly.
 const WAITING: usize = 16;
+/// The number of snapshots that are sent at once. Each takes a file and a thread.
+pub(crate) const SNAPSHOTS: usize = 8;
 
 /// Sends a file and its hash, until whoever asked for it goes away.
 fn send(mut file: File, to: &Sender<Result<SnapshotResponse, Status>>) -> io::Result<()> {
     let (mut hash, mut remaining) = (Hashed::default(), file.seek(SeekFrom::End(0))?);
     file.seek(SeekFrom::Start(0))?;
     let answer = |remaining_bytes: u64, blob: Vec<u8>| {
-        let answer = SnapshotResponse { header: None, remaining_bytes, blob };
+        let version = CLUSTER_VERSION.into();
+        let answer = SnapshotResponse { header: None, remaining_bytes, blob, version };
         to.blocking_send(Ok(answer)).is_ok()
     };
     while remaining > 0 {
@@ -45,15 +48,18 @@ impl<R: Replica> Gate<R> {
     /// first, so that neither memory nor other requests wait for whoever reads slowly.
     ///
     /// # Errors
-    /// If this member has other keys than the rest, or does not know yet what it has.
+    /// If this member has other keys than the rest, does not know yet what it has, or sends too many.
     pub(crate) fn snapshot(self) -> Result<BoxStream<SnapshotResponse>, Status> {
         let status = self.replica.status();
         if status.corrupt || status.waits {
             let why = if status.corrupt { Unavailable::Corrupt } else { Unavailable::NoLeader };
             return Err(refused::unavailable(why));
         }
+        let permit = self.snapshots.clone().try_acquire_owned();
+        let permit = permit.map_err(|_| refused::unavailable(Unavailable::TooManyRequests))?;
         let (to, answers) = channel(WAITING);
         tokio::task::spawn_blocking(move || {
+            let _permit = permit;
             let folder = self.replica.folder();
             let written = tempfile::tempfile_in(&folder).and_then(|file| {
                 save(&file, |wanted| self.replica.read(|store| Part::of(store, wanted)))?;

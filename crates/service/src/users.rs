@@ -110,6 +110,16 @@ impl<R: Replica> Auth for Gate<R> {
         done!(self, request, Change::Disable, AuthDisableResponse)
     }
 
+    async fn auth_status(
+        &self,
+        request: Request<pb::AuthStatusRequest>,
+    ) -> Result<Response<pb::AuthStatusResponse>, Status> {
+        self.pass(request.metadata(), false)?;
+        let found = self.asked(|users| Ok((users.is_enabled(), users.changes() + 1)));
+        let (header, (enabled, auth_revision)) = found.await?;
+        Ok(Response::new(pb::AuthStatusResponse { header, enabled, auth_revision }))
+    }
+
     async fn authenticate(
         &self,
         request: Request<pb::AuthenticateRequest>,
@@ -125,11 +135,12 @@ impl<R: Replica> Auth for Gate<R> {
         request: Request<pb::AuthUserAddRequest>,
     ) -> Result<Response<pb::AuthUserAddResponse>, Status> {
         self.pass(request.metadata(), false)?;
-        let pb::AuthUserAddRequest { name, password, options } = request.get_ref().clone();
+        let pb::AuthUserAddRequest { name, password, options, hashed_password } =
+            request.get_ref().clone();
         let no_password = options.is_some_and(|UserAddOptions { no_password }| no_password);
         let password = match name.is_empty() || no_password {
             true => Default::default(),
-            false => self.passwords.hash(password).await?,
+            false => self.passwords.hash_or_take(password, &hashed_password).await?,
         };
         let change = Change::AddUser { name, password, no_password };
         done!(self, request, change, AuthUserAddResponse)
@@ -178,8 +189,14 @@ impl<R: Replica> Auth for Gate<R> {
         request: Request<pb::AuthUserChangePasswordRequest>,
     ) -> Result<Response<pb::AuthUserChangePasswordResponse>, Status> {
         self.pass(request.metadata(), false)?;
-        let pb::AuthUserChangePasswordRequest { name, password } = request.get_ref().clone();
-        let change = Change::SetPassword { name, password: self.passwords.hash(password).await? };
+        let pb::AuthUserChangePasswordRequest { name, password, hashed_password } =
+            request.get_ref().clone();
+        // As in etcd, no password fits after a change that gives none.
+        let password = match password.is_empty() && hashed_password.is_empty() {
+            true => Default::default(),
+            false => self.passwords.hash_or_take(password, &hashed_password).await?,
+        };
+        let change = Change::SetPassword { name, password };
         done!(self, request, change, AuthUserChangePasswordResponse)
     }
 

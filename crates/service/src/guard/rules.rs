@@ -24,7 +24,7 @@ pub(crate) fn rule(path: &str) -> Rule {
 fn known(path: &str) -> Option<Rule> {
     let (service, method) = path.strip_prefix('/')?.split_once('/')?;
     Some(match (service, method) {
-        ("etcdserverpb.KV", "Range" | "Put" | "DeleteRange" | "Txn") => Rule::Named,
+        ("etcdserverpb.KV", "Range" | "RangeStream" | "Put" | "DeleteRange" | "Txn") => Rule::Named,
         ("etcdserverpb.KV", "Compact") => Rule::Root,
         ("etcdserverpb.Watch", "Watch") => Rule::Named,
         ("etcdserverpb.Lease", "LeaseRevoke" | "LeaseKeepAlive" | "LeaseTimeToLive") => Rule::Named,
@@ -42,13 +42,16 @@ fn known(path: &str) -> Option<Rule> {
         ("etcdserverpb.Maintenance", "Defragment" | "Hash" | "HashKV" | "Snapshot") => {
             Rule::RootWithoutCode
         }
-        ("etcdserverpb.Maintenance", "Alarm" | "MoveLeader" | "Downgrade") => Rule::Root,
+        // Any user may list alarms, as `etcdctl endpoint health` does. Only root changes them.
+        ("etcdserverpb.Maintenance", "Alarm") => Rule::User,
+        ("etcdserverpb.Maintenance", "MoveLeader" | "Downgrade") => Rule::Root,
         ("etcdserverpb.Auth", "Authenticate") => Rule::Anybody,
         ("etcdserverpb.Auth", "UserGet" | "RoleGet") => Rule::Named,
         (
             "etcdserverpb.Auth",
             "AuthEnable"
             | "AuthDisable"
+            | "AuthStatus"
             | "UserAdd"
             | "UserList"
             | "UserDelete"

@@ -8,11 +8,7 @@ use tokio_stream::StreamExt;
 use tonic::{Code, Status};
 
 use crate::json::calls::HEAD_BYTES;
-use crate::{REQUEST_MAX, refused};
-
-/// The number of bytes that an object may have: what a request may have, with keys and values as
-/// letters, which take a third more.
-const OBJECT_MAX: usize = 2 * REQUEST_MAX;
+use crate::refused;
 
 /// The objects of a body, as they come.
 pub(super) struct Objects {
@@ -20,11 +16,15 @@ pub(super) struct Objects {
     held: BytesMut,
     /// True if an object may end in what is held.
     may_end: bool,
+    /// The number of bytes that an object may have: what a request may have, with keys and values
+    /// as letters, which take a third more.
+    bytes_max: usize,
 }
 
 impl Objects {
-    pub(super) fn new(body: Body) -> Self {
-        Self { body: body.into_data_stream(), held: BytesMut::new(), may_end: false }
+    pub(super) fn new(body: Body, request_bytes: usize) -> Self {
+        let bytes_max = request_bytes.saturating_mul(2);
+        Self { body: body.into_data_stream(), held: BytesMut::new(), may_end: false, bytes_max }
     }
 
     /// The next object; `None` at the end.
@@ -47,7 +47,7 @@ impl Objects {
                     _ => self.may_end = false,
                 }
             }
-            if self.held.len() > OBJECT_MAX {
+            if self.held.len() > self.bytes_max {
                 return Err(refused::too_large());
             }
             match self.body.next().await {

@@ -2,8 +2,11 @@
 //!
 //! It is done by threads that serve nobody else, for a few at a time.
 
+use std::sync::Arc;
 use std::thread::available_parallelism;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
+use bcrypt::HashParts;
 use quorate_store::Secret;
 use tokio::sync::Semaphore;
 use tonic::Status;
@@ -13,6 +16,8 @@ use crate::replica::Unavailable;
 
 /// The cost of a hash, as in etcd: some 50 to 100 ms.
 const COST: u32 = 10;
+/// The highest cost of a hash that a client gives: each step doubles the time of a login.
+const COST_MAX: u32 = 14;
 
 /// The number of passwords that may wait for their turn.
 const WAITING: usize = 256;
@@ -25,13 +30,13 @@ const NOBODYS: &str = "$2b$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17l
 #[derive(Debug)]
 pub(crate) struct Passwords {
     waiting: Semaphore,
-    hashing: Semaphore,
+    hashing: Arc<Semaphore>,
 }
 
 impl Default for Passwords {
     fn default() -> Self {
         let cores = available_parallelism().map_or(1, |cores| cores.get());
-        let hashing = Semaphore::new(cores.div_ceil(2));
+        let hashing = Arc::new(Semaphore::new(cores.div_ceil(2)));
         Self { waiting: Semaphore::new(WAITING), hashing }
     }
 }
@@ -43,8 +48,13 @@ impl Passwords {
     ) -> Result<T, Status> {
         let too_many = || refused::unavailable(Unavailable::TooManyRequests);
         let _waits = self.waiting.try_acquire().map_err(|_| too_many())?;
-        let _turn = self.hashing.acquire().await.map_err(|_| too_many())?;
-        let done = tokio::task::spawn_blocking(work).await;
+        let turn = Arc::clone(&self.hashing).acquire_owned().await.map_err(|_| too_many())?;
+        // The thread holds the permit, since it goes on when the request is cancelled.
+        let done = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            work()
+        });
+        let done = done.await;
         done.map_err(|_| Status::internal("a password cannot be hashed: try again"))
     }
 
@@ -57,6 +67,28 @@ impl Passwords {
         // What fails is drawing random numbers.
         let hash = hash.map_err(|error| Status::internal(error.to_string()))?;
         Ok(Secret(hash.into()))
+    }
+
+    /// The hash of a password; without a password, the hash that a client gives in base64.
+    ///
+    /// # Errors
+    /// If too many wait, or what is given is no hash of bcrypt or costs too much.
+    pub(crate) async fn hash_or_take(
+        &self,
+        password: String,
+        given: &str,
+    ) -> Result<Secret, Status> {
+        if !password.is_empty() || given.is_empty() {
+            return self.hash(password).await;
+        }
+        let hash = BASE64_STANDARD.decode(given).unwrap_or_default();
+        let parts = str::from_utf8(&hash).ok().and_then(|text| text.parse::<HashParts>().ok());
+        if parts.is_none_or(|parts| parts.get_cost() > COST_MAX) {
+            return Err(Status::invalid_argument(format!(
+                "hashedPassword must be a hash of bcrypt in base64, of cost {COST_MAX} at most"
+            )));
+        }
+        Ok(Secret(hash))
     }
 
     /// True if a password has this hash. It takes as long if there is none.
@@ -80,6 +112,21 @@ impl Passwords {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_cancelled_request_keeps_its_turn_until_the_work_ends() {
+        let passwords = Passwords::default();
+        let free = passwords.hashing.available_permits();
+        let (began, has_begun) = tokio::sync::oneshot::channel();
+        let (end, ends) = std::sync::mpsc::channel::<()>();
+        tokio::select! {
+            _ = passwords.in_turn(move || (began.send(()), ends.recv())) => panic!("it waits"),
+            _ = has_begun => {}
+        }
+        assert_eq!(passwords.hashing.available_permits(), free - 1);
+        drop(end);
+        assert!(passwords.hashing.acquire_many(free as u32).await.is_ok());
+    }
 
     #[tokio::test]
     async fn a_password_fits_its_own_hash_alone() {

@@ -23,23 +23,20 @@ use crate::proto::etcdserverpb::watch_request::RequestUnion;
 use crate::proto::mvccpb;
 use crate::replica::{Replica, Unavailable};
 use crate::watch_index::{Changed, Subscription};
-use crate::{REQUEST_MAX, answers, refused};
+use crate::{answers, refused};
 
 /// The time without a leader after which a stream that wants one ends.
 const LEADERLESS: Duration = Duration::from_secs(3);
-/// After how long without an event a watch says how far everything is told, if that is wanted.
-const PROGRESS: Duration = Duration::from_secs(600);
 
 /// The number of what is about no watch, or about one that was refused.
 const NO_WATCH: i64 = -1;
 
-/// What does not fit into an answer with the first events, if that may be apart; those stay.
-fn rest(events: &mut Vec<mvccpb::Event>, may_be_apart: bool) -> Option<Vec<mvccpb::Event>> {
-    let mut bytes = 0;
-    let events = Some(events).filter(|_| may_be_apart)?;
+/// What does not fit into so many bytes with the first events, if there is a bound; those stay.
+fn rest(events: &mut Vec<mvccpb::Event>, bytes_max: Option<usize>) -> Option<Vec<mvccpb::Event>> {
+    let (mut bytes, bytes_max) = (0, bytes_max?);
     let fits = events.iter().position(|event| {
         bytes += event.encoded_len();
-        bytes > REQUEST_MAX
+        bytes > bytes_max
     });
     let rest = events.split_off(fits?.max(1));
     (!rest.is_empty()).then_some(rest)
@@ -75,6 +72,12 @@ impl Watch {
             self.next = self.next.max(first);
         }
         self.indexed = changed.through;
+    }
+
+    /// True if it starts after the next revision. It is told no progress: a client that resumes
+    /// from there would get events from before its start (etcd#20221).
+    fn is_in_future(&self, revision: i64) -> bool {
+        self.next > revision + 1
     }
 
     /// True if it has nothing to tell of a store as it is.
@@ -186,6 +189,7 @@ impl<R: Replica> Watches<R> {
         let taken = asked.watch_id != 0 && self.all.contains_key(&asked.watch_id);
         let may = self.gate.replica.read(|store| store.users().allow_read(&self.caller, &wanted));
         let why = match may {
+            _ if asked.start_revision < 0 => Error::Compacted.to_string(),
             Err(error) => denied(error.into()),
             Ok(()) if wanted.is_empty() => "mvcc: watcher range is empty".into(),
             Ok(()) if taken => "mvcc: duplicate watch ID provided on the WatchStream".into(),
@@ -308,7 +312,9 @@ impl<R: Replica> Watches<R> {
         };
         (watch.next, watch.is_due) = (next, next <= revision);
         self.due.extend(watch.is_due.then_some(id));
-        let is_silent = || watch.progress && watch.told.elapsed() >= PROGRESS;
+        let interval = self.gate.options.watch_progress_interval;
+        let is_silent =
+            || watch.progress && !watch.is_in_future(revision) && watch.told.elapsed() >= interval;
         if events.is_empty() && (watch.is_due || !is_silent()) {
             return;
         }
@@ -316,7 +322,8 @@ impl<R: Replica> Watches<R> {
         watch.told = Instant::now();
         let answer = pb::WatchResponse { header: self.gate.header(revision), watch_id: id, ..none };
         let mut events = events.into_iter().map(answers::event).collect();
-        while let Some(rest) = rest(&mut events, watch.fragment) {
+        let bytes_max = watch.fragment.then_some(self.gate.options.max_request_bytes);
+        while let Some(rest) = rest(&mut events, bytes_max) {
             let events = std::mem::replace(&mut events, rest);
             self.answers.push_back(pb::WatchResponse { events, fragment: true, ..answer.clone() });
         }
@@ -324,9 +331,13 @@ impl<R: Replica> Watches<R> {
     }
 
     /// Says that everything through the store's revision is told, if it is. If not, the index wakes
-    /// the stream, and it is tried again.
+    /// the stream, and it is tried again. While a watch is in the future, requests are dropped.
     fn say_progress(&mut self) {
         let through = self.gate.replica.read(|store| {
+            if self.all.values().any(|watch| watch.is_in_future(store.revision())) {
+                self.asked = 0;
+                return None;
+            }
             self.all.values().all(|watch| watch.is_current(store)).then(|| store.revision())
         });
         if let Some(through) = through {

@@ -57,7 +57,8 @@ async fn told(url: &str) -> Vec<String> {
         (AlarmAction::Get, AlarmType::None, 0),
     ] {
         let asked = AlarmRequest { action: action.into(), member_id, alarm: alarm.into() };
-        all.push(format!("{:?}", client.alarm(asked).await.expect("it answers").into_inner()));
+        let said = client.alarm(asked).await.expect("it answers").into_inner();
+        all.push(format!("{:?} {:?}", said.header.map(|header| header.revision), said.alarms));
     }
     let status = client.status(StatusRequest::default()).await.expect("it answers").into_inner();
     all.push(format!("{:?}", status.errors));

@@ -1,5 +1,7 @@
 //! The same requests to two servers, and whether they answer alike.
 
+use std::collections::BTreeSet;
+
 use quorate_service::proto::etcdserverpb as pb;
 use quorate_service::proto::etcdserverpb::kv_client::KvClient;
 use quorate_service::proto::etcdserverpb::lease_client::LeaseClient;
@@ -64,6 +66,8 @@ pub(crate) struct Server {
     member: MaintenanceClient<Channel>,
     /// The token that is shown, if there is one.
     pub(crate) token: Option<String>,
+    /// The revisions that it was compacted to.
+    compactions: BTreeSet<i64>,
 }
 
 impl Answer {
@@ -101,6 +105,8 @@ impl Answer {
                 answer.keys.sort_unstable();
             }
             Self::Leases(answer) => answer.leases.sort_unstable_by_key(|lease| lease.id),
+            // etcd has this field from 3.6 on.
+            Self::Hash(answer) => answer.hash_revision = 0,
             _ => {}
         }
         self
@@ -119,7 +125,7 @@ impl Server {
         let channel = Channel::from_shared(url.to_owned()).expect("it is a URL").connect().await?;
         let (keys, leases) = (KvClient::new(channel.clone()), LeaseClient::new(channel.clone()));
         let (url, member) = (url.to_owned(), MaintenanceClient::new(channel));
-        Ok(Self { keys, leases, url, member, token: None })
+        Ok(Self { keys, leases, url, member, token: None, compactions: BTreeSet::new() })
     }
 
     pub(crate) async fn ask(&mut self, asked: &Asked) -> Answer {
@@ -133,7 +139,9 @@ impl Server {
             }
             Asked::Txn(asked) => answer(self.keys.txn(led(asked, token)).await, Answer::Txn),
             Asked::Compact(asked) => {
-                answer(self.keys.compact(led(asked, token)).await, Answer::Compact)
+                let done = self.keys.compact(led(asked, token)).await;
+                self.compactions.extend(done.is_ok().then_some(asked.revision));
+                answer(done, Answer::Compact)
             }
             Asked::Hash(asked) => {
                 answer(self.member.hash_kv(led(asked, token)).await, Answer::Hash)
@@ -151,6 +159,12 @@ impl Server {
                 answer(self.leases.lease_leases(led(asked, token)).await, Answer::Leases)
             }
         }
+    }
+
+    /// True if etcd may answer from its cache of hashes: it keeps those of its last compactions,
+    /// as they were before each. Here such a revision is compacted.
+    pub(crate) fn is_cached(&self, asked: &Asked) -> bool {
+        matches!(asked, Asked::Hash(asked) if self.compactions.contains(&asked.revision))
     }
 
     /// Watches all keys from now on.
@@ -255,7 +269,10 @@ pub(crate) async fn compare(
     draw.leases = true;
     let (mut ours, mut theirs) = (one.watch_all().await, other.watch_all().await);
     for at in 0..requests {
-        let asked = next(&mut draw);
+        let mut asked = next(&mut draw);
+        while other.is_cached(&asked) {
+            asked = next(&mut draw);
+        }
         let (mut said, expected) = tokio::join!(one.ask(&asked), other.ask(&asked));
         if said != expected {
             return Err(format!(

@@ -14,7 +14,7 @@ pub(crate) struct Etcd {
     process: Child,
     pub(crate) url: String,
     // Removed with everything in it, after the process.
-    _folder: TempDir,
+    pub(crate) folder: TempDir,
 }
 
 /// Two places where nobody listens; somebody else may be quicker.
@@ -58,7 +58,7 @@ impl Etcd {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             started => {
                 let process = started.expect("etcd can be started");
-                Some(Self { process, url, _folder: folder })
+                Some(Self { process, url, folder })
             }
         }
     }
@@ -83,12 +83,17 @@ impl Etcd {
         let range = RangeRequest { key: b"x".into(), ..RangeRequest::default() };
         client.range(range).await.is_ok()
     }
+
+    /// Ends it with SIGKILL. Its folder stays.
+    pub(crate) fn kill(&mut self) {
+        // Whoever has ended already cannot be ended.
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
 }
 
 impl Drop for Etcd {
     fn drop(&mut self) {
-        // Whoever has ended already cannot be ended.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
+        self.kill();
     }
 }

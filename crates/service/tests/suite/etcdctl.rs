@@ -244,12 +244,12 @@ async fn etcdctl_sees_the_members_and_that_they_are_well() {
     let header =
         json!({ "cluster_id": CLUSTER, "member_id": MEMBER, "revision": 1, "raft_term": 2 });
     let status = json!({
-        "header": header, "version": "3.4.23", "dbSize": 4096, "leader": MEMBER, "raftTerm": 2,
+        "header": header, "version": "3.5.30", "dbSize": 4096, "leader": MEMBER, "raftTerm": 2,
         "dbSizeInUse": 512,
     });
     assert_eq!(json_of(&said), json!([{ "Endpoint": url, "Status": status }]));
-    let table = ask("endpoint status -w table").out;
-    assert!(table.contains(" 3.4.23 |  4.1 kB |      true |      false |"), "{table}");
+    let table = ask("endpoint status -w table").out.replace('│', "|");
+    assert!(table.contains(" 3.5.30 |  4.1 kB |      true |      false |"), "{table}");
     let hash = json!({ "header": header, "hash": 1_084_519_789, "compact_revision": -1 });
     let said = json_of(&ask("endpoint hashkv -w json"));
     assert_eq!(said, json!([{ "Endpoint": url, "HashKV": hash }]));

@@ -10,11 +10,16 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tonic::Code;
 
+use crate::etcd::Etcd;
 use crate::local::{Running, Trouble};
 
 /// The first line of the answer, and what is in it.
 async fn get(running: &Running, path: &str) -> (String, String) {
-    let address = running.url.strip_prefix("http://").expect("it is a URL");
+    get_at(&running.url, path).await
+}
+
+pub(crate) async fn get_at(url: &str, path: &str) -> (String, String) {
+    let address = url.strip_prefix("http://").expect("it is a URL");
     let mut stream = TcpStream::connect(address).await.expect("it listens");
     let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await.expect("it reads");
@@ -32,12 +37,17 @@ fn with(code: &str, body: &str) -> (String, String) {
 #[tokio::test]
 async fn plain_http_is_answered_on_the_same_port() {
     let running = Running::start(Trouble::default()).await;
-    assert_eq!(get(&running, "/health").await, with("200 OK", r#"{"health":"true"}"#));
-    let version = r#"{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}"#;
+    assert_eq!(get(&running, "/health").await, with("200 OK", r#"{"health":"true","reason":""}"#));
+    let version = r#"{"etcdserver":"3.5.30","etcdcluster":"3.5.0","storage":"3.5.0"}"#;
     assert_eq!(get(&running, "/version").await, with("200 OK", version));
     let (code, metrics) = get(&running, "/metrics").await;
     assert_eq!(code, "HTTP/1.1 200 OK");
     assert!(metrics.starts_with("applied 0\n"), "{metrics}");
+    let process = ["process_cpu_seconds_total", "process_open_fds", "process_max_fds"];
+    for name in process.iter().filter(|_| cfg!(target_os = "linux")) {
+        assert!(metrics.contains(&format!("# HELP {name} ")), "{name} is not in {metrics}");
+    }
+    assert!(metrics.contains("etcd_server_version{server_version=\"3.5.30\"} 1\n"), "{metrics}");
     assert_eq!(get(&running, "/x").await, with("404 Not Found", "404 page not found\n"));
     running.stop().await;
 }
@@ -69,16 +79,69 @@ async fn calls_are_counted_by_how_they_ended() {
 #[tokio::test]
 async fn whoever_cannot_read_is_not_well() {
     let stale = Some(Unavailable::TimedOut);
-    for trouble in [
-        Trouble { leaderless: true, ..Trouble::default() },
-        Trouble { stale, ..Trouble::default() },
-        Trouble { corrupt: true, ..Trouble::default() },
+    for (trouble, reason) in [
+        (Trouble { leaderless: true, ..Trouble::default() }, "RAFT NO LEADER"),
+        (Trouble { stale, ..Trouble::default() }, "RANGE ERROR:etcdserver: request timed out"),
+        (Trouble { corrupt: true, ..Trouble::default() }, "ALARM CORRUPT"),
     ] {
         let running = Running::start(trouble).await;
-        let ill = with("503 Service Unavailable", "{\"health\":\"false\"}\n");
-        assert_eq!(get(&running, "/health").await, ill);
+        let ill = format!("{{\"health\":\"false\",\"reason\":\"{reason}\"}}\n");
+        assert_eq!(get(&running, "/health").await, with("503 Service Unavailable", &ill));
+        let (code, _) = get(&running, "/health?serializable=true&exclude=CORRUPT").await;
+        assert_eq!(code, "HTTP/1.1 200 OK");
         running.stop().await;
     }
+}
+
+#[tokio::test]
+async fn a_member_that_is_not_ready_is_alive() {
+    let stale = Some(Unavailable::NoLeader);
+    for (trouble, check) in [
+        (Trouble { stale, waits: true, ..Trouble::default() }, "linearizable_read"),
+        (Trouble { corrupt: true, ..Trouble::default() }, "data_corruption"),
+        (Trouble { learner: true, ..Trouble::default() }, "non_learner"),
+    ] {
+        let running = Running::start(trouble).await;
+        for path in ["/readyz".into(), format!("/readyz/{check}")] {
+            let (code, lines) = get(&running, &path).await;
+            assert_eq!(code, "HTTP/1.1 503 Service Unavailable");
+            assert!(lines.contains(&format!("[-]{check} failed: ")), "{lines}");
+        }
+        for path in ["/livez".into(), format!("/readyz?exclude={check}")] {
+            assert_eq!(get(&running, &path).await, with("200 OK", "ok\n"));
+        }
+        running.stop().await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs etcd"]
+async fn probes_are_answered_as_by_etcd() {
+    let etcd = Etcd::start().await.expect("etcd is installed");
+    let running = Running::start(Trouble::default()).await;
+    // etcd lists its checks in no order.
+    let sorted = |(code, body): (String, String)| {
+        (code, body.split('\n').map(String::from).collect::<std::collections::BTreeSet<_>>())
+    };
+    for path in [
+        "/health",
+        "/health?serializable=true",
+        "/livez",
+        "/livez?verbose",
+        "/livez/serializable_read?verbose=1",
+        "/livez/non_learner",
+        "/readyz",
+        "/readyz?verbose",
+        "/readyz?verbose&exclude=non_learner&exclude=other",
+        "/readyz/linearizable_read",
+    ] {
+        assert_eq!(
+            sorted(get(&running, path).await),
+            sorted(get_at(&etcd.url, path).await),
+            "{path}"
+        );
+    }
+    running.stop().await;
 }
 
 #[tokio::test]

@@ -105,6 +105,7 @@ const REQUESTS: &[(&str, &str)] = &[
     ("/v3/lock/unlock", r#"{"key":"YQ=="}"#),
     ("/v3/election/leader", r#"{"name":"YQ=="}"#),
     ("/v3/election/proclaim", r#"{}"#),
+    ("/v3/auth/status", "{}"),
     ("/v3/nothing", "{}"),
 ];
 
@@ -115,7 +116,12 @@ async fn json_is_answered_as_etcd_answers_it() {
     let running = Running::start(Trouble::default()).await;
     for (path, body) in REQUESTS {
         let ours = post(&running.url, path, body).await;
-        let theirs = post(&etcd.url, path, body).await;
+        let mut theirs = post(&etcd.url, path, body).await;
+        // Debian builds etcd with grpc-gateway 2, which no longer repeats the message as `error`.
+        // etcd's own builds of 3.5 have version 1, and older clients read that field.
+        if let Some(message) = theirs.json.get("message").cloned() {
+            theirs.json["error"] = message;
+        }
         assert_eq!(ours, theirs, "{path} {body}");
     }
     // What is wrong is said in other words.

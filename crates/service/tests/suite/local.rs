@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, RwLock, Weak};
 use std::time::{Duration, Instant};
 
 use quorate_service::{
-    LeaseTime, Listener, Member, Outcome, Replica, Status, Unavailable, VERSION, serve,
+    LeaseTime, Listener, Member, Options, Outcome, Replica, Status, Unavailable, VERSION, serve,
 };
 use quorate_store::{Command, Done, Lessor, SESSION_TTL, Store};
 use tokio::net::TcpListener;
@@ -44,6 +44,7 @@ pub(crate) struct Local {
     asked: AtomicU64,
     url: String,
     trouble: Trouble,
+    options: Options,
 }
 
 impl Local {
@@ -59,6 +60,7 @@ impl Local {
             asked,
             url,
             trouble,
+            options: Options::default(),
         }
     }
 
@@ -170,6 +172,10 @@ impl Replica for Local {
         }]
     }
 
+    fn options(&self) -> Options {
+        self.options
+    }
+
     fn metrics(&self) -> String {
         format!("applied {}\n", self.applied.load(Ordering::Relaxed))
     }
@@ -196,13 +202,25 @@ impl Running {
     }
 
     pub(crate) fn start_on(listener: Listener, url: String, trouble: Trouble) -> Self {
-        let local = Arc::new(Local::new(url.clone(), trouble));
+        Self::serve(vec![listener], Local::new(url, trouble))
+    }
+
+    /// One with these settings, and with further listeners.
+    pub(crate) async fn start_with(options: Options, mut listeners: Vec<Listener>) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
+        let url = format!("http://{}", listener.local_addr().expect("it is bound"));
+        listeners.push(Listener::plain(listener));
+        Self::serve(listeners, Local { options, ..Local::new(url, Trouble::default()) })
+    }
+
+    fn serve(listeners: Vec<Listener>, local: Local) -> Self {
+        let (url, local) = (local.url.clone(), Arc::new(local));
         tokio::spawn(Local::count(Arc::downgrade(&local)));
         let (stop, stopped) = oneshot::channel();
         let until = async move {
             let _ = stopped.await;
         };
-        let server = tokio::spawn(serve(Arc::clone(&local), vec![listener], until));
+        let server = tokio::spawn(serve(Arc::clone(&local), listeners, until));
         Self { url, local, stop, server }
     }
 

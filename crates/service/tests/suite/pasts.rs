@@ -48,8 +48,7 @@ async fn next(watch: &mut Streaming<pb::WatchResponse>) -> Result<pb::WatchRespo
     answer.map_err(|status| status.to_string())?.ok_or_else(|| "the stream has ended".into())
 }
 
-/// Some keys from one of the last revisions on. Not from the last compaction: there etcd leaves out
-/// the keys that were removed.
+/// Some keys from one of the last revisions on.
 fn drawn(draw: &mut Draw) -> pb::WatchCreateRequest {
     let Wanted { key, end: range_end } = draw.wanted();
     let from = draw.revision + 1 - draw.below(40) as i64;
@@ -57,7 +56,7 @@ fn drawn(draw: &mut Draw) -> pb::WatchCreateRequest {
     pb::WatchCreateRequest {
         key,
         range_end,
-        start_revision: if from == draw.compacted { from + 1 } else { from.max(1) },
+        start_revision: if draw.odds(2) { -1 } else { from.max(1) },
         prev_kv: draw.odds(50),
         filters: filters.into_iter().filter(|_| draw.odds(10)).map(Into::into).collect(),
         ..pb::WatchCreateRequest::default()
@@ -75,7 +74,7 @@ pub(crate) async fn compare(
 ) -> Result<u64, String> {
     let asked = drawn(draw);
     let create = RequestUnion::CreateRequest(asked.clone());
-    // Only here the answer comes after all events: etcd 3.4 lets it overtake them.
+    // Only here the answer comes after all events: etcd drops a request that comes before.
     let progress = RequestUnion::ProgressRequest(pb::WatchProgressRequest {});
     let mut ours = one.watch(vec![create.clone(), progress]).await;
     let mut theirs = other.watch(vec![create]).await;

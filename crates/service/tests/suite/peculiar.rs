@@ -127,7 +127,8 @@ fn changes() -> Vec<Asked> {
 async fn peculiar_requests_are_answered_as_etcd_answers_them() {
     let (running, mut ours, _etcd, mut theirs) = both().await;
     let first = vec![Asked::Put(put(b"a", b"1")), Asked::Put(put(b"b", b""))];
-    let (changes, hash) = (changes(), Asked::Hash(HashKvRequest::default()));
+    // The present revision is named: after a compaction to 0, etcd answers for 0 from its cache.
+    let (changes, hash) = (changes(), Asked::Hash(HashKvRequest { revision: 8 }));
     for asked in [first, compares(), ranges(), changes, ranges(), vec![hash]].concat() {
         let (said, expected) = (ours.ask(&asked).await, theirs.ask(&asked).await);
         assert_eq!(said, expected, "{asked:?}");

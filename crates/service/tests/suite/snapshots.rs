@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::path::Path;
 
-use quorate_backup::load;
+use quorate_backup::{Checksum, Error, load, load_from};
 use serde_json::Value as Json;
 
 use crate::etcd::Etcd;
@@ -63,7 +63,7 @@ fn save(url: &str, to: &Path) {
 
 /// etcdctl checks a snapshot of ours, and a real etcd that begins with it answers the same.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs etcd, etcdctl"]
+#[ignore = "needs etcd, etcdctl, etcdutl"]
 async fn etcd_goes_on_from_a_snapshot_of_ours() {
     let running = Running::start(Trouble::default()).await;
     let url = place(&running.url);
@@ -75,8 +75,10 @@ async fn etcd_goes_on_from_a_snapshot_of_ours() {
     let status = etcdctl(url, &words, "");
     assert!(status.out.contains(", 18, "), "the revision is not there: {status:?}");
     let restored = |data: &Path| {
-        let words = format!("snapshot restore {} --data-dir {}", file.display(), data.display());
-        assert_eq!(etcdctl(url, &words, "").complaint, "");
+        let mut restore = std::process::Command::new("etcdutl");
+        restore.args(["snapshot", "restore"]).arg(&file).arg("--data-dir").arg(data);
+        let said = restore.output().expect("etcdutl is installed");
+        assert!(said.status.success(), "{said:?}");
     };
     let etcd = Etcd::start_with(restored).await.expect("etcd is installed");
     assert_eq!(told(place(&etcd.url)), told(url));
@@ -118,4 +120,25 @@ async fn a_snapshot_of_etcd_is_read() {
     fs::write(&file, &copy[..copy.len() - 32]).expect("there is room");
     let error = load(File::open(&file).expect("it is there")).expect_err("it has no hash");
     assert!(matches!(error, quorate_backup::Error::Hash), "{error}");
+}
+
+/// The data folder of an etcd that was killed has the store as of its last commit.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs etcd, etcdctl"]
+async fn the_folder_of_a_killed_etcd_is_read() {
+    let mut etcd = Etcd::start().await.expect("etcd is installed");
+    let (url, data) = (place(&etcd.url).to_owned(), etcd.folder.path().join("data"));
+    fill(&url);
+    // It returns once the compaction is committed to the file, and with it all that was before.
+    assert_eq!(etcdctl(&url, "compaction 15 --physical", "").complaint, "");
+    let [revision, hash, ..] = &told(&url)[..] else { panic!("it says that") };
+    assert!(matches!(load_from(&data, false), Err(Error::InUse)));
+    etcd.kill();
+    for path in [data.join("member/snap/db"), data.join("member"), data] {
+        let (store, checksum) = load_from(&path, false).expect("etcd wrote it");
+        assert_eq!((checksum, store.compacted()), (Checksum::Missing, Some(15)));
+        assert_eq!(store.revision().to_string(), *revision);
+        assert_eq!(store.hash(0).expect("it can be read").to_string(), *hash);
+        assert!(store.leases().len() == 1 && store.users().user("ann").is_some());
+    }
 }

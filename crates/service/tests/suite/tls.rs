@@ -43,7 +43,7 @@ async fn add_ann(channel: Channel) {
         // Nobody logs in by a password.
         let options = Some(quorate_service::proto::authpb::UserAddOptions { no_password: true });
         let (name, password) = (name.into(), String::new());
-        let user = pb::AuthUserAddRequest { name, password, options };
+        let user = pb::AuthUserAddRequest { name, password, options, ..Default::default() };
         users.user_add(user).await.expect("there is none yet");
     }
     users.role_add(pb::AuthRoleAddRequest { name: "r".into() }).await.expect("there is none yet");
@@ -92,7 +92,7 @@ async fn a_certificate_names_a_user() {
     let text = String::from_utf8_lossy(&said.stdout).into_owned();
     assert!(text.contains(r#""value":"MQ==""#), "{text}");
     let health = curl(&format!("{shown} https://{address}/health"));
-    assert_eq!(health.stdout, br#"{"health":"true"}"#);
+    assert_eq!(health.stdout, br#"{"health":"true","reason":""}"#);
     assert!(!curl(&format!("https://{address}/health")).status.success());
     running.stop().await;
 }

@@ -113,7 +113,13 @@ async fn a_user_gets_no_more_than_it_may() {
         answers.iter().filter(|(_, said)| !denied(said)).map(|(name, _)| &**name).collect();
     allowed.retain(|name| !OPEN.contains(name));
     let leases = ["LeaseGrant", "LeaseRevoke", "LeaseKeepAlive", "LeaseTimeToLive", "LeaseLeases"];
-    assert_eq!(allowed, leases);
+    assert_eq!(allowed, [&leases[..], &["Alarm"]].concat());
+    // She may list alarms, and no more.
+    for action in ["ACTIVATE", "DEACTIVATE"] {
+        let asked = json!({ "action": action, "alarm": "NOSPACE" });
+        let refused = ask(&channel, "Alarm", asked, Some(&ann)).await.expect_err(action);
+        assert!(format!("{refused:?}").contains("permission denied"), "{refused:?}");
+    }
     // Her own keys, herself and her own role.
     for (name, message) in [
         ("Put", json!({ "key": "YQ==" })),

@@ -197,7 +197,7 @@ impl Session<'_> {
     async fn keys(&mut self, by: Option<&'static str>) {
         let asked = next(&mut self.draw);
         let sender = if self.enabled { sender(&asked, by, self.ours) } else { Some(None) };
-        let Some(by) = sender else { return };
+        let Some(by) = sender.filter(|_| !self.theirs.server.is_cached(&asked)) else { return };
         let (ours, theirs) = (&mut *self.ours, &mut *self.theirs);
         let mut said = tokio::join!(ours.keys(&asked, by), theirs.keys(&asked, by));
         assert_eq!(said.0, said.1, "by {by:?}: {asked:#?}");

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use quorate_service::Options;
 use quorate_service::proto::etcdserverpb::kv_client::KvClient;
 use quorate_service::proto::etcdserverpb::watch_client::WatchClient;
 use quorate_service::proto::etcdserverpb::watch_request::RequestUnion;
@@ -123,6 +124,35 @@ async fn progress_does_not_overtake_events() {
     running.stop().await;
 }
 
+/// The watch from the next revision is told progress twice. By then the one from revision 4 would
+/// have been told too, and the request answered.
+#[tokio::test]
+async fn a_watch_in_the_future_is_told_no_progress() {
+    let options =
+        Options { watch_progress_interval: Duration::from_millis(1), ..Options::default() };
+    let running = Running::start_with(options, Vec::new()).await;
+    let mut client = Client::connect(&running.url).await;
+    let from =
+        |start_revision| WatchCreateRequest { start_revision, progress_notify: true, ..all() };
+    client.watch(from(4)).await;
+    client.ask(RequestUnion::ProgressRequest(WatchProgressRequest {})).await;
+    let present = client.watch(from(2)).await.watch_id;
+    for _ in 0..2 {
+        let progress = client.hear().await;
+        assert_eq!((progress.watch_id, progress.events.len()), (present, 0));
+    }
+    for _ in 0..3 {
+        client.put("a", "1").await;
+    }
+    client.ask(RequestUnion::ProgressRequest(WatchProgressRequest {})).await;
+    let mut answer = client.hear().await;
+    while answer.watch_id != -1 {
+        answer = client.hear().await;
+    }
+    assert_eq!(answer.header.map(|header| header.revision), Some(4));
+    running.stop().await;
+}
+
 /// What cannot be watched is refused by itself; the other watches of the stream go on.
 #[tokio::test]
 async fn what_cannot_be_watched_is_said() {
@@ -142,12 +172,15 @@ async fn what_cannot_be_watched_is_said() {
     assert_eq!(client.told(5, 5).await.len(), 4);
     let compact = CompactionRequest { revision: 4, physical: true };
     client.keys.compact(compact).await.expect("it is compacted");
-    for (start_revision, compact_revision) in [(3, 4), (-1, 4)] {
+    for (start_revision, compact_revision) in [(3, 4), (1, 4)] {
         let late = client.watch(WatchCreateRequest { start_revision, ..one("a") }).await;
         let gone = client.hear().await;
         assert_eq!((gone.watch_id, gone.canceled), (late.watch_id, true));
         assert_eq!((gone.compact_revision, gone.cancel_reason), (compact_revision, "".into()));
     }
+    let negative = client.watch(WatchCreateRequest { start_revision: -1, ..one("a") }).await;
+    assert_eq!((negative.watch_id, negative.canceled), (-1, true));
+    assert_eq!(negative.cancel_reason, "etcdserver: mvcc: required revision has been compacted");
     running.stop().await;
 }
 
