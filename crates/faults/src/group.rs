@@ -133,6 +133,7 @@ impl Group {
                 seats: None,
                 founders: None,
                 listen: None,
+                service: Default::default(),
                 set: snapshot.clone().into_iter().collect(),
                 members: members.clone(),
             };

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::certs::security;
 use crate::gatekeeper::VERSIONS;
+use crate::service::Service;
 use crate::settings::{Failure, Settings};
 
 /// What one process of a group is.
@@ -65,6 +66,9 @@ pub struct Config {
     /// The protocol's own parameters, as `--set` has them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub set: BTreeMap<String, String>,
+    /// How this process serves its clients.
+    #[serde(default, skip_serializing_if = "Service::is_default")]
+    pub service: Service,
     /// TLS for clients; none if they speak without.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<Clients>,
@@ -224,18 +228,22 @@ impl Config {
             pulse,
             security: security(certificates.as_deref(), me, cluster)?,
             client_files: self.clients.as_ref().map(|clients| clients.files(folder)),
+            options: self.service.options()?,
+            listen_metrics: self.service.listen_metrics.clone(),
         })
     }
 }
 
-/// A time as it is written: 100ms, 2s.
-fn time(key: &str, text: &str) -> Result<Duration, Failure> {
+/// A time as it is written: 100ms, 2s, 5m, 1h.
+pub(crate) fn time(key: &str, text: &str) -> Result<Duration, Failure> {
     let end = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
     let number = text[..end].parse::<u32>().ok().filter(|number| *number > 0);
     let time = number.and_then(|number| match &text[end..] {
         "us" => Some(Duration::from_micros(number.into())),
         "ms" => Some(Duration::from_millis(number.into())),
         "s" => Some(Duration::from_secs(number.into())),
+        "m" => Some(Duration::from_secs(60 * u64::from(number))),
+        "h" => Some(Duration::from_secs(3_600 * u64::from(number))),
         _ => None,
     });
     time.ok_or_else(|| {

@@ -14,6 +14,7 @@ mod owner;
 mod peers;
 mod replica;
 mod serve;
+mod service;
 mod settings;
 mod shared;
 
@@ -27,6 +28,7 @@ pub use kv::{Ask, Founders, Kv};
 pub use quorate_wire::certs::clients::{ClientFiles, TrustFiles};
 pub use replica::Handle;
 pub use serve::{Keeper, keep_store, listen, serve_store};
+pub use service::Service;
 pub use settings::{Failure, Settings, member_id};
 pub use shared::leadership::LeadershipCounts;
 pub use shared::{Known, Shared};

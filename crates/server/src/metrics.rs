@@ -1,8 +1,10 @@
 //! What is counted, for Prometheus.
 
-use std::fmt::Write;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+
+use quorate_service::Scrape;
+use quorate_wire::Counters;
 
 use crate::gatekeeper::Gatekeeper;
 use crate::replica::Metrics;
@@ -23,148 +25,104 @@ pub(crate) struct Counted {
 
 impl Metrics for Counted {
     fn text(&self) -> String {
-        let known = self.shared.known();
-        let mut text = String::new();
-        let mut put = |name: &str, kind: &str, help: &str, value: u64| {
-            let _ = write!(text, "# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}\n");
-        };
-        put("quorate_term", "gauge", "The term, or the round of the highest ballot.", known.term);
-        let leads = u64::from(known.leader.is_some());
-        put("quorate_has_leader", "gauge", "Whether a leader is known.", leads);
-        put("quorate_commit_index", "gauge", "The last index committed and applied.", known.commit);
-        put("quorate_last_index", "gauge", "The last index of the log.", known.last);
-        put("quorate_disk_bytes", "gauge", "What the log takes on the disk.", known.disk_bytes);
-        let batches = known.batches;
-        put("quorate_log_batches_total", "counter", "Batches of the log, a sync each.", batches);
-        put("quorate_commands_total", "counter", "Commands applied.", known.commands);
-        put(
-            "quorate_commits_total",
-            "counter",
-            "Times that steps were finished, with a sync or without.",
-            known.commits,
-        );
-        put("quorate_garbled_total", "counter", "Messages refused.", known.garbled);
-        let corrupt = u64::from(known.corrupt);
-        put("quorate_corrupt", "gauge", "Whether no majority has this process's state.", corrupt);
-        let alarmed = known.alarmed.count_ones().into();
-        put("quorate_alarmed", "gauge", "Processes whose states differ.", alarmed);
-        put(
-            "quorate_compared_total",
-            "counter",
-            "Parts of the state that were the same.",
-            known.compared,
-        );
-        let LeadershipCounts { terms, leaders, lost } = known.leadership;
-        put("quorate_terms_total", "counter", "Terms that began, one for each election.", terms);
-        put("quorate_leaders_total", "counter", "Leaders of whom was heard.", leaders);
-        put(
-            "quorate_quorum_lost_total",
-            "counter",
-            "Times that no leader was known any more.",
-            lost,
-        );
-        let keys = self.shared.store().len() as u64;
-        let version = self.shared.store().version().into();
-        put("quorate_version", "gauge", "The version of the group.", version);
-        put("quorate_keys", "gauge", "How many keys there are.", keys);
-        text.push_str(&self.peers());
-        text.push_str(&self.as_etcd());
-        text
+        let mut scrape = Scrape::default();
+        self.own(&mut scrape);
+        self.as_etcd(&mut scrape);
+        self.peers(&mut scrape);
+        self.peers_as_etcd(&mut scrape);
+        scrape.text()
     }
-}
-
-/// The memory that this process has, in bytes; 0 where the system does not say.
-fn resident_bytes() -> u64 {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-    let kilobytes = line.and_then(|line| line.trim().strip_suffix(" kB")?.parse::<u64>().ok());
-    kilobytes.unwrap_or(0) * 1024
 }
 
 impl Counted {
+    fn own(&self, scrape: &mut Scrape) {
+        let known = self.shared.known();
+        let keys = self.shared.store().len() as u64;
+        let version = self.shared.store().version().into();
+        let mut gauge = |name, help, value| scrape.gauge(name, help, &[], value);
+        gauge("quorate_term", "The term, or the round of the highest ballot.", known.term);
+        gauge("quorate_has_leader", "Whether a leader is known.", known.leader.is_some().into());
+        gauge("quorate_commit_index", "The last index committed and applied.", known.commit);
+        gauge("quorate_last_index", "The last index of the log.", known.last);
+        gauge("quorate_disk_bytes", "What the log takes on the disk.", known.disk_bytes);
+        gauge("quorate_corrupt", "Whether no majority has this state.", known.corrupt.into());
+        let alarmed = known.alarmed.count_ones().into();
+        gauge("quorate_alarmed", "Processes whose states differ.", alarmed);
+        gauge("quorate_version", "The version of the group.", version);
+        gauge("quorate_keys", "How many keys there are.", keys);
+        let LeadershipCounts { terms, leaders, lost } = known.leadership;
+        let mut counter = |name, help, value| scrape.counter(name, help, &[], value);
+        counter("quorate_log_batches_total", "Batches of the log, a sync each.", known.batches);
+        counter("quorate_commands_total", "Commands applied.", known.commands);
+        counter("quorate_commits_total", "Steps finished, with a sync or without.", known.commits);
+        counter("quorate_garbled_total", "Messages refused.", known.garbled);
+        counter("quorate_compared_total", "Parts of the state that were equal.", known.compared);
+        counter("quorate_terms_total", "Terms that began, one for each election.", terms);
+        counter("quorate_leaders_total", "Leaders of whom was heard.", leaders);
+        counter("quorate_quorum_lost_total", "Times that no leader was known any more.", lost);
+    }
+
     /// The same by the names that etcd has, for its dashboards and rules: those for which there is
     /// a number here.
-    fn as_etcd(&self) -> String {
+    fn as_etcd(&self, scrape: &mut Scrape) {
         let known = self.shared.known();
-        let leader_changes = known.leadership.leaders.saturating_sub(1);
-        let (bytes, quota) = (known.bytes, self.shared.store().quota().limit());
-        let all: [(&str, &str, u64); 12] = [
-            ("etcd_server_has_leader", "gauge", known.leader.is_some().into()),
-            ("etcd_server_is_leader", "gauge", (known.leader == Some(self.me)).into()),
-            ("etcd_server_leader_changes_seen_total", "counter", leader_changes),
-            ("etcd_server_proposals_committed_total", "gauge", known.commit),
-            ("etcd_server_proposals_applied_total", "gauge", known.commit),
-            ("etcd_server_proposals_pending", "gauge", self.shared.pending.load(Relaxed)),
-            ("etcd_server_proposals_failed_total", "counter", self.shared.failed.load(Relaxed)),
-            ("etcd_server_quota_backend_bytes", "gauge", quota),
-            ("etcd_mvcc_db_total_size_in_bytes", "gauge", bytes),
-            ("etcd_mvcc_db_total_size_in_use_in_bytes", "gauge", bytes),
-            ("etcd_debugging_mvcc_keys_total", "gauge", self.shared.store().len() as u64),
-            ("process_resident_memory_bytes", "gauge", resident_bytes()),
-        ];
-        let line = |(name, kind, value)| format!("# TYPE {name} {kind}\n{name} {value}\n");
-        let mut text = all.map(line).concat();
+        let keys = self.shared.store().len() as u64;
+        let quota = self.shared.store().quota().limit();
+        let (leads, pending) = (known.leader == Some(self.me), self.shared.pending.load(Relaxed));
+        let mut gauge = |name, help, value| scrape.gauge(name, help, &[], value);
+        gauge("etcd_server_has_leader", "Whether it has a leader.", known.leader.is_some().into());
+        gauge("etcd_server_is_leader", "Whether this member leads.", leads.into());
+        gauge("etcd_server_proposals_committed_total", "The last index committed.", known.commit);
+        gauge("etcd_server_proposals_applied_total", "The last index applied.", known.commit);
+        gauge("etcd_server_proposals_pending", "Commands that clients wait for.", pending);
+        gauge("etcd_server_quota_backend_bytes", "The largest size of the store.", quota);
+        gauge("etcd_mvcc_db_total_size_in_bytes", "The size of the store.", known.bytes);
+        gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The size of the store.", known.bytes);
+        gauge("etcd_debugging_mvcc_keys_total", "How many keys there are.", keys);
+        let changes = known.leadership.leaders.saturating_sub(1);
+        let failed = self.shared.failed.load(Relaxed);
+        let mut counter = |name, help, value| scrape.counter(name, help, &[], value);
+        counter("etcd_server_leader_changes_seen_total", "Changes of the leader.", changes);
+        counter("etcd_server_proposals_failed_total", "Commands that were given up.", failed);
         let name = "etcd_disk_wal_fsync_duration_seconds";
-        let _ = writeln!(text, "# TYPE {name} histogram");
-        self.shared.syncs.write(&mut text, name, "");
-        text + &self.peers_as_etcd()
+        scrape.histogram(name, "How long syncs of the log took.", &[], &self.shared.syncs);
     }
 
-    /// The traffic between members; etcd names the other one by its number.
-    fn peers_as_etcd(&self) -> String {
-        type Count = fn(&quorate_wire::Counters) -> u64;
-        let kinds: [(&str, &str, Count); 3] = [
-            ("etcd_network_peer_sent_bytes_total", "To", |one| one.sent_bytes.get()),
-            ("etcd_network_peer_received_bytes_total", "From", |one| one.received_bytes.get()),
-            ("etcd_network_peer_sent_failures_total", "To", |one| one.dropped_messages.get()),
-        ];
-        let mut text = String::new();
-        for (name, label, count) in kinds {
-            let _ = writeln!(text, "# TYPE {name} counter");
-            for (at, counters) in self.met() {
-                let id = self.ids.get(usize::from(at)).copied().unwrap_or_default();
-                let _ = writeln!(text, "{name}{{{label}=\"{id:x}\"}} {}", count(counters));
-            }
-        }
-        let name = "etcd_network_peer_round_trip_time_seconds";
-        let _ = writeln!(text, "# TYPE {name} histogram");
-        for (id, round_trips) in self.ids.iter().zip(&self.gate.round_trips) {
+    /// The traffic with each process to or from which a connection was tried, by etcd's names.
+    fn peers_as_etcd(&self, scrape: &mut Scrape) {
+        for ((at, id), round_trips) in (0..).zip(&self.ids).zip(&self.gate.round_trips) {
+            let id = format!("{id:x}");
             if !round_trips.is_empty() {
-                round_trips.write(&mut text, name, &format!("To=\"{id:x}\""));
+                let name = "etcd_network_peer_round_trip_time_seconds";
+                scrape.histogram(name, "Round trips to a member.", &[("To", &id)], round_trips);
+            }
+            let tried = |one: &Counters| one.dialled.get() + one.failed.get() + one.accepted.get();
+            let Some(link) = self.links.counters(at).filter(|one| tried(one) > 0) else { continue };
+            for (name, help, label, count) in [
+                ("sent_bytes", "Bytes sent.", "To", &link.sent_bytes),
+                ("received_bytes", "Bytes received.", "From", &link.received_bytes),
+                ("sent_failures", "Messages dropped.", "To", &link.dropped_messages),
+            ] {
+                let name = format!("etcd_network_peer_{name}_total");
+                scrape.counter(&name, help, &[(label, &id)], count.get());
             }
         }
-        text
     }
 
-    /// The processes to or from which a connection was tried: others may come later.
-    fn met(&self) -> impl Iterator<Item = (u16, &quorate_wire::Counters)> {
-        let all = (0..self.n).filter_map(|at| Some((at, self.links.counters(at)?)));
-        all.filter(|(_, one)| one.dialled.get() + one.failed.get() + one.accepted.get() > 0)
-    }
-
-    fn peers(&self) -> String {
-        let mut text = String::new();
+    fn peers(&self, scrape: &mut Scrape) {
         let known = self.shared.known();
         let members = known.voters | known.learners;
-        let all = (0..self.n).filter(|at| members >> at & 1 == 1);
-        let all = all.filter_map(|at| Some((at, self.links.counters(at)?)));
-        let all: Vec<_> = all.collect();
-        type Count = fn(&quorate_wire::Counters) -> u64;
-        let kinds: [(&str, &str, Count); 5] = [
-            ("quorate_peer_sent_bytes_total", "Bytes sent.", |one| one.sent_bytes.get()),
-            ("quorate_peer_received_bytes_total", "Bytes received.", |one| {
-                one.received_bytes.get()
-            }),
-            ("quorate_peer_sent_total", "Messages sent.", |one| one.sent_messages.get()),
-            ("quorate_peer_dropped_total", "Messages dropped.", |one| one.dropped_messages.get()),
-            ("quorate_peer_dialled_total", "Connections made.", |one| one.dialled.get()),
-        ];
-        for (name, help, count) in kinds {
-            let _ = write!(text, "# HELP {name} {help}\n# TYPE {name} counter\n");
-            for (at, counters) in &all {
-                let _ = writeln!(text, "{name}{{peer=\"p{at}\"}} {}", count(counters));
+        for at in (0..self.n).filter(|at| members >> at & 1 == 1) {
+            let Some(link) = self.links.counters(at) else { continue };
+            for (name, help, count) in [
+                ("quorate_peer_sent_bytes_total", "Bytes sent.", &link.sent_bytes),
+                ("quorate_peer_received_bytes_total", "Bytes received.", &link.received_bytes),
+                ("quorate_peer_sent_total", "Messages sent.", &link.sent_messages),
+                ("quorate_peer_dropped_total", "Messages dropped.", &link.dropped_messages),
+                ("quorate_peer_dialled_total", "Connections made.", &link.dialled),
+            ] {
+                scrape.counter(name, help, &[("peer", &format!("p{at}"))], count.get());
             }
         }
-        text
     }
 }

@@ -10,8 +10,8 @@ use std::time::Duration;
 use quorate_kernel::Process;
 use quorate_runtime::{Event, Note};
 use quorate_service::{
-    ChangeRefused, ClusterChange, LeaseTime, Member, Outcome, Read, Replica, Status, Unavailable,
-    VERSION,
+    ChangeRefused, ClusterChange, LeaseTime, Member, Options, Outcome, Read, Replica, Status,
+    Unavailable, VERSION,
 };
 use quorate_store::{Command, Operation, Store, Txn};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -41,6 +41,7 @@ pub struct Handle {
     /// True if members may come and go.
     pub(crate) can_change: bool,
     pub(crate) lease_seconds_min: i64,
+    pub(crate) options: Options,
     pub(crate) metrics: Arc<dyn Metrics>,
     /// The folder of the process, for files that are there for a moment.
     pub(crate) folder: PathBuf,
@@ -233,6 +234,10 @@ impl Replica for Handle {
 
     fn folder(&self) -> PathBuf {
         self.folder.clone()
+    }
+
+    fn options(&self) -> Options {
+        self.options
     }
 
     fn metrics(&self) -> String {

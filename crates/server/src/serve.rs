@@ -26,6 +26,7 @@ use crate::metrics::Counted;
 use crate::owner::{Go, own};
 use crate::peers;
 use crate::replica::Handle;
+use crate::service::{monitoring, within_file_limit};
 use crate::settings::{Failure, Settings, member_id};
 use crate::shared::Shared;
 
@@ -163,6 +164,9 @@ pub fn serve_store<L: Log>(
     clients: TcpListener,
 ) -> Result<Keeper, Failure> {
     let config = data::config::<L>(settings)?;
+    let options = within_file_limit(settings.options, settings.group.n)?;
+    let probes =
+        settings.listen_metrics.as_deref().map(|at| monitoring(listen(at)?.0)).transpose()?;
     if !data::has_log(settings) {
         return Err(Failure::NoLog(settings.data.clone(), settings.me));
     }
@@ -199,9 +203,10 @@ pub fn serve_store<L: Log>(
         None => Listener::plain(listener),
         Some(files) => Listener::tls(listener, certificates(files)?),
     };
-    let replica = Arc::new(handle.clone());
+    let replica = Arc::new(Handle { options, ..handle.clone() });
+    let listeners = probes.into_iter().chain([listener]).collect();
     let shutdown = async { drop(stops.await) };
-    let clients = tokio::spawn(quorate_service::serve(replica, vec![listener], shutdown));
+    let clients = tokio::spawn(quorate_service::serve(replica, listeners, shutdown));
     let (owner, data) = (owner.thread, settings.data.clone());
     Ok(Keeper { handle, owner, stopped, clients, stop_clients, links, admission, forgot, data })
 }
@@ -359,6 +364,7 @@ fn handle(
         patience: ANSWER + 2 * settings.pulse.election,
         can_change: settings.founders.is_some(),
         lease_seconds_min: lease_seconds_min(settings.pulse.election),
+        options: settings.options,
         metrics: Arc::new(Counted {
             shared: shared.clone(),
             links: links.clone(),

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use quorate_kernel::Group;
 use quorate_log::Pulse;
 use quorate_runtime::Damage;
+use quorate_service::Options;
 use quorate_wire::Security;
 use quorate_wire::certs::clients::ClientFiles;
 use quorate_wire::protocol::hello::Refusal;
@@ -52,6 +53,10 @@ pub struct Settings {
     pub security: Security,
     /// The files by which clients know the process, and it them; `None` without TLS.
     pub client_files: Option<ClientFiles>,
+    /// The limits and intervals with which it serves clients.
+    pub options: Options,
+    /// The address of its port for probes and metrics, if it has one.
+    pub listen_metrics: Option<String>,
 }
 
 /// The reason for which a process does not start, or has ended.
