@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use bytesize::ByteSize;
 use clap::Args;
-use quorate_server::Clients;
+use quorate_server::{Clients, Service};
 
 use super::running::system;
 use crate::failure::Failure;
@@ -32,6 +32,15 @@ pub(crate) struct UpArgs {
     /// Largest size of the store, as in 500MiB; at most 2GiB [default: 2GiB]
     #[arg(long, value_name = "SIZE")]
     pub(super) quota: Option<ByteSize>,
+    /// Port at which p0 serves only probes and metrics; p1 is ten higher, and so on
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..64_900))]
+    metrics_port: Option<u16>,
+    /// Time after which an idle watch is told the revision, if it asks for that [default: 10m]
+    #[arg(long, value_name = "TIME")]
+    watch_progress_interval: Option<String>,
+    /// Compact automatically, and keep the history of this time, as in 1h
+    #[arg(long, value_name = "TIME")]
+    compaction_retention: Option<String>,
     /// Certificate that clients are shown, in PEM: they speak TLS then
     #[arg(long, value_name = "FILE", requires = "key_file")]
     pub(super) cert_file: Option<PathBuf>,
@@ -64,6 +73,19 @@ pub(crate) struct UpArgs {
 }
 
 impl UpArgs {
+    /// The table `[service]` of the process with this number: `old`, with the options that are set.
+    pub(super) fn service(&self, number: u16, old: Service) -> Service {
+        let port = self.metrics_port.map(|port| u32::from(port) + 10 * u32::from(number));
+        let (progress, retention) = (&self.watch_progress_interval, &self.compaction_retention);
+        Service {
+            listen_metrics: port.map(|port| format!("127.0.0.1:{port}")).or(old.listen_metrics),
+            watch_progress_interval: progress.clone().or(old.watch_progress_interval),
+            compaction_retention: retention.clone().or(old.compaction_retention),
+            compaction_revisions: old.compaction_revisions.filter(|_| retention.is_none()),
+            ..old
+        }
+    }
+
     /// The files for TLS with clients, wherever the group's own are.
     pub(super) fn clients(&self) -> Result<Option<Clients>, Failure> {
         let (Some(certificate), Some(key)) = (&self.cert_file, &self.key_file) else {

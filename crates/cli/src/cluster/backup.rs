@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use bytesize::ByteSize;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use quorate_backup::load;
+use quorate_backup::{Checksum, load, load_from};
 use quorate_log::STORES;
 use quorate_service::proto::etcdserverpb::SnapshotRequest;
 use quorate_service::proto::etcdserverpb::maintenance_client::MaintenanceClient;
@@ -39,7 +39,10 @@ pub(crate) struct BackupArgs {
 /// The options of `restore`.
 #[derive(Args, Debug)]
 pub(crate) struct RestoreArgs {
-    /// A file that `quorate backup` or `etcdctl snapshot save` has written
+    /// A backup, or the data folder of an etcd that has ended
+    ///
+    /// A backup is a file that `quorate backup` or `etcdctl snapshot save` has written. In the
+    /// place of etcd's folder, its file member/snap/db can be named.
     file: PathBuf,
     /// The folder for the new group; it must not exist, or be empty
     #[arg(long, value_name = "DIR")]
@@ -64,6 +67,9 @@ pub(crate) struct RestoreArgs {
     /// would wait for revisions that come a second time.
     #[arg(long, value_name = "N", default_value_t = 1_000_000_000)]
     raise: u32,
+    /// Read the file even if the SHA-256 at its end is wrong
+    #[arg(long)]
+    skip_hash_check: bool,
 }
 
 /// The content of a store, in a few words.
@@ -124,9 +130,21 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, Failure> {
     if !is_free {
         return Err(Failure::usage(format!("{folder} is not empty: name another folder")));
     }
-    let file = File::open(&args.file)
-        .map_err(|error| Failure::file(format!("{shown} cannot be read: {error}")))?;
-    let mut store = read(&args.file, file)?;
+    let (mut store, checksum) = load_from(&args.file, args.skip_hash_check).map_err(|error| {
+        Failure::file(match error {
+            quorate_backup::Error::System(_) => format!("{shown} cannot be read: {error}"),
+            quorate_backup::Error::Hash => format!("{shown}: {error}, or --skip-hash-check"),
+            _ => format!("{shown}: {error}"),
+        })
+    })?;
+    let caveat = match checksum {
+        Checksum::Right => String::new(),
+        Checksum::Missing => format!(
+            "{shown} has no hash, so damage may go unnoticed.\nIt may lack etcd's last writes: \
+             those are only in etcd's log, which is not read.\n\n"
+        ),
+        Checksum::Wrong => format!("The hash of {shown} is wrong: keys may be damaged.\n\n"),
+    };
     let saved = content(&store);
     store.raise(args.raise);
     let group = Group {
@@ -150,7 +168,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, Failure> {
     let revision = store.revision();
     let start = format!("quorate up {} --nodes {} --keep {folder}", args.protocol, args.nodes);
     print(&format!(
-        "A new group is in {folder}, with {saved}. It goes on from revision {revision}.\n\n\
+        "{caveat}A new group is in {folder}, with {saved}. It goes on from revision {revision}.\n\n\
          To start it:\n\n  {start}\n"
     ))?;
     Ok(exit::AS_EXPECTED)

@@ -87,6 +87,7 @@ impl Group<'_> {
                 seats: can_change.then_some(SEATS),
                 founders: None,
                 listen: None,
+                service: Default::default(),
                 members: members.clone(),
             };
             Ok((config, file(folder, number)))

@@ -138,6 +138,7 @@ fn settings(
         spoil: None,
         cut: Some(format!("p{own}.cut").into()),
         listen: None,
+        service: quorate_server::Service { listen_metrics: None, ..group.service },
         members: all,
         ..group
     };

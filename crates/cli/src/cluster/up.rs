@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use quorate_edge::Catalogue;
 use quorate_log::STORES;
-use quorate_server::{Config, SEATS_MAX, runs_as};
+use quorate_server::{Config, SEATS_MAX, Service, runs_as};
 use quorate_wal::durable::make_folder;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
@@ -56,8 +56,17 @@ pub(crate) fn up(catalogue: &Catalogue, args: &UpArgs) -> Result<u8, Failure> {
         }
         return Ok(code);
     }
-    let configs = configs(args, &folder)?;
+    args.service(0, Service::default()).options().map_err(|broken| failed(&broken))?;
+    let mut configs = configs(args, &folder)?;
     refuse_running(&configs, &folder)?;
+    for (config, at) in &mut configs {
+        let number = config.process.trim_start_matches('p').parse().unwrap_or_default();
+        let service = args.service(number, config.service.clone());
+        if service != config.service {
+            config.service = service;
+            config.write(at).map_err(|broken| failed(&broken))?;
+        }
+    }
     let mut group = Group { processes: Vec::new() };
     for (config, at) in &configs {
         let mut running = Running::new(config.process.clone(), at.clone());

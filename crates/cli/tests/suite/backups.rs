@@ -40,6 +40,18 @@ fn a_new_group_goes_on_from_a_backup() {
     let told = String::from_utf8_lossy(&watch.stderr).into_owned();
     assert!(told.contains("required revision has been compacted"), "{told}");
     assert_eq!(run(&["restore", &file, "--data", &new]).code, 2, "the folder is taken");
+    // Without its hash it is like the database of a dead etcd.
+    let (bytes, snap) =
+        (fs::read(&file).expect("it is there"), folder.path().join("etcd/member/snap"));
+    let bare = &bytes[..bytes.len() - 32];
+    fs::create_dir_all(&snap)
+        .and_then(|()| fs::write(snap.join("db"), bare))
+        .expect("there is room");
+    let restored = run(&["restore", &at("etcd"), "--data", &at("second")]);
+    assert!(restored.code == 0 && restored.out.contains("has no hash"), "{}", restored.err);
+    fs::write(&file, [bare, &[0; 32]].concat()).expect("there is room");
+    assert!(run(&["restore", &file, "--data", &at("third")]).err.contains("--skip-hash-check"));
+    assert_eq!(run(&["restore", &file, "--data", &at("third"), "--skip-hash-check"]).code, 0);
 }
 
 #[test]

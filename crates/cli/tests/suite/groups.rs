@@ -420,7 +420,7 @@ fn states_that_differ_are_an_alarm() {
     let heard = Instant::now() + PATIENCE;
     loop {
         let health = http(&group.processes[2].2, "/health");
-        if health.contains("503") && health.contains(r#"{"health":"false"}"#) {
+        if health.contains("503") && health.contains(r#"{"health":"false","reason":"ALARM CORRUPT"}"#) {
             break;
         }
         assert!(Instant::now() < heard, "{health}");
@@ -443,7 +443,7 @@ fn states_that_differ_are_an_alarm() {
 }
 
 /// The answer of a process over plain HTTP.
-fn http(address: &str, path: &str) -> String {
+pub(crate) fn http(address: &str, path: &str) -> String {
     let mut stream = TcpStream::connect(address).expect("somebody listens");
     let asked = format!("GET {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n");
     stream.write_all(asked.as_bytes()).expect("it takes requests");

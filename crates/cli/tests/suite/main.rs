@@ -19,6 +19,8 @@ mod hosts;
 mod json;
 mod judges;
 mod kept;
+#[cfg(target_os = "linux")]
+mod limits;
 mod members;
 mod museum;
 mod network_checks;
