@@ -8,8 +8,10 @@ ports of this machine and in a folder of its own, which it ends and removes. A l
 request with its answer, with keys and values as text.
 """
 
+import atexit
 import base64
 import json
+import os
 import random
 import socket
 import subprocess
@@ -74,6 +76,7 @@ class Etcd:
         words += ["--initial-cluster", f"default=http://{peer}"]
         quiet = subprocess.DEVNULL
         self.process = subprocess.Popen(words, stdout=quiet, stderr=quiet)
+        atexit.register(self.process.kill)
         for _ in range(100):
             try:
                 self.ask("range", {"key": "x"})
@@ -88,11 +91,12 @@ class Etcd:
             with urllib.request.urlopen(f"http://{self.at}{PATHS[kind]}", body, 5) as answer:
                 return {"answer": decoded(json.loads(answer.read()))}
         except urllib.error.HTTPError as error:
-            return {"error": json.loads(error.read())["error"]}
+            return {"error": json.loads(error.read())["message"]}
 
     def hash(self):
         words = ["etcdctl", f"--endpoints={self.at}", "endpoint", "hashkv", "-w", "json"]
-        said = subprocess.run(words, capture_output=True, check=True, env={"ETCDCTL_API": "3"})
+        env = {"ETCDCTL_API": "3", "PATH": os.environ["PATH"]}
+        said = subprocess.run(words, capture_output=True, check=True, env=env)
         found = json.loads(said.stdout)[0]["HashKV"]
         compacted = found.get("compact_revision", 0)
         revision = found["header"]["revision"]
