@@ -253,8 +253,9 @@ async fn etcdctl_sees_the_members_and_that_they_are_well() {
     let hash = json!({ "header": header, "hash": 1_084_519_789, "compact_revision": -1 });
     let said = json_of(&ask("endpoint hashkv -w json"));
     assert_eq!(said, json!([{ "Endpoint": url, "HashKV": hash }]));
-    // It complains of what is well: the sentence goes there.
-    let health = ask("endpoint health --cluster").complaint;
+    // etcdctl 3.4 writes the sentence to standard error.
+    let health = ask("endpoint health --cluster");
+    let health = health.out + &health.complaint;
     assert!(health.contains("is healthy: successfully committed proposal"), "{health}");
     let members = ask("member list").out;
     assert_eq!(
