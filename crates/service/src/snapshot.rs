@@ -48,7 +48,8 @@ impl<R: Replica> Gate<R> {
     /// first, so that neither memory nor other requests wait for whoever reads slowly.
     ///
     /// # Errors
-    /// If this member has other keys than the rest, does not know yet what it has, or sends too many.
+    /// If this member has other keys than the rest, does not know yet what it has, or already sends
+    /// too many snapshots.
     pub(crate) fn snapshot(self) -> Result<BoxStream<SnapshotResponse>, Status> {
         let status = self.replica.status();
         if status.corrupt || status.waits {

@@ -420,7 +420,9 @@ fn states_that_differ_are_an_alarm() {
     let heard = Instant::now() + PATIENCE;
     loop {
         let health = http(&group.processes[2].2, "/health");
-        if health.contains("503") && health.contains(r#"{"health":"false","reason":"ALARM CORRUPT"}"#) {
+        if health.contains("503")
+            && health.contains(r#"{"health":"false","reason":"ALARM CORRUPT"}"#)
+        {
             break;
         }
         assert!(Instant::now() < heard, "{health}");
