@@ -26,119 +26,37 @@ puts of 64 clients, the same for all systems, whose pasts are kept by all.
 """
 
 import argparse
-import contextlib
 import json
 import os
 import platform
 import re
 import resource
 import shutil
-import socket
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
-import urllib.request
 from pathlib import Path
 
+import groups
+from groups import READY_SECONDS, Group
+
 ROOT = Path(__file__).resolve().parents[2]
-TICKS = os.sysconf("SC_CLK_TCK")
-READY_SECONDS = 60
 
 
-def ports(many):
-    """Free ports: they are held until all are found, so that no two are the same."""
-    held = [socket.create_server(("127.0.0.1", 0)) for _ in range(many)]
-    found = [one.getsockname()[1] for one in held]
-    for one in held:
-        one.close()
-    return found
-
-
-class Group:
-    """Servers of one system: where they answer, and which processes they are."""
-
-    def __init__(self, pids, endpoints):
-        self.pids, self.endpoints = pids, endpoints
-
-    def cpu_seconds(self):
-        total = 0
-        for pid in self.pids:
-            # The name, in brackets, may have blanks in it.
-            fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-            total += int(fields[11]) + int(fields[12])
-        return total / TICKS
-
-    def held_mib(self):
-        held = []
-        for pid in self.pids:
-            text = Path(f"/proc/{pid}/status").read_text()
-            held.append(int(re.search(r"VmHWM:\s+(\d+) kB", text).group(1)) / 1024)
-        return held
-
-
-def ended(process):
-    process.terminate()
-    try:
-        process.wait(20)
-    except subprocess.TimeoutExpired:
-        process.kill()
-        process.wait()
-
-
-@contextlib.contextmanager
 def etcd(folder, args):
-    free = ports(6)
-    peers = [f"http://127.0.0.1:{port}" for port in free[:3]]
-    clients = [f"http://127.0.0.1:{port}" for port in free[3:]]
-    members = ",".join(f"p{at}={peers[at]}" for at in range(3))
-    with contextlib.ExitStack() as stack:
-        pids = []
-        for at in range(3):
-            command = [
-                *("etcd", "--name", f"p{at}", "--data-dir", str(folder / f"p{at}")),
-                *("--listen-client-urls", clients[at], "--advertise-client-urls", clients[at]),
-                *("--listen-peer-urls", peers[at], "--initial-advertise-peer-urls", peers[at]),
-                *("--initial-cluster", members, "--initial-cluster-state", "new"),
-                *("--logger", "zap", "--log-level", "error"),
-            ]
-            log = stack.enter_context(open(folder / f"p{at}.log", "wb"))
-            process = subprocess.Popen(command, stdout=log, stderr=log)
-            stack.callback(ended, process)
-            pids.append(process.pid)
-        yield Group(pids, clients)
+    return groups.etcd(folder)
 
 
-@contextlib.contextmanager
 def quorate(folder, args):
-    out = folder / "up.out"
-    command = [args.target / "quorate", "up", "raft", "--nodes", "3", "--keep", folder / "group"]
-    command += [word for one in args.set for word in ("--set", one)]
-    with open(out, "wb") as log:
-        process = subprocess.Popen(command, stdout=log, stderr=log)
-    try:
-        line = re.compile(r"p\d+ +process (\d+) .* clients at (\S+)")
-        until = time.monotonic() + READY_SECONDS
-        while len(found := line.findall(out.read_text())) < 3:
-            if process.poll() is not None or time.monotonic() > until:
-                sys.exit(f"quorate up does not start: {out.read_text()}")
-            time.sleep(0.05)
-        yield Group([pid for pid, _ in found], [f"http://{place}" for _, place in found])
-    finally:
-        ended(process)
+    options = [word for one in args.set for word in ("--set", one)]
+    return groups.quorate(folder / "group", args.target / "quorate", options=options)
 
 
-@contextlib.contextmanager
 def alone(folder, args):
-    (port,) = ports(1)
-    with open(folder / "alone.out", "wb") as log:
-        command = [args.target / "examples" / "alone", f"127.0.0.1:{port}"]
-        process = subprocess.Popen(command, stdout=log, stderr=log)
-    try:
-        yield Group([process.pid], [f"http://127.0.0.1:{port}"])
-    finally:
-        ended(process)
+    address = f"127.0.0.1:{groups.ports(1)[0]}"
+    return Group(folder, [[args.target / "examples" / "alone", address]], [f"http://{address}"])
 
 
 SYSTEMS = {"etcd": etcd, "quorate": quorate, "alone": alone}
@@ -178,15 +96,9 @@ def field(number, data):
     return bytes([number << 3 | 2]) + length + bytes([left]) + data
 
 
-def revision(group):
-    request = urllib.request.Request(f"{group.endpoints[0]}/v3/kv/range", b'{"key": "AA=="}')
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as answer:
-        return int(json.load(answer)["header"]["revision"])
-
-
 def h2load(args, group, op, clients):
     """The figures of a row with one h2load for each server, and a connection for each client."""
-    before, servers = revision(group), len(group.endpoints)
+    before, servers = group.revision(), len(group.endpoints)
     with tempfile.TemporaryDirectory() as folder:
         running = []
         for at, endpoint in enumerate(group.endpoints):
@@ -207,7 +119,7 @@ def h2load(args, group, op, clients):
             took += [int(line.split()[2]) / 1e3 for line in log.read_text().splitlines()]
     took.sort()
     # h2load counts an error of gRPC as a success. An error changes nothing, and has no value.
-    well = revision(group) - before if op == "put" else data // args.value_bytes
+    well = group.revision() - before if op == "put" else data // args.value_bytes
     return {
         "op": op, "clients": clients, "operations": len(took),
         "operations_per_second": len(took) / args.seconds, "p50_ms": took[len(took) // 2],

@@ -4,7 +4,7 @@
 //! ```text
 //! load [--endpoints URL,URL,...] [--clients N] [--connections-per-node K|own]
 //!      [--seconds S | --operations N] [--value-bytes B] [--keys N]
-//!      [--op put|get|get-serializable|watch|watch-stream|put-watched|keep-alive]
+//!      [--op put|get|get-serializable|watch|watch-stream|put-watched|keep-alive|fill|page]
 //!      [--filled] [--json]
 //! ```
 //!
@@ -18,6 +18,8 @@
 //! `watch-stream` it is put again as soon as the put is answered, as in etcd's own benchmark. With
 //! `keep-alive`, there are as many leases as keys, and an operation is the renewal of one.
 //! `put-watched` is `put` while 1,000 streams watch other keys, half of them a prefix.
+//! `fill` writes each key once, up to 128 in a transaction, until the time or the quota ends.
+//! `page` reads 500 keys from a drawn one on, as a page of a list of all.
 #![allow(clippy::print_stderr, clippy::print_stdout)]
 
 use std::cell::{Cell, RefCell};
@@ -32,8 +34,8 @@ use quorate_service::proto::etcdserverpb::lease_client::LeaseClient;
 use quorate_service::proto::etcdserverpb::watch_client::WatchClient;
 use quorate_service::proto::etcdserverpb::watch_request::RequestUnion;
 use quorate_service::proto::etcdserverpb::{
-    LeaseGrantRequest, LeaseKeepAliveRequest, PutRequest, RangeRequest, WatchCreateRequest,
-    WatchRequest, WatchResponse,
+    LeaseGrantRequest, LeaseKeepAliveRequest, PutRequest, RangeRequest, RequestOp, TxnRequest,
+    WatchCreateRequest, WatchRequest, WatchResponse, request_op,
 };
 use serde_json::json;
 use tokio::sync::{Notify, mpsc};
@@ -61,31 +63,21 @@ enum Op {
     WatchStream,
     PutWatched,
     KeepAlive,
+    Fill,
+    Page,
 }
 
-impl Op {
-    const ALL: [Self; 7] = [
-        Self::Put,
-        Self::Get,
-        Self::GetSerializable,
-        Self::Watch,
-        Self::WatchStream,
-        Self::PutWatched,
-        Self::KeepAlive,
-    ];
-
-    fn word(self) -> &'static str {
-        match self {
-            Self::Put => "put",
-            Self::Get => "get",
-            Self::GetSerializable => "get-serializable",
-            Self::Watch => "watch",
-            Self::WatchStream => "watch-stream",
-            Self::PutWatched => "put-watched",
-            Self::KeepAlive => "keep-alive",
-        }
-    }
-}
+const OPS: [(&str, Op); 9] = [
+    ("put", Op::Put),
+    ("get", Op::Get),
+    ("get-serializable", Op::GetSerializable),
+    ("watch", Op::Watch),
+    ("watch-stream", Op::WatchStream),
+    ("put-watched", Op::PutWatched),
+    ("keep-alive", Op::KeepAlive),
+    ("fill", Op::Fill),
+    ("page", Op::Page),
+];
 
 #[derive(Clone, Debug)]
 struct Plan {
@@ -99,6 +91,7 @@ struct Plan {
     value: Vec<u8>,
     keys: u64,
     op: Op,
+    name: &'static str,
     /// True if what is read is there already.
     filled: bool,
     json: bool,
@@ -138,13 +131,13 @@ fn plan() -> Result<Plan, String> {
         return Err("of clients, keys and connections there has to be one at least".into());
     }
     let seconds: f64 = after(&words, "--seconds", 10.0)?;
-    let operations = match after(&words, "--operations", 0)? {
-        0 => None,
-        many => Some(many),
-    };
+    let operations = Some(after(&words, "--operations", 0)?).filter(|many| *many > 0);
     if !(0.0..1e6).contains(&seconds) {
         return Err("--seconds needs a number from 0 on, below a million".into());
     }
+    let (name, op) = OPS.into_iter().find(|(name, _)| *name == op).ok_or_else(|| {
+        format!("{op} is no operation: there are {}", OPS.map(|(name, _)| name).join(", "))
+    })?;
     Ok(Plan {
         endpoints: endpoints.split(',').map(url).collect(),
         clients,
@@ -153,9 +146,8 @@ fn plan() -> Result<Plan, String> {
         operations,
         value: vec![b'x'; after(&words, "--value-bytes", 256)?],
         keys,
-        op: Op::ALL.into_iter().find(|one| one.word() == op).ok_or_else(|| {
-            format!("{op} is no operation: there are {}", Op::ALL.map(Op::word).join(", "))
-        })?,
+        op,
+        name,
         filled: words.iter().any(|word| word == "--filled"),
         json: words.iter().any(|word| word == "--json"),
     })
@@ -200,20 +192,41 @@ fn draw(state: &mut u64) -> u64 {
     mixed ^ (mixed >> 31)
 }
 
+impl Plan {
+    fn put(&self, number: u64) -> PutRequest {
+        PutRequest { key: key(number), value: self.value.clone(), ..PutRequest::default() }
+    }
+
+    /// The number of puts in a transaction of `fill`.
+    fn batch(&self) -> u64 {
+        (1_000_000 / (self.value.len() as u64 + 1)).clamp(1, 128)
+    }
+}
+
 async fn put(client: &mut KvClient<Channel>, plan: &Plan, number: u64) -> Result<(), Status> {
-    let value = plan.value.clone();
-    let put = PutRequest { key: key(number), value, ..PutRequest::default() };
-    client.put(put).await.map(drop)
+    client.put(plan.put(number)).await.map(drop)
 }
 
 async fn operate(client: &mut KvClient<Channel>, plan: &Plan, number: u64) -> Result<(), Status> {
-    if matches!(plan.op, Op::Put | Op::PutWatched) {
-        return put(client, plan, number).await;
+    let mut range = RangeRequest { key: key(number), ..RangeRequest::default() };
+    let mut count = 1;
+    match plan.op {
+        Op::Put | Op::PutWatched => return put(client, plan, number).await,
+        Op::Fill => {
+            let puts = (number..plan.keys.min(number + plan.batch())).map(|number| RequestOp {
+                request: Some(request_op::Request::RequestPut(plan.put(number))),
+            });
+            let txn = TxnRequest { success: puts.collect(), ..TxnRequest::default() };
+            return client.txn(txn).await.map(drop);
+        }
+        Op::Page => {
+            (range.range_end, range.limit, count) = (key(plan.keys), 500, plan.keys - number)
+        }
+        _ => range.serializable = plan.op == Op::GetSerializable,
     }
-    let serializable = plan.op == Op::GetSerializable;
-    let range = RangeRequest { key: key(number), serializable, ..RangeRequest::default() };
     let read = client.range(range).await?.into_inner();
-    if read.count == 1 { Ok(()) } else { Err(Status::not_found("a key that was put is not there")) }
+    let is_right = read.count as u64 == count && read.kvs.len() as u64 == count.min(500);
+    if is_right { Ok(()) } else { Err(Status::not_found("a key that was put is not there")) }
 }
 
 /// Opens a stream with one watch.
@@ -347,6 +360,10 @@ async fn keep_alive(channel: Channel, plan: Plan, client: u64) -> Result<Seen, S
     Ok(seen)
 }
 
+fn text(status: &Status) -> String {
+    format!("{:?}: {}", status.code(), status.message())
+}
+
 async fn work(
     mut client: KvClient<Channel>,
     plan: Plan,
@@ -355,14 +372,11 @@ async fn work(
     begun: Rc<Cell<u64>>,
 ) -> Seen {
     let (mut seen, mut state) = (Seen::default(), seed);
-    loop {
-        if plan.operations.is_some_and(|most| begun.get() >= most) {
-            return seen;
-        }
-        begun.set(begun.get() + 1);
-        let number = draw(&mut state) % plan.keys;
+    while plan.operations.is_none_or(|most| begun.get() < most) {
+        let next = begun.replace(begun.get() + 1) * plan.batch();
+        let number = if plan.op == Op::Fill { next } else { draw(&mut state) % plan.keys };
         let begun = Instant::now();
-        if begun >= end {
+        if begun >= end || number >= plan.keys {
             return seen;
         }
         match operate(&mut client, &plan, number).await {
@@ -372,20 +386,22 @@ async fn work(
                 seen.in_time += usize::from(now <= end);
             }
             Err(status) => {
-                let text = format!("{:?}: {}", status.code(), status.message());
-                *seen.errors.entry(text).or_default() += 1;
+                *seen.errors.entry(text(&status)).or_default() += 1;
+                if status.message().ends_with("database space exceeded") {
+                    return seen;
+                }
                 tokio::time::sleep(PAUSE).await;
             }
         }
     }
+    seen
 }
 
 /// Writes what will be read.
 async fn fill(all: &[Channel], plan: &Plan) -> Result<(), String> {
     let mut fillers = JoinSet::new();
     for filler in 0..FILLERS {
-        let (client, plan) = (all[filler % all.len()].clone(), plan.clone());
-        let mut client = KvClient::new(client);
+        let (mut client, plan) = (KvClient::new(all[filler % all.len()].clone()), plan.clone());
         fillers.spawn(async move {
             for number in (filler as u64..plan.keys).step_by(FILLERS) {
                 put(&mut client, &plan, number).await?;
@@ -409,7 +425,7 @@ fn print(plan: &Plan, mut seen: Seen) {
     let errors: u64 = seen.errors.values().sum();
     if plan.json {
         let report = json!({
-            "op": plan.op.word(), "nodes": plan.endpoints.len(),
+            "op": plan.name, "nodes": plan.endpoints.len(),
             "clients": plan.clients, "connections_per_node": plan.connections,
             "seconds": plan.seconds, "value_bytes": plan.value.len(), "keys": plan.keys,
             "operations": seen.took.len(), "operations_per_second": rate,
@@ -450,10 +466,7 @@ async fn run() -> Result<(), String> {
                 return work(KvClient::new(client), plan, number, end, begun).await;
             }
             let done = keep_alive(client, plan, number).await;
-            done.unwrap_or_else(|status| {
-                let text = format!("{:?}: {}", status.code(), status.message());
-                Seen { errors: BTreeMap::from([(text, 1)]), ..Seen::default() }
-            })
+            done.unwrap_or_else(|why| Seen { errors: [(text(&why), 1)].into(), ..Seen::default() })
         })
     });
     let workers: Vec<_> = workers.collect();
@@ -466,7 +479,7 @@ async fn run() -> Result<(), String> {
             *sum.errors.entry(text).or_default() += many;
         }
     }
-    if plan.operations.is_some() {
+    if plan.operations.is_some() || plan.op == Op::Fill {
         plan.seconds = started.elapsed().as_secs_f64();
     }
     print(&plan, sum);
