@@ -41,6 +41,8 @@ pub(crate) struct Made {
     /// After how many entries the state takes the place of the log.
     pub(crate) snapshot: Option<u32>,
     pub(crate) disks: Disks,
+    /// True if the nodes are on loopback. Then neither links nor syncs can be made to fail.
+    pub(crate) loopback: bool,
 }
 
 /// The disks under the logs of the nodes.
@@ -77,7 +79,7 @@ fn system(error: std::io::Error) -> String {
 impl Group {
     /// Makes namespaces and folders; no process is started.
     pub(crate) fn make(made: Made, number: u32) -> Result<Self, String> {
-        let net = Net::make(made.n, number)?;
+        let net = if made.loopback { Net::loopback(made.n) } else { Net::make(made.n, number)? };
         let folder = tempfile::Builder::new().prefix("quorate-faults-").tempdir();
         let node = || Node { child: None, mounted: false, image: None, begun: false };
         let nodes = (0..made.n).map(|_| node()).collect();
@@ -126,7 +128,7 @@ impl Group {
                 // A state takes the place of the log at once then, so that a disk that is full is
                 // noticed soon.
                 version: (self.made.disks == Disks::Small).then_some(1),
-                fail_sync: Some(self.sync_fails(node)),
+                fail_sync: (!self.made.loopback).then(|| self.sync_fails(node)),
                 spoil: None,
                 clients: None,
                 cut: None,

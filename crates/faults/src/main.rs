@@ -4,9 +4,11 @@
 //! ```text
 //! cargo run -p quorate-faults -- --quick
 //! cargo run -p quorate-faults -- --seconds 120 kill-leader partition-s3
+//! cargo run -p quorate-faults -- --shapes --seconds 3600
 //! ```
 //!
 //! It needs Linux, root, and the programs `ip` and `nft`; and Quorate's program, built before.
+//! With `--shapes` the nodes are on loopback, which needs neither root nor those two programs.
 #![allow(clippy::print_stderr, clippy::print_stdout)]
 
 mod ask;
@@ -23,12 +25,14 @@ mod power;
 mod record;
 mod report;
 mod scenarios;
+mod shapes;
 mod stage;
 mod verdict;
 mod watching;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
 use serde_json::json;
@@ -38,6 +42,7 @@ use group::{Disks, Made, Peer};
 use play::{Play, play};
 use report::Report;
 use scenarios::{ALL, Scenario};
+use shapes::Shapes;
 
 /// Does things to groups of real processes under load, and judges what clients saw
 #[derive(Parser, Debug)]
@@ -51,6 +56,10 @@ struct Words {
     /// How long each goes on with faults
     #[arg(long, value_name = "S", default_value_t = 60)]
     seconds: u64,
+    /// Run rounds whose load is drawn, in place of the scenarios: for --seconds in all, and at
+    /// least one. The first has the seed --seed, and each further one the next
+    #[arg(long, conflicts_with_all = ["scenarios", "durability", "format"])]
+    shapes: bool,
     /// Say what there is
     #[arg(long)]
     list: bool,
@@ -157,6 +166,7 @@ async fn run(words: &Words, scenarios: &[Scenario], program: PathBuf) -> bool {
             protocol: words.protocol.clone(),
             snapshot: scenario.kind.snapshot(),
             disks: scenario.kind.disks(),
+            loopback: false,
         };
         let seconds = if words.quick { scenario.quick_seconds } else { words.seconds };
         let one = Play { made, seconds, seed: words.seed, number, keep: words.keep.clone() };
@@ -173,9 +183,29 @@ async fn run(words: &Words, scenarios: &[Scenario], program: PathBuf) -> bool {
     reports.iter().all(Report::holds)
 }
 
-/// Runs all, unless it is told to end: then everything is removed all the same.
-fn attend(words: &Words) -> Result<ExitCode, String> {
+/// The rounds with drawn loads.
+fn shapes(words: &Words) -> Result<Shapes, String> {
+    let made = Made {
+        n: words.nodes.unwrap_or(3),
+        peer: words.peer,
+        program: program(words)?,
+        protocol: words.protocol.clone(),
+        snapshot: None,
+        disks: Disks::Shared,
+        loopback: true,
+    };
+    let time = (!words.quick).then(|| Duration::from_secs(words.seconds));
+    Ok(Shapes { made, seed: words.seed, time, keep: words.keep.clone() })
+}
+
+/// Runs what was asked for. Returns true if all of it holds.
+async fn run_all(words: &Words) -> Result<bool, String> {
     let scenarios = chosen(words)?;
+    if words.shapes {
+        return shapes(words)?.run().await;
+    }
+    let is_whole = words.quick && words.scenarios.is_empty() && words.format == Format::Text;
+    let holds = !is_whole || shapes(words)?.run().await?;
     let missing = match words.durability {
         Some(_) => images::missing(),
         None => net::missing(),
@@ -183,24 +213,26 @@ fn attend(words: &Words) -> Result<ExitCode, String> {
     if let Some(why) = missing {
         if words.skip_if_impossible {
             println!("faults on real processes skipped: {why}");
-            return Ok(ExitCode::SUCCESS);
+            return Ok(holds);
         }
         return Err(why);
     }
     let program = program(words)?;
+    match words.durability {
+        Some(times) => durability::print(&program, &words.protocol, times).await,
+        None => Ok(run(words, &scenarios, program).await && holds),
+    }
+}
+
+/// Runs all, unless it is told to end: then everything is removed all the same.
+fn attend(words: &Words) -> Result<ExitCode, String> {
     let made = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = made.map_err(|error| error.to_string())?;
     runtime.block_on(async {
         let told = |kind| signal(kind).map_err(|error| error.to_string());
         let (mut int, mut term) = (told(SignalKind::interrupt())?, told(SignalKind::terminate())?);
-        let done = async {
-            match words.durability {
-                Some(times) => durability::print(&program, &words.protocol, times).await,
-                None => Ok(run(words, &scenarios, program.clone()).await),
-            }
-        };
         tokio::select! {
-            good = done => Ok(if good? { ExitCode::SUCCESS } else { ExitCode::FAILURE }),
+            good = run_all(words) => Ok(if good? { ExitCode::SUCCESS } else { ExitCode::FAILURE }),
             _ = int.recv() => Err("interrupted".into()),
             _ = term.recv() => Err("ended".into()),
         }

@@ -50,6 +50,8 @@ pub(crate) struct Net {
     prefix: String,
     subnet: String,
     n: u16,
+    /// True if there are no namespaces, and so no cuts.
+    loopback: bool,
 }
 
 /// What is missing to make namespaces, if anything.
@@ -92,7 +94,7 @@ impl Net {
         let prefix = format!("qf{}{}", pid % 10_000_000, char::from(b'a' + (number % 26) as u8));
         let at = pid.wrapping_mul(31).wrapping_add(number);
         let subnet = format!("10.{}.{}", 201 + at % 50, at / 50 % 250);
-        let net = Self { prefix, subnet, n };
+        let net = Self { prefix, subnet, n, loopback: false };
         let bridge = net.bridge();
         ip(&["link", "add", &bridge, "type", "bridge"])?;
         ip(&["addr", "add", &format!("{}.1/24", net.subnet), "dev", &bridge])?;
@@ -101,6 +103,13 @@ impl Net {
             net.add(node, &bridge)?;
         }
         Ok(net)
+    }
+
+    /// Gives each node a loopback address of its own instead of a namespace, which needs no root.
+    pub(crate) fn loopback(n: u16) -> Self {
+        let pid = std::process::id();
+        let subnet = format!("127.{}.{}", 1 + pid / 256 % 254, pid % 256);
+        Self { prefix: String::new(), subnet, n, loopback: true }
     }
 
     fn add(&self, node: u16, bridge: &str) -> Result<(), String> {
@@ -131,6 +140,9 @@ impl Net {
 
     /// A command in the namespace of a node. `ip` becomes the program: both are one process.
     pub(crate) fn command(&self, node: u16, program: &Path) -> Command {
+        if self.loopback {
+            return Command::new(program);
+        }
         let mut command = Command::new("ip");
         command.args(["netns", "exec", &self.space(node)]).arg(program);
         command
@@ -143,6 +155,9 @@ impl Net {
     /// Lets nodes reach each other as told. Each end of a link that is cut drops what comes in, so
     /// that packets are lost on the way, and no sender is told.
     pub(crate) fn shape(&self, reach: &Reach) -> Result<(), String> {
+        if self.loopback && reach.cut.is_empty() {
+            return Ok(());
+        }
         std::thread::scope(|scope| {
             let rules = (0..self.n).map(|node| {
                 let cut: Vec<String> = reach.cut_from(node).map(|at| self.address(at)).collect();
@@ -161,6 +176,9 @@ impl Net {
 
 impl Drop for Net {
     fn drop(&mut self) {
+        if self.loopback {
+            return;
+        }
         for node in 0..self.n {
             let _ = ip(&["link", "del", &format!("{}v{node}", self.prefix)]);
             let _ = ip(&["netns", "del", &self.space(node)]);

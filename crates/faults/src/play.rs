@@ -3,8 +3,6 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use rand_core::SeedableRng;
-use rand_pcg::Pcg32;
 use tokio::time::sleep;
 
 use crate::ask::Node;
@@ -68,17 +66,7 @@ async fn on_stage(scenario: Scenario, play: &Play, report: &mut Report) -> Resul
     let mut group = Group::make(play.made.clone(), play.number)?;
     group.start_all()?;
     let all: Vec<u16> = (0..play.made.n).collect();
-    let mut stage = Stage {
-        group,
-        record: Arc::default(),
-        chance: Pcg32::seed_from_u64(play.seed),
-        until: Instant::now(),
-        faults: 0,
-        recoveries: Vec::new(),
-        skipped: 0,
-        notes: Vec::new(),
-        probes: 0,
-    };
+    let mut stage = Stage::new(group, play.seed);
     stage.all_answer(&all).await?;
     let endpoints = stage.group.endpoints();
     let others = match scenario.kind {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_history::Call;
-use rand_core::Rng;
+use rand_core::{Rng, SeedableRng};
 use rand_pcg::Pcg32;
 use rustix::process::Signal;
 use tokio::time::sleep;
@@ -43,6 +43,21 @@ pub(crate) struct Stage {
 }
 
 impl Stage {
+    /// A group to which nothing was done yet.
+    pub(crate) fn new(group: Group, seed: u64) -> Self {
+        Self {
+            group,
+            record: Arc::default(),
+            chance: Pcg32::seed_from_u64(seed),
+            until: Instant::now(),
+            faults: 0,
+            recoveries: Vec::new(),
+            skipped: 0,
+            notes: Vec::new(),
+            probes: 0,
+        }
+    }
+
     /// The number of nodes.
     pub(crate) fn n(&self) -> u16 {
         self.group.made.n
