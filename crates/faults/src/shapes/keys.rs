@@ -232,3 +232,30 @@ impl Round {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use quorate_service::proto::mvccpb::KeyValue;
+
+    use super::super::shape::Shape;
+    use super::{RangeResponse, Round, key, lock};
+
+    #[test]
+    fn a_stale_or_wrong_page_is_found() {
+        let shape = Shape { keys: 1, value_bytes: 8, sizes_vary: false, ..Shape::draw(1, true) };
+        let round = Round::new(shape.clone(), Vec::new()).expect("there is no address");
+        lock(&round.written).push(vec![5, 9]);
+        let value = shape.value(0, 1);
+        let first =
+            KeyValue { key: key(0), value, version: 1, mod_revision: 5, ..Default::default() };
+        let holds = |kvs: Vec<KeyValue>, at| {
+            round.check(&RangeResponse { kvs, count: 1, ..Default::default() }, 0, 1, at).is_ok()
+        };
+        assert!(holds(vec![first.clone()], 8));
+        assert!(!holds(vec![first.clone()], 9), "it was overwritten");
+        assert!(!holds(vec![first.clone()], 4), "it was not written yet");
+        assert!(!holds(vec![KeyValue { mod_revision: 6, ..first.clone() }], 8));
+        assert!(!holds(vec![KeyValue { value: shape.value(0, 2), ..first }], 8));
+        assert!(!holds(Vec::new(), 8));
+    }
+}

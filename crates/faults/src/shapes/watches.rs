@@ -184,3 +184,34 @@ impl Watches {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use quorate_service::proto::mvccpb::{Event, KeyValue};
+
+    use super::super::shape::Shape;
+    use super::{Digest, Round, Watch, WatchResponse, key, lock};
+
+    #[test]
+    fn lost_repeated_and_reordered_events_are_found() {
+        let shape = Shape { keys: 1, value_bytes: 0, ..Shape::draw(1, true) };
+        let round = Round::new(shape, Vec::new()).expect("there is no address");
+        lock(&round.written).push(vec![11, 12, 13]);
+        let answer = |&version: &i64| {
+            let kv =
+                KeyValue { key: key(0), version, mod_revision: 10 + version, ..Default::default() };
+            WatchResponse {
+                events: vec![Event { kv: Some(kv), ..Default::default() }],
+                ..Default::default()
+            }
+        };
+        let holds = |versions: &[i64]| {
+            let mut watch =
+                Watch { keys: 0..1, next: 1, seen: Digest::default(), compacted: false };
+            versions.iter().all(|version| watch.take(&round, &answer(version)).is_ok())
+                && watch.seen == watch.due(&round, i64::MAX)
+        };
+        assert!(holds(&[1, 2, 3]));
+        assert!(!holds(&[1, 3]) && !holds(&[1, 2]) && !holds(&[1, 2, 2, 3]) && !holds(&[2, 1, 3]));
+    }
+}
