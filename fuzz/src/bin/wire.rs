@@ -1,0 +1,54 @@
+//! A connection between members: frames, the handshake, and messages in pieces. Each part is what
+//! one read returns.
+#![no_main]
+
+use quorate_fuzz::{parts, write_seeds};
+use quorate_wire::Delivery;
+use quorate_wire::protocol::frame::{self, Decoder, FRAME_MAX, Kind};
+use quorate_wire::protocol::hello::{Hello, LogState, Refusal, Versions, read_number};
+use quorate_wire::protocol::message::{Assembler, put_piece};
+
+const MESSAGE_MAX: usize = 1_000;
+
+fn hello(from: u16, to: u16) -> Hello {
+    let (log, versions) = (LogState { log: 5, batches: 9 }, Versions::default());
+    let delivery = Delivery::Reliable;
+    Hello { cluster: 7, fingerprint: 8, incarnation: 1, from, to, delivery, log, versions }
+}
+
+fn seed(from: u16) -> Vec<Vec<u8>> {
+    let (mut first, mut second) = (Vec::new(), Vec::new());
+    frame::put(&mut first, Kind::Hello, &[&hello(from, 0).payload()]);
+    if let Err(refusal) = hello(from, 0).fits(&hello(0, 1), 3) {
+        frame::put(&mut first, Kind::Refused, &[&refusal.payload()]);
+    }
+    frame::put(&mut first, Kind::Through, &[&7_u64.to_le_bytes()]);
+    frame::put(&mut second, Kind::Part, &[&1_u64.to_le_bytes(), b"a mes"]);
+    put_piece(&mut second, 1, b"sage");
+    vec![first, second]
+}
+
+libfuzzer_sys::fuzz_target!(init: write_seeds((0..5).map(seed)), |input: &[u8]| {
+    let (mut decoder, mut assembler) = (Decoder::new(FRAME_MAX), Assembler::new(MESSAGE_MAX));
+    let own = hello(0, 1);
+    for part in parts(input) {
+        decoder.room().extend(part);
+        loop {
+            let frame = match decoder.frame() {
+                Ok(Some(frame)) => frame,
+                Ok(None) => break,
+                Err(error) => return drop(error.to_string()),
+            };
+            if let Ok(hello) = Hello::read(frame) {
+                assert_eq!(hello.payload(), frame.payload);
+                let _ = hello.fits(&own, 3).map_err(|refusal| refusal.to_string());
+            }
+            let _ = Refusal::read(frame, &own).map(|refusal| refusal.to_string());
+            let _ = read_number(frame, frame.kind);
+            if let Ok(Some((_, message))) = assembler.take(frame) {
+                assert!(message.len() <= MESSAGE_MAX);
+            }
+        }
+        assert!(decoder.allocated() <= 4 * FRAME_MAX && assembler.allocated() <= 4 * MESSAGE_MAX);
+    }
+});
