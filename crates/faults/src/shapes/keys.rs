@@ -107,7 +107,9 @@ impl Round {
                 round.write(batch).await?;
             }
         };
-        join((0..self.shape.writers).map(|_| writer(self.clone())).collect()).await
+        // A few writers would not load a million keys in time.
+        let writers = self.shape.writers.max(self.shape.keys / 40_000);
+        join((0..writers).map(|_| writer(self.clone())).collect()).await
     }
 
     /// Overwrites the batches of one writer. If no key may be written often, it takes every third.
