@@ -10,7 +10,7 @@ use quorate_history_reference::{Tally, compare, show};
 const USAGE: &str = "\
 usage: quorate-history-reference CASES [FIRST]   compare so many histories, from a seed on
        quorate-history-reference show SEED       print one history and its answers
-       quorate-history-reference lists|registers TRANSACTIONS [CLIENTS [KEYS [WRITES_PER_KEY [STORE]]]]
+       quorate-history-reference lists|registers COUNT [CLIENTS [KEYS [WRITES_PER_KEY [STORE]]]]
                                                  write a history; STORE is a number from 0 to 4";
 
 fn main() -> ExitCode {

@@ -25,3 +25,8 @@ pub(crate) fn listed(values: &[Value]) -> String {
     let words: Vec<String> = values.iter().map(ToString::to_string).collect();
     words.join(", ")
 }
+
+/// A value for a sentence.
+pub(crate) fn shown(value: &Value) -> String {
+    brief(&value.to_string(), 60).into_owned()
+}

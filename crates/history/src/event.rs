@@ -67,9 +67,9 @@ pub struct Recording {
     pub gap: Option<u32>,
     /// True if the text has only sessions. The order of events of two processes is then made up.
     pub is_untimed: bool,
-    /// The events in an order that keeps all sessions, if [`Recording::events`] does not. That is so
-    /// if several processes get an answer and ask again at one and the same time. This order is for
-    /// levels that ignore real time.
+    /// The events in an order that keeps all sessions, if [`Recording::events`] does not. That is
+    /// so if several processes get an answer and ask again at one and the same time. This order is
+    /// for levels that ignore real time.
     pub in_sessions: Option<Vec<Event>>,
 }
 

@@ -36,6 +36,7 @@ mod model;
 mod models;
 mod object;
 mod part;
+mod promise;
 mod question;
 mod read;
 mod reason;
@@ -56,7 +57,8 @@ pub use judge::{Judgement, Order, Shows, Verdict, Witness, judge, judge_by, judg
 pub use levels::{Assessment, Consistency, judge_at};
 pub use model::Model;
 pub use object::{Initial, Object};
-pub use question::{Answer, Doubt, Promise, Question};
+pub use promise::Promise;
+pub use question::{Answer, Doubt, Question};
 pub use read::{Format, Unstreamed, etcd_operations, memory_for, recording};
 pub use search::{Limits, Outcome, Span, Specification, Spent, Stuck, search};
 pub use value::Value;

@@ -106,8 +106,8 @@ fn unknown(history: &History, names: &[&str]) -> BadHistory {
             line: named(name),
             column: None,
             what: format!(
-                "the operation is the number {name}: name the numbers from 0 on, as in --operations \
-                 get,put,append"
+                "the operation is the number {name}: name the numbers from 0 on, as in \
+                 --operations get,put,append"
             ),
         },
         Some(name) => BadHistory {
@@ -159,7 +159,12 @@ impl Seen {
             one.call.input == Value::Nil
                 && one.call.output.as_ref().is_some_and(|given| keys::token(given).is_some())
         };
-        let has_sum = |one: &Operation| matches!(&one.call.output, Some(sum @ Value::Int(_)) if *sum != one.call.input);
+        let has_sum = |one: &Operation| {
+            one.call
+                .output
+                .as_ref()
+                .is_some_and(|sum| sum.as_int().is_some() && *sum != one.call.input)
+        };
         Self {
             lists: any(|value| matches!(value, Value::List(_) | Value::Set(_))),
             texts: any(|value| matches!(value, Value::Text(_))),

@@ -264,7 +264,8 @@ impl<'a, P: Deceit> Simulation<'a, P> {
     }
 
     /// True if the run must be cut off: by its events, the time, the memory, or its bounds.
-    /// `at_once` events have happened without time passing: a timer of 0 ticks can do that for ever.
+    /// `at_once` events have happened without time passing: a timer of 0 ticks can do that for
+    /// ever.
     #[cold]
     fn meets_limit(&self, at_once: u64) -> bool {
         // An all-to-all exchange for each sender has n^3 messages in flight.

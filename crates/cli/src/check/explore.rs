@@ -176,8 +176,8 @@ impl NetworkRunner<'_> {
                     (Verdict::Inconclusive, remark.into())
                 }
                 None if found.unclear >> at & 1 == 1 => {
-                    let remark = "somebody always waits, and the judge may hide a starving process: \
-                                  let it name all who wait";
+                    let remark = "somebody always waits, and the judge may hide a starving \
+                                  process: let it name all who wait";
                     (Verdict::Inconclusive, remark.into())
                 }
                 None if found.owed >> at & 1 == 1 && ends_well(found) => {

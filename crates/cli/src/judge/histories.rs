@@ -1,6 +1,7 @@
 //! Histories of operations that a real system left: whether they keep what was promised.
 
 mod certificate;
+mod json;
 
 use std::collections::HashMap;
 use std::fmt::Write;
@@ -11,7 +12,7 @@ use quorate_diagram::{Arrow, Transaction as Drawn, cycle_svg};
 use quorate_history::transactions::{Anomaly, Edge, Outcome, Transaction};
 use quorate_history::{
     Answer, BadHistory, Counts, Doubt, Format, Initial, Limits, Object, Operation, Order, Promise,
-    Question, Shows, Spent, Value, Verdict as Found, Witness, brief, draw,
+    Question, Spent, Value, Verdict as Found, Witness, brief, draw,
 };
 use serde_json::{Value as Json, json};
 
@@ -79,80 +80,73 @@ pub(crate) fn judge(args: &JudgeArgs) -> Result<Judged, Failure> {
         let others = args.files.iter().chain(&args.svg).map(|file| file.as_path());
         check_output(path, &others.collect::<Vec<&Path>>())?;
     }
-    let mut files = Vec::new();
-    for read in recordings(args)? {
-        let started = Instant::now();
-        let Read { file, recorded, mut notes, gap, is_untimed, has_ties, is_named, bytes } = read;
-        let limits = limits(args, started)?;
-        let question = Question {
-            initial: initial(args, &recorded)?,
-            promise: if is_untimed { args.consistency.for_sessions() } else { args.consistency },
-            is_named,
-            limits: Limits {
-                bytes: match recorded {
-                    // A list that grows has its old and its new room for a moment.
-                    Recorded::Operations(_) => limits.bytes.saturating_sub(bytes as usize) / 2,
-                    Recorded::Transactions(_) => limits.bytes,
-                },
-                shrinks: !args.quiet
-                    || args.format != Output::Text
-                    || args.svg.is_some()
-                    || args.certificate.is_some(),
-                ..limits
-            },
-        };
-        let (object, counts, answer) = match &recorded {
-            Recorded::Operations(history) => {
-                (history.object, Counts::of(history), question.ask(history))
-            }
-            Recorded::Transactions(all) => {
-                let object = if all.has_lists() { Object::Lists } else { Object::Registers };
-                (object, Counts::of_transactions(all), question.ask_of_transactions(all))
-            }
-        };
-        let mut answer = answer.map_err(|bad| Failure::file(format!("{file}:{bad}")))?;
-        if let Some(defect) = &answer.judgement.defect {
-            return Err(Failure::internal(format!(
-                "Quorate has a defect, and gives no verdict on {file}: {defect}. Please report this \
-                 with the file and the command `{}`.",
-                reproduce(args)
-            )));
-        }
-        if has_ties && !answer.is_violated() {
-            answer.unchecked.push("the order of a process's operations that touch in time".into());
-        }
-        if is_untimed {
-            answer.notes.retain(|note| !note.contains("concurrent"));
-            notes.push(
-                "the history has sessions and no times, so each level keeps the order of sessions"
-                    .into(),
-            );
-        }
-        if let Some(line) = gap.filter(|_| answer.is_violated()) {
-            answer.doubt = Some(Doubt::Undecided(format!(
-                "no order explains it, but events are left out at line {line}, and these may \
-                 explain it; if none are, remove that line"
-            )));
-        }
-        answer.notes.splice(..0, notes);
-        let (level, seconds) = (question.promise.name(object), started.elapsed().as_secs_f64());
-        files.push(One {
-            file,
-            recorded,
-            object,
-            counts,
-            level,
-            answer,
-            explains: args.explain,
-            seconds,
-        });
-    }
+    let files = recordings(args)?.into_iter().map(|read| judge_one(args, read));
+    let files = files.collect::<Result<Vec<One>, _>>()?;
     if let Some(path) = &args.certificate {
         let failed =
             |error| Failure::file(format!("{} cannot be written: {error}", path.display()));
         certificate::write(path, &files).map_err(failed)?;
     }
     Ok(Judged { files, reproduce: reproduce(args) })
+}
+
+fn judge_one(args: &JudgeArgs, read: Read) -> Result<One, Failure> {
+    let started = Instant::now();
+    let Read { file, recorded, mut notes, gap, is_untimed, has_ties, is_named, bytes } = read;
+    let limits = limits(args, started)?;
+    let question = Question {
+        initial: initial(args, &recorded)?,
+        promise: if is_untimed { args.consistency.for_sessions() } else { args.consistency },
+        is_named,
+        limits: Limits {
+            bytes: match recorded {
+                // A list that grows has its old and its new room for a moment.
+                Recorded::Operations(_) => limits.bytes.saturating_sub(bytes as usize) / 2,
+                Recorded::Transactions(_) => limits.bytes,
+            },
+            shrinks: !args.quiet
+                || args.format != Output::Text
+                || args.svg.is_some()
+                || args.certificate.is_some(),
+            ..limits
+        },
+    };
+    let (object, counts, answer) = match &recorded {
+        Recorded::Operations(history) => {
+            (history.object, Counts::of(history), question.ask(history))
+        }
+        Recorded::Transactions(all) => {
+            let object = if all.has_lists() { Object::Lists } else { Object::Registers };
+            (object, Counts::of_transactions(all), question.ask_of_transactions(all))
+        }
+    };
+    let mut answer = answer.map_err(|bad| Failure::file(format!("{file}:{bad}")))?;
+    if let Some(defect) = &answer.judgement.defect {
+        return Err(Failure::internal(format!(
+            "Quorate has a defect, and gives no verdict on {file}: {defect}. Please report \
+                 this with the file and the command `{}`.",
+            reproduce(args)
+        )));
+    }
+    if has_ties && !answer.is_violated() {
+        answer.unchecked.push("the order of a process's operations that touch in time".into());
+    }
+    if is_untimed {
+        answer.notes.retain(|note| !note.contains("concurrent"));
+        notes.push(
+            "the history has sessions and no times, so each level keeps the order of sessions"
+                .into(),
+        );
+    }
+    if let Some(line) = gap.filter(|_| answer.is_violated()) {
+        answer.doubt = Some(Doubt::Undecided(format!(
+            "no order explains it, but events are left out at line {line}, and these may \
+                 explain it; if none are, remove that line"
+        )));
+    }
+    answer.notes.splice(..0, notes);
+    let (level, seconds) = (question.promise.name(object), started.elapsed().as_secs_f64());
+    Ok(One { file, recorded, object, counts, level, answer, explains: args.explain, seconds })
 }
 
 /// What judging a history may take.
@@ -382,77 +376,6 @@ impl One {
         let heading = format!("{}: {}", self.heading(), anomaly.name);
         cycle_svg(&heading, &anomaly.because, &all, &arrows)
     }
-
-    fn json(&self) -> Json {
-        let witness = self.witness().map(|(witness, operations)| {
-            let operations: Vec<Json> = operations.into_iter().map(operation_json).collect();
-            json!({
-                "key": witness.key.as_ref().map(ToString::to_string),
-                "operations": operations,
-                "minimal": matches!(witness.shows, Shows::Least | Shows::Since(_)),
-                "because": self.because(),
-                "broke": witness.broke.and_then(|at| self.operations().get(at))
-                    .map(operation_json),
-                "states": witness.states,
-            })
-        });
-        let order = |order: &Order| {
-            let operations = order.operations.iter().map(|at| &self.operations()[*at]);
-            json!({
-                "key": order.key.as_ref().map(ToString::to_string),
-                "order": operations.map(operation_json).collect::<Vec<Json>>(),
-            })
-        };
-        let mut json = json!({
-            "file": self.file,
-            "object": self.object.word(),
-            "verdict": self.verdict().word(),
-            "operations": self.counts.operations,
-            "failed": self.counts.failed,
-            "keys": self.answer.judgement.keys,
-            "processes": self.processes(),
-            "states": self.answer.judgement.configurations,
-            "seconds": self.seconds,
-            "because": self.because(),
-            "notes": self.answer.notes,
-            "unchecked": self.answer.unchecked,
-            "verified": self.verdict() != Verdict::Inconclusive && self.answer.is_verified(),
-            "witness": witness.or_else(|| self.anomaly()),
-        });
-        if self.explains && self.verdict() == Verdict::Holds {
-            json["explained"] = self.answer.judgement.orders.iter().map(order).collect();
-            if let (Recorded::Transactions(all), Some(found)) =
-                (&self.recorded, &self.answer.certificate)
-            {
-                let order = found.order.iter().map(|at| transaction_json(&all.get(*at)));
-                json["explained"] = json!([{"key": null, "order": order.collect::<Vec<Json>>()}]);
-            }
-        }
-        json
-    }
-}
-
-impl One {
-    /// An anomaly of transactions, for programs.
-    fn anomaly(&self) -> Option<Json> {
-        let (anomaly, transactions) = self.answer.anomaly.as_ref()?;
-        let edge = |edge @ Edge { from, to, is_assumed, .. }: &Edge| json!({"from": from, "to": to, "is": edge.label(), "assumed": is_assumed});
-        Some(json!({
-            "anomaly": anomaly.name,
-            "breaks": anomaly.breaks.word(),
-            "transactions": transactions.iter().map(transaction_json).collect::<Vec<Json>>(),
-            "cycle": anomaly.edges.iter().map(edge).collect::<Vec<Json>>(),
-            "because": anomaly.because,
-        }))
-    }
-}
-
-fn transaction_json(one: &Transaction) -> Json {
-    json!({
-        "process": one.process.to_string(),
-        "line": one.line,
-        "steps": one.steps.iter().map(ToString::to_string).collect::<Vec<String>>(),
-    })
 }
 
 fn line_of_transaction(one: &Transaction) -> String {
@@ -510,16 +433,6 @@ fn because(doubt: &Doubt) -> String {
             )
         }
     }
-}
-
-fn operation_json(operation: &Operation) -> Json {
-    json!({
-        "process": operation.process.to_string(),
-        "does": operation.call.to_string(),
-        "invoked": operation.invoked,
-        "returned": operation.returned,
-        "line": operation.line,
-    })
 }
 
 impl Judged {

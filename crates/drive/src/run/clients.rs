@@ -81,7 +81,8 @@ impl Run<'_> {
     pub(super) fn envelop(&mut self, client: usize, mut body: Json) -> Json {
         self.count += 1;
         body["msg_id"] = self.count.into();
-        json!({"src": format!("c{client}"), "dest": format!("n{}", self.node_of(client)), "body": body})
+        let node = self.node_of(client);
+        json!({"src": format!("c{client}"), "dest": format!("n{node}"), "body": body})
     }
 
     pub(super) fn node_of(&self, client: usize) -> usize {

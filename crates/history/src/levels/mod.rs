@@ -340,7 +340,8 @@ impl Work<'_> {
                 Shows::Latest
             }
         };
-        // Without the read that has shown an unknown initial value, any other could have been there.
+        // Without the read that has shown an unknown initial value, any other could have been
+        // there.
         let key = |at: u32| &self.history.operations[at as usize].key;
         let first_reads = one.accesses.iter().flat_map(|all| &all.first_reads).map(|at| *at as u32);
         let is_needed = |at: &u32| !few.contains(at) && few.iter().any(|one| key(*one) == key(*at));

@@ -7,7 +7,7 @@ use std::fmt::{self, Display};
 use super::constraints;
 use super::versions::{Repeats, Versions};
 use super::{Access, Isolation, Level, NONE, Precedence, Transactions};
-use crate::brief::brief;
+use crate::brief::shown;
 use crate::search::Limits;
 use crate::value::Value;
 
@@ -94,11 +94,6 @@ impl Display for Anomaly {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}: {}", self.name, self.because)
     }
-}
-
-/// A value for a sentence.
-pub(super) fn shown(value: &Value) -> String {
-    brief(&value.to_string(), 60).into_owned()
 }
 
 /// The most transactions among which a cycle is looked for. The time is cubic and more.

@@ -2,14 +2,15 @@
 
 use std::time::{Duration, Instant};
 
-use super::anomaly::{Anomaly, explain, shown};
+use super::anomaly::{Anomaly, explain};
 use super::constraints::{self, Unsolved};
+use super::verify::{self, Exhausted};
 use super::versions::{Repeats, Versions};
 use super::{Access, Certificate, Isolation, Level, NONE, Transactions, serial};
+use crate::brief::shown;
 use crate::judge::{half, least_part};
 use crate::object::Initial;
 use crate::search::{Limits, Spent};
-use crate::verify::{self, Exhausted};
 
 /// The verdict on a history of transactions.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -77,8 +78,8 @@ fn unless_guessed(all: &Transactions, anomaly: Anomaly) -> Verdict {
     match accesses.find(is_guessed) {
         None => Verdict::Violated(anomaly),
         Some(read) => Verdict::Undecided(format!(
-            "there is an anomaly ({}), unless key {} had one of its later values at first; give the \
-             initial value with --initial",
+            "there is an anomaly ({}), unless key {} had one of its later values at first; give \
+             the initial value with --initial",
             anomaly.name,
             shown(&all.key(read.key()))
         )),

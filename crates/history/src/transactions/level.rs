@@ -73,7 +73,7 @@ levels! {
     STRONG_SNAPSHOT_ISOLATION = Snapshot, RealTime, "strong-snapshot-isolation",
         "strong snapshot isolation", "Snapshot isolation; a snapshot has all that had returned";
     SESSION_SNAPSHOT_ISOLATION = Snapshot, Session, "strong-session-snapshot-isolation",
-        "strong session snapshot isolation", "Snapshot isolation; a process sees what it did before";
+        "strong session snapshot isolation", "Snapshot isolation; a process sees its own past";
     SNAPSHOT_ISOLATION = Snapshot, None, "snapshot-isolation", "snapshot isolation",
         "Each transaction reads from one snapshot, and no update is lost";
     PREFIX = Prefix, Session, "prefix", "prefix consistency",

@@ -24,12 +24,14 @@
 mod anomaly;
 mod constraints;
 mod graph;
+mod initial;
 mod judge;
 mod level;
 mod reading;
 mod serial;
 mod solver;
 mod table;
+mod verify;
 mod versions;
 mod visibility;
 

@@ -3,9 +3,9 @@
 //! Each transaction that writes a key makes one version of it. The versions of a key are numbered
 //! from 1, and 0 is the initial one. Reads of a list also show the order of its versions.
 
-use super::anomaly::shown;
 use super::graph::Groups;
 use super::{Access, Isolation, NONE, Outcome, Transactions};
+use crate::brief::shown;
 
 /// An anomaly that needs no cycle. Its sentence calls the transactions T1, T2 and so on.
 #[derive(Clone, Debug)]

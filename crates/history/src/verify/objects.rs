@@ -113,17 +113,7 @@ impl<'h> State<'h> {
                 *free = free.and_then(|free| free.checked_add(change));
                 free.is_some_and(|free| free >= 0 || name == "release")
             }
-            (Self::Number(number), ..) => {
-                let by = input.as_int().filter(|_| name == "add").unwrap_or(0);
-                let answer = output.as_ref().and_then(Value::as_int);
-                let sum = number.map(|number| number.checked_add(by));
-                let said = answer.map(|answer| {
-                    answer.checked_add(if object == Object::Counter { 0 } else { by })
-                });
-                *number = sum.or(said).flatten();
-                let agrees = sum.is_none() || said.is_none() || sum == said;
-                agrees && sum != Some(None) && (name == "add" || answer.is_some())
-            }
+            (Self::Number(number), ..) => counter(object, number, &operation.call),
             (Self::Sequence(all), "enqueue" | "push", _) => {
                 all.push_back(input);
                 true
@@ -162,6 +152,18 @@ impl<'h> State<'h> {
             (Self::Set(all), ..) => all.is_empty() && *output == Some(Value::Nil),
         }
     }
+}
+
+fn counter(object: Object, number: &mut Option<i64>, call: &Call) -> bool {
+    let Call { name, input, output } = call;
+    let by = input.as_int().filter(|_| name == "add").unwrap_or(0);
+    let answer = output.as_ref().and_then(Value::as_int);
+    let sum = number.map(|number| number.checked_add(by));
+    let said =
+        answer.map(|answer| answer.checked_add(if object == Object::Counter { 0 } else { by }));
+    *number = sum.or(said).flatten();
+    let agrees = sum.is_none() || said.is_none() || sum == said;
+    agrees && sum != Some(None) && (name == "add" || answer.is_some())
 }
 
 type Cell<'a, 'h> = (&'a mut Vec<Piece<'h>>, &'a mut Option<Vec<Vec<Piece<'h>>>>);

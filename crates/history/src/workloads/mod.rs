@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
 
-use crate::brief::brief;
+use crate::brief::shown;
 use crate::history::{History, Operation};
 use crate::keys::Keyed;
 use crate::object::{Initial, Object, plain};
@@ -128,10 +128,6 @@ fn is_read(one: &Operation) -> bool {
 /// True for a read or a poll that was made after all faults had ended and the system had settled.
 fn is_final(one: &Operation) -> bool {
     one.call.name.starts_with("final-")
-}
-
-fn shown(value: &Value) -> String {
-    brief(&value.to_string(), 60).into_owned()
 }
 
 fn violated(because: String, operations: &[Placed<'_>]) -> Result<(), Objection> {

@@ -291,14 +291,17 @@ fn one_record_for_an_operation_gives_two_events() {
         "1 :ok :read 1",
     ];
     assert_eq!(events(text), found);
-    // A client that goes on in the same moment has two operations at once.
-    let text = r#"{"client":0,"f":"write","value":1,"start":1,"end":2}
+    // A client may go on in the same moment. If it goes on earlier, it has two operations at once.
+    let text = r#"{"client":0,"f":"write","value":1,"start":0,"end":2}
         {"client":0,"f":"write","value":2,"start":2,"end":3}
         {"client":0,"f":"write","value":3,"start":4,"end":5}"#;
-    let processes: Vec<String> =
-        good(text).events.iter().map(|event| event.process.to_string()).collect();
-    assert_eq!(processes, ["0", "0/2", "0", "0/2", "0", "0"]);
-    assert!(good(text).notes[0].contains("several operations at once"));
+    let processes = |text: &str| -> Vec<String> {
+        good(text).events.iter().map(|event| event.process.to_string()).collect()
+    };
+    assert_eq!((processes(text), good(text).notes), (vec!["0".to_string(); 6], Vec::new()));
+    let earlier = text.replace(r#""start":2"#, r#""start":1"#);
+    assert_eq!(processes(&earlier), ["0", "0/2", "0", "0/2", "0", "0"]);
+    assert!(good(&earlier).notes[0].contains("several operations at once"));
     assert!(
         wrong(r#"{"client":0,"f":"read","value":1,"start":2,"end":1}"#).contains("returned before")
     );

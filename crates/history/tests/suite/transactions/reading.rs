@@ -18,8 +18,8 @@ fn listed(all: &Transactions) -> Vec<Transaction> {
 #[test]
 fn answers_say_what_was_read_and_when() {
     let text = "0 :invoke [[:r 1 nil] [:append 2 5]]\n1 :invoke [[\"r\" 1 nil]]\n\
-                2 :invoke [:append x 1]\n1 :fail [[\"r\" 1 nil]]\n0 :ok [[:r 1 [3]] [:append 2 5]]\n\
-                2 :info [:append x 1]\n";
+                2 :invoke [:append x 1]\n1 :fail [[\"r\" 1 nil]]\n\
+                0 :ok [[:r 1 [3]] [:append 2 5]]\n2 :info [:append x 1]\n";
     let all = listed(&Transactions::of(&history(text)).expect("they are transactions"));
     let outcomes: Vec<Outcome> = all.iter().map(|one| one.outcome).collect();
     assert_eq!(outcomes, [Outcome::Committed, Outcome::Aborted, Outcome::Unknown]);
