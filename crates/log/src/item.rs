@@ -8,6 +8,9 @@ use quorate_problems::Payload;
 
 /// The bytes before what a command says.
 const TITLE_BYTES: usize = 10;
+/// The bytes for which a command counts as one more. So a message has about 4 MiB at most, and a
+/// log is trimmed at 32 MiB, or at 512 MiB while a follower needs it.
+const WEIGHT_BYTES: usize = 4 << 10;
 
 /// A command as bytes; none for one that only marks a place in the log.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -78,5 +81,9 @@ impl Bits for Item {
 impl Payload for Item {
     fn is_in(&self, _: Domain) -> bool {
         true
+    }
+
+    fn weight(&self) -> usize {
+        1 + self.0.len() / WEIGHT_BYTES
     }
 }

@@ -162,7 +162,7 @@ fn in_ticks(
 }
 
 impl Log for Raft<Item> {
-    /// The log is in memory, and shares the bytes of its commands with the store's past.
+    /// The log is in memory, so it is trimmed early.
     const DEFAULTS: &[(&str, &str)] = &[("trim", "8192")];
     const IN_BEATS: bool = true;
     const READS: bool = true;

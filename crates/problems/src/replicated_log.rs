@@ -33,6 +33,12 @@ pub trait Payload: Data + Ord + Default + Bits + Coded {
     /// True if it may be proposed; anything else on a wire is garbage.
     fn is_in(&self, domain: Domain) -> bool;
 
+    /// The number of small commands that it counts as, in the size of a message and in the length
+    /// of a log; at least 1.
+    fn weight(&self) -> usize {
+        1
+    }
+
     /// It, for people.
     fn show(&self, name: &dyn Fn(Value) -> String) -> String {
         named(&marked(self), name)

@@ -10,6 +10,8 @@ use quorate_problems::{Applied, Payload};
 
 /// The number of commands that go into one message.
 pub(crate) const BATCH: usize = 1_024;
+/// The weight of applied entries with large commands at which a snapshot is taken in any case.
+pub(crate) const LOG_WEIGHT_MAX: usize = 128 * BATCH;
 
 /// Commands of one process that follow each other.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -41,8 +43,24 @@ impl<C: Payload> Debug for Batch<C> {
 impl<C: Payload> Batch<C> {
     /// The number of commands that it counts as in a message.
     pub(crate) fn weight(&self) -> usize {
-        self.payloads.len().max(1)
+        self.payloads.iter().map(C::weight).sum::<usize>().max(1)
     }
+
+    /// True if it has a command that counts as several.
+    pub(crate) fn is_heavy(&self) -> bool {
+        self.payloads.iter().any(|payload| payload.weight() > 1)
+    }
+}
+
+/// The first commands, as many as go into one message.
+pub(crate) fn fitting<C: Payload>(payloads: &[C]) -> &[C] {
+    let mut room = BATCH;
+    let fits = |payload: &&C| {
+        let fits = room > 0;
+        room = room.saturating_sub(payload.weight());
+        fits
+    };
+    &payloads[..payloads.iter().take_while(fits).count()]
 }
 
 /// What stands in a slot: commands, or nothing.
@@ -207,7 +225,7 @@ impl<C: Payload> Queue<C> {
     ) -> Drain<'_, Batch<C>> {
         let (first, own) = own_from(own, last, self.numbers.of(me).saturating_add(1));
         if let Some(session) = session.filter(|_| !own.is_empty()) {
-            let payloads = own[..own.len().min(BATCH)].into();
+            let payloads = fitting(own).into();
             self.enqueue(Batch { client: me, first, session, payloads });
         }
         let mut room = BATCH;

@@ -5,8 +5,9 @@ use alloc::sync::Arc;
 use quorate_kernel::Process;
 use quorate_problems::Payload;
 
-use super::{BATCH, Batch, Cx, FORWARD, Message, MultiPaxos, RETRY, Record, Role, Timer};
+use super::{Batch, Cx, FORWARD, Message, MultiPaxos, RETRY, Record, Role, Timer};
 use crate::ballot::Ballot;
+use crate::log::batch::fitting;
 
 impl<C: Payload> MultiPaxos<C> {
     /// The number of the last own command that is applied.
@@ -42,7 +43,7 @@ impl<C: Payload> MultiPaxos<C> {
         }
         let (first, own) = cx.stable().own_from(first);
         if !own.is_empty() {
-            let payloads = Arc::from(&own[..own.len().min(BATCH)]);
+            let payloads = Arc::from(fitting(own));
             cx.cite(FORWARD);
             cx.send(leader.proposer, Message::Forward(first, payloads));
         }

@@ -11,6 +11,7 @@ use super::{
 };
 use crate::ballot::Ballot;
 use crate::log::batch::hand_out;
+use crate::log::batch::{Batch, LOG_WEIGHT_MAX, weight};
 
 impl<C: Payload> MultiPaxos<C> {
     /// Begins a life with the state that was stored.
@@ -42,7 +43,12 @@ impl<C: Payload> MultiPaxos<C> {
         let pending = self.has_pending(cx);
         self.hand_out(slot, cx);
         self.settle(pending, cx);
-        if slot >= cx.stable().snapshot.through.saturating_add(cx.config.snapshot) {
+        let (log, through) = (&cx.stable().log, cx.stable().snapshot.through);
+        let is_heavy = log.get(slot).is_some_and(|(_, entry)| entry.iter().any(Batch::is_heavy));
+        let weight = || log.range(through + 1, slot).map(|(_, (_, entry))| weight(entry)).sum();
+        if slot >= through.saturating_add(cx.config.snapshot)
+            || is_heavy && LOG_WEIGHT_MAX <= weight()
+        {
             cx.cite(SNAPSHOT);
             let state = Snapshot { through: slot, length: self.length, done: self.done.clone() };
             cx.persist(Record::Snapshot(state, self.applied(cx)));

@@ -6,7 +6,7 @@ use quorate_kernel::Process;
 use quorate_problems::Payload;
 
 use super::{AGAIN, Batch, Cx, FORWARD, Message, RETRY, Raft, Record, Role, Timer};
-use crate::log::batch::BATCH;
+use crate::log::batch::fitting;
 
 impl<C: Payload> Raft<C> {
     /// The number of the last own command that is applied.
@@ -64,7 +64,7 @@ impl<C: Payload> Raft<C> {
         let Some(session) = self.session(cx) else { return self.ask_session(cx) };
         let (first, own) = cx.stable().own_from(first);
         if !own.is_empty() {
-            let payloads = Arc::from(&own[..own.len().min(BATCH)]);
+            let payloads = Arc::from(fitting(own));
             cx.cite(FORWARD);
             cx.send(leader, Message::Forward { first, session, payloads });
         }

@@ -8,6 +8,7 @@ use super::{
     AGAIN, ANY_TERM, APPLIED, APPLY, COMMIT, COMPACT, Cx, Done, HALF, LeaderState, ONE_HALF, Raft,
     Record, Role, STRANGER, Sessions, Snapshot, UNKEPT,
 };
+use crate::log::batch::LOG_WEIGHT_MAX;
 use crate::log::batch::hand_out;
 
 /// The size of a quorum for a number of voters, and whether one half of the members is enough while
@@ -124,8 +125,11 @@ impl<C: Payload> Raft<C> {
                 other.linked && (other.probing || other.next <= index || is_late)
             })
         };
+        let weight = cx.stable().weight_through(index);
+        let commands = self.length.saturating_sub(last.length).max(weight as u64);
         index >= last.last.index.saturating_add(cx.config.snapshot)
-            || trim > 0 && self.length >= last.length.saturating_add(trim) && !is_needed()
+            || weight >= LOG_WEIGHT_MAX
+            || trim > 0 && commands >= trim && !is_needed()
     }
 
     fn apply_members(&mut self, active: ActiveConfig, cx: &mut Cx<'_, C>) {

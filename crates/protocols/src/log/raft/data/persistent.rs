@@ -224,6 +224,16 @@ impl<C: Payload> PersistentState<C> {
         self.from(first).iter().take_while(fits).cloned().collect()
     }
 
+    /// The weight of the log through an index, if the entry there is heavy; otherwise 0, so that
+    /// a log of small commands is never added up.
+    pub(in crate::log::raft) fn weight_through(&self, index: u64) -> usize {
+        let batch = self.entry(index).and_then(|entry| entry.batch.as_ref());
+        if !batch.is_some_and(Batch::is_heavy) {
+            return 0;
+        }
+        self.log[..(index - self.snapshot.last.index) as usize].iter().map(Entry::weight).sum()
+    }
+
     /// The first index of the term of what stands at an index, as far as the log is kept.
     pub(in crate::log::raft) fn term_begins(&self, at: LogId) -> u64 {
         let mut first = at.index;
