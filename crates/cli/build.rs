@@ -1,5 +1,4 @@
-//! Builds the project's scenarios and exercises into the program; a release is without names of
-//! functions.
+//! Builds the project's scenarios and exercises into the program.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -7,21 +6,7 @@ use std::path::Path;
 /// The folders of these files: links to those of the project, so that a package has them too.
 const FOLDERS: [&str; 2] = ["scenarios", "exercises"];
 
-// What is printed is for cargo.
-#[allow(clippy::print_stdout)]
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    // They are a third of the file. The profile's `strip` does nothing for a package that has an
-    // `opt-level` there (findings/cargo-keeps-symbols-if-a-package-has-a-profile.sh).
-    let is = |key: &str, value: &str| std::env::var(key).is_ok_and(|is| is == value);
-    if is("CARGO_CFG_TARGET_OS", "linux") && is("DEBUG", "false") {
-        println!("cargo::rustc-link-arg-bins=-Wl,--strip-all");
-        // At a fixed address, as Go links its programs, the loader need not write 50,000 pointers
-        // at each start: that took longer than to judge a short history. Libraries, heap and stack
-        // keep their random addresses.
-        if is("CARGO_CFG_TARGET_ENV", "gnu") && is("CARGO_CFG_TARGET_ARCH", "x86_64") {
-            println!("cargo::rustc-link-arg-bins=-no-pie");
-        }
-    }
     FOLDERS.into_iter().try_for_each(include)
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_kernel::{Group, Process};
 use quorate_log::{Log, Pulse};
-use quorate_runtime::{Fate, Node, Owner, ProcessSetup, Storage};
+use quorate_runtime::{Backlog, Fate, Node, Owner, ProcessSetup, Storage};
 use quorate_server::{Ask, Kv};
 use quorate_store::Command;
 use quorate_wal::Settings;
@@ -73,7 +73,7 @@ impl<L: Log> Member<L> {
         let mut sent = Vec::new();
         loop {
             node.commit(self.now, |to, bytes| sent.push((to, bytes))).expect("the disk works");
-            if !node.is_pending() {
+            if !node.is_pending() && node.backlog() == Backlog::Empty {
                 return sent;
             }
         }

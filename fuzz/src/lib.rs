@@ -1,7 +1,9 @@
 //! What the fuzz targets share. An input is a list of parts with a separator between them, so that
 //! a mutation that changes the length of one part leaves the others as they are.
 
+use std::panic::{self, AssertUnwindSafe};
 use std::path::Path;
+use std::sync::Once;
 
 use quorate_store::{Range, Store, Wanted, Watched};
 
@@ -55,5 +57,23 @@ pub fn check(store: &Store) {
     }
     let all = Watched { wanted: Wanted::all(), previous: true, ..Watched::default() };
     assert_eq!(store.events(&all, oldest), again.events(&all, oldest));
-    let _ = store.hash(0);
+    assert_eq!(store.hash(0), again.hash(0));
+    let mut loading = store.loading();
+    store.save().chunks(7).for_each(|part| loading.push(part).expect("it was saved"));
+    assert_eq!(loading.finish().as_ref(), Ok(store));
+}
+
+/// Runs a member. It stops on purpose at a committed command that it cannot decode, and that alone
+/// is no failure.
+pub fn run_until_stopped(member: impl FnOnce()) {
+    static HOOK: Once = Once::new();
+    HOOK.call_once(|| {
+        let abort = panic::take_hook();
+        panic::set_hook(Box::new(move |why| {
+            if !why.to_string().contains("of the log cannot be decoded") {
+                abort(why);
+            }
+        }));
+    });
+    let _ = panic::catch_unwind(AssertUnwindSafe(member));
 }

@@ -15,4 +15,4 @@ mod users;
 pub use error::Error;
 pub use hashed::{HASH_BYTES, Hashed};
 pub use load::{Checksum, load, load_from};
-pub use save::{Part, Wanted, save};
+pub use save::save;

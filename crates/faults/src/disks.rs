@@ -81,6 +81,9 @@ pub(crate) async fn full(stage: &mut Stage) -> Result<(), String> {
 
 /// Lets a sync fail: the process has to end and say why, and can be started again.
 pub(crate) async fn sync_fails(stage: &mut Stage) -> Result<(), String> {
+    if !cfg!(debug_assertions) {
+        return Err("only a build with debug assertions can let a sync fail".into());
+    }
     let node = next(stage).await?;
     let marker = stage.group.sync_fails(node);
     let failed = |error: std::io::Error| error.to_string();

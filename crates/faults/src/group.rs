@@ -128,7 +128,8 @@ impl Group {
                 // A state takes the place of the log at once then, so that a disk that is full is
                 // noticed soon.
                 version: (self.made.disks == Disks::Small).then_some(1),
-                fail_sync: (!self.made.loopback).then(|| self.sync_fails(node)),
+                fail_sync: (cfg!(debug_assertions) && !self.made.loopback)
+                    .then(|| self.sync_fails(node)),
                 spoil: None,
                 clients: None,
                 cut: None,

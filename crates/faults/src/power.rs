@@ -56,15 +56,14 @@ pub(crate) async fn cut(stage: &mut Stage, whose: Whose) -> Result<(), String> {
 /// Leaves only some sectors of a batch at the end of a log: the power went while it was written.
 fn tear(folder: &Path, lot: u16) -> Result<(), String> {
     let failed = |error: quorate_wal::Error| error.to_string();
-    let size = |disk: &mut Wal<Folder>| disk.disk_bytes().map_err(failed);
     let opened = Wal::open(Folder::open(folder).map_err(failed)?, Settings::default());
     let mut wal = opened.map_err(failed)?.wal;
-    let before = size(&mut wal)?;
+    let before = wal.disk_bytes();
     for _ in 0..TORN_RECORDS {
         wal.append(&[7; TORN_BYTES]).map_err(failed)?;
     }
     wal.commit().map_err(failed)?;
-    let began_segment = size(&mut wal)? != before;
+    let began_segment = wal.disk_bytes() != before;
     drop(wal);
     let names = std::fs::read_dir(folder).map_err(|error| error.to_string())?;
     let mut files: Vec<_> = names.flatten().map(|entry| entry.path()).collect();

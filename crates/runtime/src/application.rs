@@ -30,6 +30,23 @@ pub trait Application<P: Protocol>: 'static {
     /// The protocol hands something out.
     fn apply(&mut self, output: OutputOf<P>, state: Option<&P>, stable: &P::Stable);
 
+    /// Does a bounded part of the work that it has put off, such as outputs that were too many or
+    /// too long to be taken at once. It is called once before each commit.
+    fn work(&mut self) {}
+
+    /// Whether it has such work.
+    fn backlog(&self) -> Backlog {
+        Backlog::Empty
+    }
+
+    /// Takes all outputs that it has put off, however long that lasts.
+    fn flush(&mut self) {}
+
+    /// True if it has put off so much that large messages of the protocol are to be lost.
+    fn is_congested(&self) -> bool {
+        false
+    }
+
     /// True if no other process has a vote, so that nobody else may have what is decided.
     fn is_alone(&self) -> bool {
         false
@@ -50,9 +67,28 @@ pub trait Application<P: Protocol>: 'static {
         None
     }
 
-    /// The process boots, and this is the state that was on its disk; false if it is none. It
-    /// counts as kept, for [`Application::take_sealed`].
-    fn restore(&mut self, state: &[u8]) -> bool {
+    /// The size from which on a state is sent and stored in parts, in bytes.
+    fn part_bytes(&self) -> usize {
+        usize::MAX
+    }
+
+    /// The next part of a state comes from a process; from this one, if it is on its disk. The last
+    /// part goes to [`Application::open`] or [`Application::restore`]. False if it is none.
+    fn load(&mut self, from: Process, part: &[u8]) -> bool {
+        let _ = (from, part);
+        false
+    }
+
+    /// The rest of the state of which parts came from a process will not come.
+    fn abandon(&mut self, from: Process) {
+        let _ = from;
+    }
+
+    /// The process boots, and this is the state that was on its disk, or its last part; false if it
+    /// is none, or lacks what `stable` has dropped. It counts as kept, for
+    /// [`Application::take_sealed`].
+    fn restore(&mut self, state: &[u8], stable: &P::Stable) -> bool {
+        let _ = stable;
         state.is_empty()
     }
 
@@ -68,7 +104,7 @@ pub trait Application<P: Protocol>: 'static {
         let _ = stable;
     }
 
-    /// The state that was kept last, once; nothing if there is none.
+    /// The state that stands for the last drop, once; nothing before the application has got there.
     fn take_sealed(&mut self) -> Option<Box<dyn Sealed>> {
         None
     }
@@ -92,11 +128,22 @@ pub trait Application<P: Protocol>: 'static {
         true
     }
 
-    /// A message comes with a state; false if these do not belong together.
-    fn open(&mut self, message: &P::Message, state: Bytes) -> bool {
-        let _ = (message, state);
+    /// A message comes with a state, or with its last part; false if these do not belong together.
+    fn open(&mut self, from: Process, message: &P::Message, state: Bytes) -> bool {
+        let _ = (from, message, state);
         false
     }
+}
+
+/// The work that an application has put off.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Backlog {
+    /// There is none.
+    Empty,
+    /// It can go on at once.
+    Ready,
+    /// It waits for another thread, and is to be asked again soon.
+    Blocked,
 }
 
 /// A state of an application as it was when it was kept, as bytes that are put together part by

@@ -14,7 +14,7 @@ mod owner;
 mod recording;
 mod storage;
 
-pub use application::{Application, Note, Plain, Sealed};
+pub use application::{Application, Backlog, Note, Plain, Sealed};
 pub use fate::Fate;
 pub use left::{Left, Unfit};
 pub use logs::{LogState, Logs, Misfit, Owner};

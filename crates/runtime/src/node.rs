@@ -1,6 +1,7 @@
 //! One process: a protocol, its timers, what survives a crash, and whom it serves.
 
 mod checkpoints;
+mod messages;
 mod outputs;
 mod transfers;
 
@@ -8,16 +9,16 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_kernel::engine::{self, Occurrence, decode_for, encode};
+use quorate_kernel::engine::{self, Occurrence};
 use quorate_kernel::{
-    Deceit, Effects, Garbled, Group, InputOf, Margin, Oracle, OutputOf, Process, ProcessSet,
-    Protocol, RecordOf, TimerAsk,
+    Deceit, Effects, Group, InputOf, Margin, Oracle, OutputOf, Process, ProcessSet, Protocol,
+    RecordOf, TimerAsk,
 };
 use quorate_simulator::{Lie, Speaker, Spoken, speak, word_of};
 use quorate_wal::{Disk, Error};
 use quorate_world::Manner;
 
-use crate::application::Application;
+use crate::application::{Application, Backlog};
 use crate::fate::Fate;
 use crate::logs::Logs;
 use crate::recording::Recording;
@@ -35,6 +36,10 @@ const WORDS: u8 = 2;
 /// In a group that writes a trace, the index of the event in which a message was sent; one of the
 /// first two follows.
 const TRACED: u8 = 3;
+/// A part of a state; the last one, which a message with a state follows; a receipt for parts.
+const PART: u8 = 4;
+const LAST_PART: u8 = 5;
+const RECEIPT: u8 = 6;
 
 /// The identity of a node: its process, and its group.
 #[derive(Clone, Debug)]
@@ -108,7 +113,7 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
         mut application: A,
     ) -> Result<Self, Damage> {
         let Found { storage, stable, state, .. } = found;
-        if !application.restore(&state) {
+        if !application.restore(&state, &stable) {
             return Err(Damage::Foreign { record: 0 });
         }
         let checkpoints = Checkpoints::restored(application.take_sealed());
@@ -165,87 +170,6 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
             recording.boots(now);
         }
         self.step(Occurrence::Boot, now);
-    }
-
-    /// Something arrives: a message of the protocol, or words of the application.
-    ///
-    /// # Errors
-    /// If it is none of this protocol; nothing has changed then.
-    pub fn hear(&mut self, from: Process, heard: &Bytes, now: u64) -> Result<(), Garbled> {
-        if from.0 >= self.place.group.n {
-            self.garbled += 1;
-            return Err(Garbled);
-        }
-        let Some((batches, _)) = heard.split_first_chunk::<BATCHES_BYTES>() else {
-            self.garbled += 1;
-            return Err(Garbled);
-        };
-        self.storage.logs().hears(from, u64::from_le_bytes(*batches));
-        let heard = &heard.slice(BATCHES_BYTES..);
-        if let Some((&WORDS, words)) = heard.split_first() {
-            self.given.extend(self.application.on_message(from, words));
-            self.take_given(now);
-            return Ok(());
-        }
-        let (message, sent) = self.read(heard).inspect_err(|_| self.garbled += 1)?;
-        if let Some(recording) = &mut self.recording {
-            recording.received(now, from, sent.unwrap_or(0));
-        }
-        if self.manner.is_some() && P::is_signed(&self.place.config) {
-            self.seen.push(message.clone());
-        }
-        self.step(Occurrence::Message(from, message), now);
-        Ok(())
-    }
-
-    /// A message, and the event in which it was sent, of a group that writes a trace.
-    fn read(&mut self, heard: &Bytes) -> Result<(P::Message, Option<u32>), Garbled> {
-        if self.recording.is_none() {
-            return Ok((self.open(heard)?, None));
-        }
-        let traced = heard.strip_prefix(&[TRACED]).ok_or(Garbled)?;
-        let (sent, _) = traced.split_first_chunk::<4>().ok_or(Garbled)?;
-        let message = self.open(&heard.slice(5..))?;
-        Ok((message, Some(u32::from_le_bytes(*sent))))
-    }
-
-    /// A message, whose state goes to the application if it comes with one.
-    fn open(&mut self, heard: &Bytes) -> Result<P::Message, Garbled> {
-        let (n, config) = (self.place.group.n, &self.place.config);
-        let (tag, rest) = heard.split_first().ok_or(Garbled)?;
-        if *tag == MESSAGE {
-            let message = decode_for::<P, _>(config, rest, n, None)?;
-            let lacks = self.application.needs_snapshot(&message);
-            return if lacks { Err(Garbled) } else { Ok(message) };
-        }
-        let (length, rest) = rest.split_first_chunk::<4>().ok_or(Garbled)?;
-        let length = u32::from_le_bytes(*length) as usize;
-        let message = rest.get(..length).ok_or(Garbled)?;
-        let message = decode_for::<P, _>(config, message, n, None)?;
-        let state = heard.slice(1 + 4 + length..);
-        let fits = *tag == WITH_STATE && self.application.needs_snapshot(&message);
-        let fits = fits && self.application.open(&message, state);
-        if fits { Ok(message) } else { Err(Garbled) }
-    }
-
-    /// A message as it goes to others, but for the state; and whether that goes with it.
-    fn write(application: &A, message: &P::Message, sent: Option<u32>) -> (Vec<u8>, bool) {
-        let mut bytes = vec![0; BATCHES_BYTES];
-        if let Some(sent) = sent {
-            bytes.push(TRACED);
-            bytes.extend(sent.to_le_bytes());
-        }
-        if !application.needs_snapshot(message) {
-            bytes.push(MESSAGE);
-            encode(message, &mut bytes, None);
-            return (bytes, false);
-        }
-        bytes.extend([WITH_STATE, 0, 0, 0, 0]);
-        let start = bytes.len();
-        encode(message, &mut bytes, None);
-        let length = (bytes.len() - start) as u32;
-        bytes[start - 4..start].copy_from_slice(&length.to_le_bytes());
-        (bytes, true)
     }
 
     /// The application is asked for something.
@@ -411,6 +335,7 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
     /// If the disk fails: then nothing was said, and the process has to end; but after
     /// [`Error::Full`] the same call can be made again.
     pub fn commit(&mut self, now: u64, mut send: impl FnMut(Process, Bytes)) -> Result<(), Error> {
+        self.application.work();
         self.store()?;
         self.say(now, &mut send);
         if let Some(state) = &self.state {
@@ -433,7 +358,17 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
 
     /// True if a state is being written or sent, of which each commit takes a part.
     pub fn is_saving(&self) -> bool {
-        self.checkpoints.is_saving() || !self.transfers.is_empty()
+        self.checkpoints.is_saving() || self.transfers.can_advance()
+    }
+
+    /// The work that commits have to go on with, whether or not anything happens.
+    pub fn backlog(&self) -> Backlog {
+        if self.is_saving() { Backlog::Ready } else { self.application.backlog() }
+    }
+
+    /// The number of bytes that the next commit has to write.
+    pub(crate) fn pending_bytes(&self) -> usize {
+        self.records.len()
     }
 
     /// True if steps were made that the next commit is for.
@@ -461,9 +396,9 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
         self.storage.logs()
     }
 
-    /// The number of bytes that the log takes on the disk; 0 if that is not known.
-    pub fn disk_bytes(&mut self) -> u64 {
-        self.storage.disk_bytes().unwrap_or(0)
+    /// The number of bytes that the log takes on the disk.
+    pub fn disk_bytes(&self) -> u64 {
+        self.storage.disk_bytes()
     }
 
     /// The number of messages that were none of this protocol.

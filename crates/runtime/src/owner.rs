@@ -8,11 +8,16 @@ use quorate_wal::{Disk, Error};
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::application::Application;
+use crate::application::{Application, Backlog};
 use crate::node::Node;
 
-/// The number of events that go into one commit at most.
+/// The number of events, the bytes of their records, and the time after which a commit takes no
+/// further event.
 const EVENTS_MAX: usize = 1_024;
+const BYTES_MAX: usize = 4 << 20;
+const TURN: Duration = Duration::from_millis(20);
+/// The interval at which an application that waits for another thread is asked again.
+const POLL: Duration = Duration::from_millis(1);
 /// How long to wait before a disk that is full is tried again.
 const FULL: Duration = Duration::from_millis(100);
 
@@ -82,8 +87,9 @@ pub enum Stopped {
 
 /// Runs a node until it is to end, or its disk fails.
 ///
-/// All events that wait are taken at once, then their records are brought to the disk, and only
-/// then is said what the steps said. `after` sees the node after each commit.
+/// The events that wait are taken, up to bounds on their number, bytes and time. Then their records
+/// are brought to the disk, and only then is said what the steps said. `after` sees the node after
+/// each commit. Other tasks of the same runtime, such as links, run between two commits.
 pub async fn run<P, A, D, L>(
     node: &mut Node<P, A, D>,
     events: &mut Receiver<Event<A::Ask>>,
@@ -97,48 +103,45 @@ where
     D: Disk,
     L: Links,
 {
-    let mut batch = Vec::new();
     node.boot(clock.now());
     loop {
-        if let Err(error) = commit(node, links, clock).await {
-            return Stopped::Disk(error);
-        }
+        let began = Instant::now();
+        let has_sent = match commit(node, links, clock).await {
+            Ok(has_sent) => has_sent,
+            Err(error) => return Stopped::Disk(error),
+        };
         after(node, links);
-        let settled = !node.is_pending();
-        if settled {
-            let most = if node.is_recorded() { 1 } else { EVENTS_MAX };
-            // A state that is being written does not wait for anything to happen.
-            let wakes = if node.is_saving() { Some(clock.now()) } else { node.wakes_at() };
-            let received = match wakes {
-                Some(at) => {
-                    let many = events.recv_many(&mut batch, most);
-                    timeout_at(clock.at(at), many).await.ok()
-                }
-                None => Some(events.recv_many(&mut batch, most).await),
-            };
-            if received == Some(0) {
-                return Stopped::Asked;
-            }
-            // Where processors are scarce, whoever has more to ask gets one now: the next sync is
-            // for all of it. Where they are not, nobody runs instead, and this takes no time.
-            std::thread::yield_now();
-            while batch.len() < most
-                && let Ok(event) = events.try_recv()
-            {
-                batch.push(event);
-            }
+        // The links send. After a slow commit they also read, before a timer blames the others.
+        let is_busy = has_sent || !events.is_empty() || node.backlog() != Backlog::Empty;
+        for _ in 0..if began.elapsed() > TURN { 3 } else { u8::from(is_busy) } {
+            tokio::task::yield_now().await;
         }
-        let (mut stops, heard) = (false, !batch.is_empty());
-        for event in batch.drain(..) {
+        let settled = !node.is_pending();
+        let wakes = node.wakes_at().map(|at| clock.at(at));
+        let mut next = match (node.backlog(), wakes) {
+            _ if !settled => None,
+            (Backlog::Ready, _) => events.try_recv().ok().map(Some),
+            (Backlog::Blocked, _) => timeout_at(Instant::now() + POLL, events.recv()).await.ok(),
+            (Backlog::Empty, Some(at)) => timeout_at(at, events.recv()).await.ok(),
+            (Backlog::Empty, None) => Some(events.recv().await),
+        };
+        let (began, heard) = (Instant::now(), next.is_some());
+        let mut room = if node.is_recorded() { 1 } else { EVENTS_MAX };
+        let mut stops = false;
+        while let Some(event) = next {
             match event {
-                Event::Heard(from, message) => {
+                Some(Event::Heard(from, message)) => {
                     if node.hear(from, &message, clock.now()).is_err() {
                         tracing::warn!(%from, "a message that is none of this protocol");
                     }
                 }
-                Event::Ask(ask) => node.ask(ask, clock.now()),
-                Event::Stop => stops = true,
+                Some(Event::Ask(ask)) => node.ask(ask, clock.now()),
+                Some(Event::Stop) => stops = true,
+                None => return Stopped::Asked,
             }
+            room -= 1;
+            let goes_on = room > 0 && node.pending_bytes() < BYTES_MAX && began.elapsed() < TURN;
+            next = goes_on.then(|| events.try_recv().ok().map(Some)).flatten();
         }
         // What came in time is heard before a round is over.
         if !node.is_recorded() || settled && !heard {
@@ -147,26 +150,30 @@ where
         if stops {
             let ended = commit(node, links, clock).await;
             after(node, links);
-            return ended.map_or_else(Stopped::Disk, |()| Stopped::Asked);
+            return ended.map_or_else(Stopped::Disk, |_| Stopped::Asked);
         }
     }
 }
 
-/// Commits, however long the disk is full.
+/// Commits, however long the disk is full. True if it has sent a message.
 async fn commit<P, A, D, L>(
     node: &mut Node<P, A, D>,
     links: &mut L,
     clock: Clock,
-) -> Result<(), Error>
+) -> Result<bool, Error>
 where
     P: Deceit,
     A: Application<P>,
     D: Disk,
     L: Links,
 {
-    let mut told = false;
+    let (mut told, mut has_sent) = (false, false);
     loop {
-        match node.commit(clock.now(), |to, message| links.send(to, message)) {
+        let send = |to, message| {
+            has_sent = true;
+            links.send(to, message);
+        };
+        match node.commit(clock.now(), send) {
             Err(Error::Full { bytes, source }) => {
                 if !told {
                     tracing::error!(bytes, %source, "no room for the log: waiting for some");
@@ -174,7 +181,7 @@ where
                 told = true;
                 sleep(FULL).await;
             }
-            ended => return ended,
+            ended => return ended.map(|()| has_sent),
         }
     }
 }

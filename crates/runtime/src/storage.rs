@@ -9,6 +9,7 @@ use quorate_kernel::engine::{decode_for, encode};
 use quorate_kernel::{Coded, Process, Protocol, RecordOf, Stable};
 use quorate_wal::{Closed, Disk, Error, Settings, Wal};
 
+use crate::application::Sealed;
 use crate::logs::{Logs, Owner};
 use checkpoint::Planned;
 pub(crate) use checkpoint::Progress;
@@ -19,8 +20,11 @@ pub(crate) use checkpoint::Progress;
 const STEPS: u8 = 1;
 const TOLD: u8 = 2;
 const LOGS: u8 = 4;
-/// The first byte of a record that has everything, as the first of every log does; and the size of
-/// its head, which has the owner and the size of the application's state.
+/// The first byte of a part of the application's state. All parts but the last come before the
+/// record that has everything else.
+const PART: u8 = 5;
+/// The first byte of a record that has everything, with which every log begins; and the size of its
+/// head, which has the owner and the size of the application's state, or of its last part.
 const WHOLE: u8 = 3;
 const WHOLE_BYTES: usize = 1 + 8 + 2 + 8 + 8;
 
@@ -106,24 +110,65 @@ impl<D: Disk> Storage<D> {
         owner: Owner,
         (config, n): (&P::Config, u16),
     ) -> Result<Unopened<P, D>, Damage> {
-        let mut log = Wal::read(disk).map_err(Damage::Log)?;
-        let found = log.records().first().map(|first| owner_of(first));
-        let found = found.map(|found| found.ok_or(Damage::Foreign { record: 0 })).transpose()?;
-        let same = |found: &Owner| (found.cluster, found.process) == (owner.cluster, owner.process);
-        if let Some(found) = found.filter(|found| !same(found)) {
-            return Err(Damage::Owner { found, due: owner });
+        let mut state = Vec::new();
+        let mut read = Self::read_loading::<P>(disk, owner, (config, n), &mut |part| {
+            state.extend(part);
+            true
+        })?;
+        if !state.is_empty() {
+            state.append(&mut read.survived.state);
+            read.survived.state = state;
+        }
+        Ok(read)
+    }
+
+    /// The same, which gives `load` each part of the application's state but the last. So a large
+    /// state is never whole in memory. `load` returns false for a part that is none.
+    ///
+    /// # Errors
+    /// As [`Storage::read`].
+    pub fn read_loading<P: Protocol>(
+        disk: D,
+        due: Owner,
+        (config, n): (&P::Config, u16),
+        load: &mut dyn FnMut(&[u8]) -> bool,
+    ) -> Result<Unopened<P, D>, Damage> {
+        let mut survived = Survived::<P>::blank(config);
+        let logs_of = |owner: Owner| (owner, Arc::new(Logs::new(owner.process, n, owner.log)));
+        let (mut found, mut damage): (Option<(Owner, Arc<Logs>)>, _) = (None, None);
+        let (mut records, mut state_bytes, mut grown) = (0, 0, 0);
+        let mut take = |record: Vec<u8>| {
+            let foreign = Damage::Foreign { record: records };
+            records += 1;
+            *(if found.is_none() { &mut state_bytes } else { &mut grown }) += record.len();
+            if let (None, [PART, part @ ..]) = (&found, &record[..]) {
+                return if load(part) { Ok(()) } else { Err(foreign) };
+            }
+            let (owner, logs) = match (&found, owner_of(&record)) {
+                (Some(found), _) => found,
+                (None, Some(owner)) => &*found.insert(logs_of(owner)),
+                (None, None) => return Err(foreign),
+            };
+            if (owner.cluster, owner.process) != (due.cluster, due.process) {
+                return Err(Damage::Owner { found: *owner, due });
+            }
+            survived.replay(record, (config, n), logs).ok_or(foreign)
+        };
+        let read = Wal::read_each(disk, &mut |record| {
+            damage = damage.take().or_else(|| take(record).err());
+        });
+        let mut log = read.map_err(Damage::Log)?;
+        if let Some(other @ Damage::Owner { .. }) = damage {
+            return Err(other);
         }
         log.refuse_older().map_err(Damage::Log)?;
-        let owner = found.unwrap_or(owner);
-        let logs = Arc::new(Logs::new(owner.process, n, owner.log));
+        let is_new = found.is_none();
+        damage
+            .or((is_new && records > 0).then_some(Damage::Foreign { record: 0 }))
+            .map_or(Ok(()), Err)?;
+        let (owner, logs) = found.unwrap_or_else(|| logs_of(due));
         logs.set_own(log.batches());
-        let mut survived = Survived::<P>::blank(config);
-        let records = log.take_records();
-        let (is_new, grown) = (records.is_empty(), records.iter().skip(1).map(Vec::len).sum());
-        for (at, record) in records.into_iter().enumerate() {
-            survived.replay(record, (config, n), &logs).ok_or(Damage::Foreign { record: at })?;
-        }
-        Ok(Unopened { log, owner, logs, survived, is_new, grown })
+        Ok(Unopened { log, owner, logs, survived, is_new, state_bytes, grown })
     }
 
     /// Reads the log of a process among `n` and opens it, or begins one if there is none.
@@ -175,8 +220,8 @@ impl<D: Disk> Storage<D> {
         Ok(())
     }
 
-    /// Puts what survives, with an application's state, in the place of all records.
-    pub(crate) fn begin_anew<P: Protocol>(
+    /// Puts what survives, with an application's state in one piece, in the place of all records.
+    fn begin_anew<P: Protocol>(
         &mut self,
         stable: &P::Stable,
         state: &[u8],
@@ -200,11 +245,8 @@ impl<D: Disk> Storage<D> {
     }
 
     /// The number of bytes that the log takes on the disk.
-    ///
-    /// # Errors
-    /// If the disk fails.
-    pub fn disk_bytes(&mut self) -> Result<u64, Error> {
-        self.log.as_mut().map_or(Ok(0), |(wal, _)| wal.disk_bytes())
+    pub fn disk_bytes(&self) -> u64 {
+        self.log.as_ref().map_or(0, |(wal, _)| wal.disk_bytes())
     }
 }
 
@@ -216,7 +258,8 @@ pub struct Unopened<P: Protocol, D> {
     logs: Arc<Logs>,
     survived: Survived<P>,
     is_new: bool,
-    /// The bytes of the records after the first.
+    /// The bytes of the state, and of the records after it.
+    state_bytes: usize,
     grown: usize,
 }
 
@@ -242,10 +285,10 @@ impl<P: Protocol, D: Disk> Unopened<P, D> {
     /// # Errors
     /// If the disk fails.
     pub fn open(self, settings: Settings) -> Result<Found<P, D>, Damage> {
-        let Self { log, owner, logs, survived, is_new, grown } = self;
+        let Self { log, owner, logs, survived, is_new, state_bytes, grown } = self;
         let opened = log.open(settings).map_err(Damage::Log)?;
         let mut storage = Storage::new(Some((opened.wal, owner)), logs);
-        storage.state_bytes = survived.state.len();
+        storage.state_bytes = state_bytes;
         storage.grown = grown;
         if is_new {
             storage.begin(&survived.stable).map_err(Damage::Log)?;
@@ -262,7 +305,8 @@ pub struct Found<P: Protocol, D> {
     pub storage: Storage<D>,
     /// What survived.
     pub stable: P::Stable,
-    /// The state of the application, without what came after it was kept.
+    /// The state of the application, without what came after it was kept, and without the parts
+    /// that were loaded before.
     pub state: Vec<u8>,
     /// True if the end was torn, and cut off.
     pub torn: bool,
@@ -272,14 +316,19 @@ pub struct Found<P: Protocol, D> {
 }
 
 impl<P: Protocol, D: Disk> Found<P, D> {
-    /// Begins a log anew, with what a record makes of an empty one, and a state of the application.
+    /// Begins a log anew, with what a record makes of an empty one, and a state of the application,
+    /// which is stored in parts from a size on.
     ///
     /// # Errors
     /// If the disk fails.
-    pub fn begin_with(&mut self, record: &RecordOf<P>, state: &[u8]) -> Result<(), Error> {
+    pub fn begin_with(
+        mut self,
+        record: &RecordOf<P>,
+        state: &dyn Sealed,
+        part_bytes: usize,
+    ) -> Result<(), Error> {
         self.stable.apply(record);
-        self.state = state.into();
-        self.storage.begin_anew::<P>(&self.stable, state, Some(0))
+        self.storage.replace_log::<P>(&self.stable, (Some(state), part_bytes), Some(0))
     }
 }
 

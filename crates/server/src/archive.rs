@@ -1,23 +1,25 @@
-//! The file in which a store keeps its past (decision 0039).
+//! The file in which a store keeps its values (decisions 0039 and 0043).
 //!
 //! It has no name and is never synced. After a restart it is made again from the log.
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::io;
+use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use quorate_store::Archive;
 
 /// The exit code of a process whose disk has failed.
 const DISK_FAILED: i32 = 1;
 
-/// A temporary file in a folder, which is created by the first write.
+/// A temporary file in a folder, which is created by the first write. Reads take no lock.
 #[derive(Debug)]
 pub(crate) struct ArchiveFile {
     folder: PathBuf,
-    state: Mutex<(Option<File>, Space)>,
+    file: OnceLock<File>,
+    space: Mutex<Space>,
 }
 
 /// The ranges of a file that are in use: all before `end` but the gaps.
@@ -57,42 +59,37 @@ impl Space {
 
 impl ArchiveFile {
     pub(crate) fn new(folder: PathBuf) -> Self {
-        Self { folder, state: Mutex::default() }
+        Self { folder, file: OnceLock::new(), space: Mutex::default() }
     }
 
-    fn state(&self) -> MutexGuard<'_, (Option<File>, Space)> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    fn space(&self) -> MutexGuard<'_, Space> {
+        self.space.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Archive for ArchiveFile {
     fn write(&self, bytes: &[u8]) -> Option<u64> {
-        let (file, space) = &mut *self.state();
-        let file = match file {
-            Some(file) => file,
-            None => file.insert(tempfile::tempfile_in(&self.folder).ok()?),
-        };
-        let offset = space.take(bytes.len() as u64);
-        let written = file.seek(SeekFrom::Start(offset)).and_then(|_| file.write_all(bytes));
-        if let Err(error) = written {
-            tracing::debug!(%error, "a part of the past stays in memory");
-            space.free(offset, bytes.len() as u64);
+        if self.file.get().is_none() {
+            // If another thread was first, its file is taken.
+            let _ = self.file.set(tempfile::tempfile_in(&self.folder).ok()?);
+        }
+        let offset = self.space().take(bytes.len() as u64);
+        if let Err(error) = self.file.get()?.write_all_at(bytes, offset) {
+            tracing::debug!(%error, "some values stay in memory");
+            self.free(offset, bytes.len() as u64);
             return None;
         }
         Some(offset)
     }
 
     fn read(&self, offset: u64, into: &mut [u8]) -> io::Result<()> {
-        let (file, _) = &mut *self.state();
-        let file = file.as_mut().ok_or(io::ErrorKind::NotFound)?;
-        file.seek(SeekFrom::Start(offset))?;
-        file.read_exact(into)
+        self.file.get().ok_or(io::ErrorKind::NotFound)?.read_exact_at(into, offset)
     }
 
     fn free(&self, offset: u64, length: u64) {
-        let (file, space) = &mut *self.state();
+        let space = &mut *self.space();
         space.free(offset, length);
-        if let Some(file) = file.as_ref().filter(|_| space.end <= offset) {
+        if let Some(file) = self.file.get().filter(|_| space.end <= offset) {
             // A file that stays longer only takes room.
             let _ = file.set_len(space.end);
         }
@@ -100,8 +97,8 @@ impl Archive for ArchiveFile {
 
     fn fail(&self, error: &io::Error) -> ! {
         tracing::error!(
-            "the past of the store cannot be read from the disk of {}: {error}. Look at the disk, \
-             and start this process again: it makes the past again from its log",
+            "the values of the store cannot be read from the disk of {}: {error}. Look at the \
+             disk, and start this process again: it makes them again from its log",
             self.folder.display()
         );
         std::process::exit(DISK_FAILED)
@@ -117,7 +114,7 @@ mod tests {
     fn bytes_stay_until_they_are_freed_and_their_room_is_used_again() {
         let folder = tempfile::tempdir().expect("there is room for a folder");
         let archive = ArchiveFile::new(folder.path().into());
-        let length = || archive.state().0.as_ref().map(|file| file.metadata().expect("open").len());
+        let length = || archive.file.get().map(|file| file.metadata().expect("open").len());
         let mut held: Vec<(u64, Vec<u8>)> = Vec::new();
         for turn in 0..2_000_usize {
             let bytes = vec![turn as u8; 1 + turn * 37 % 100];

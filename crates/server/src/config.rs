@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use bytesize::ByteSize;
 use quorate_kernel::Group;
@@ -14,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::certs::security;
 use crate::gatekeeper::VERSIONS;
 use crate::service::Service;
-use crate::settings::{Failure, Settings};
+use crate::settings::{Failure, Settings, time};
 
 /// What one process of a group is.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -37,8 +36,8 @@ pub struct Config {
     /// The shortest election timeout: 1s; at least two heartbeats.
     #[serde(default = "election")]
     pub election: String,
-    /// The largest size of the store: 500MiB; 2GiB at most, and if not said. It is that of the keys
-    /// and values that are kept, the past too.
+    /// The largest size of the store: 500MiB; 8GiB at most, and 2GiB if not said. It is that of the
+    /// keys and values that are kept, the past too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quota: Option<ByteSize>,
     /// The folder with the certificates that `quorate certs` made; none for a group on one machine.
@@ -157,6 +156,20 @@ impl Config {
         write_file(path, self.text().as_bytes()).map_err(Failure::System)
     }
 
+    fn pulse(&self) -> Result<Pulse, Failure> {
+        let pulse = Pulse {
+            beat: time("heartbeat", &self.heartbeat)?,
+            election: time("election", &self.election)?,
+        };
+        if pulse.election < 2 * pulse.beat {
+            return Err(Failure::Settings(format!(
+                "`election` ({}) must be at least twice `heartbeat` ({})",
+                self.election, self.heartbeat
+            )));
+        }
+        Ok(pulse)
+    }
+
     /// What it tells a process, if the file is in this folder.
     ///
     /// # Errors
@@ -191,19 +204,14 @@ impl Config {
         if f >= founders {
             return wrong(format!("f is {f}, and at most {} of {founders} can fail", founders - 1));
         }
-        let pulse = Pulse {
-            beat: time("heartbeat", &self.heartbeat)?,
-            election: time("election", &self.election)?,
-        };
-        if pulse.election < 2 * pulse.beat {
-            return wrong(format!(
-                "`election` ({}) must be at least twice `heartbeat` ({})",
-                self.election, self.heartbeat
-            ));
-        }
         let version = self.version.unwrap_or(VERSIONS.newest);
         if !(VERSIONS.oldest..=VERSIONS.newest).contains(&version) {
             return wrong(format!("version is {version}, and this program knows {VERSIONS}"));
+        }
+        if !cfg!(debug_assertions) && (self.spoil.is_some() || self.fail_sync.is_some()) {
+            let text = "`spoil` and `fail_sync` damage a member on purpose, and only a build with \
+                        debug assertions has them: take them out";
+            return wrong(text.into());
         }
         let certificates = self.certificates.as_ref().map(|at| folder.join(at));
         Ok(Settings {
@@ -225,28 +233,11 @@ impl Config {
             quota_bytes: self.quota.map_or(0, |quota| quota.as_u64()),
             protocol: self.protocol.clone(),
             parameters: self.set.clone().into_iter().collect(),
-            pulse,
+            pulse: self.pulse()?,
             security: security(certificates.as_deref(), me, cluster)?,
             client_files: self.clients.as_ref().map(|clients| clients.files(folder)),
             options: self.service.options()?,
             listen_metrics: self.service.listen_metrics.clone(),
         })
     }
-}
-
-/// A time as it is written: 100ms, 2s, 5m, 1h.
-pub(crate) fn time(key: &str, text: &str) -> Result<Duration, Failure> {
-    let end = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-    let number = text[..end].parse::<u32>().ok().filter(|number| *number > 0);
-    let time = number.and_then(|number| match &text[end..] {
-        "us" => Some(Duration::from_micros(number.into())),
-        "ms" => Some(Duration::from_millis(number.into())),
-        "s" => Some(Duration::from_secs(number.into())),
-        "m" => Some(Duration::from_secs(60 * u64::from(number))),
-        "h" => Some(Duration::from_secs(3_600 * u64::from(number))),
-        _ => None,
-    });
-    time.ok_or_else(|| {
-        Failure::Settings(format!("{key} is {text:?}: it is a time as in 100ms, 2s"))
-    })
 }

@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use quorate_kernel::{Process, Stable};
 use quorate_log::{Log, StoreVisitor, visit_store};
-use quorate_runtime::{LogState, Logs, Misfit, Owner, Sealed, Storage};
+use quorate_runtime::{LogState, Logs, Misfit, Owner, Storage};
 use quorate_store::Store;
 use quorate_wal::{Folder, Wal};
 use quorate_wire::protocol::hello::{LogState as Said, Refusal};
 
-use crate::kv::sealed::Kept;
+use crate::kv::sealed::{Kept, PART_BYTES};
 use crate::settings::{Failure, Settings};
 
 /// The configuration of a process's protocol.
@@ -95,15 +95,15 @@ impl StoreVisitor for Begin<'_> {
         let (disk, owner, config) = (open(settings)?, owner(settings)?, config::<L>(settings)?);
         let of = (&config, settings.group.n);
         let opened = Storage::open::<L>(disk, Default::default(), owner, of);
-        let mut found = opened.map_err(|damage| Failure::Damage(log_folder(settings), damage))?;
+        let found = opened.map_err(|damage| Failure::Damage(log_folder(settings), damage))?;
         let Some(store) = store else { return Ok(()) };
         let record = L::founded();
         let mut founded = found.stable.clone();
         founded.apply(&record);
         let (index, applied) = L::dropped(&founded);
-        let mut state = Vec::new();
-        Kept::new(store, index, applied).write_all(&mut state);
-        found.begin_with(&record, &state).map_err(Failure::Disk)
+        found
+            .begin_with(&record, &Kept::new(store, index, applied), PART_BYTES)
+            .map_err(Failure::Disk)
     }
 }
 
@@ -127,7 +127,8 @@ impl StoreVisitor for Traced<'_> {
     fn visit<L: Log>(self) -> Self::Out {
         let Self(settings) = self;
         let (disk, owner, config) = (open(settings)?, owner(settings)?, config::<L>(settings)?);
-        let read = Storage::read::<L>(disk, owner, (&config, settings.group.n));
+        let read =
+            Storage::read_loading::<L>(disk, owner, (&config, settings.group.n), &mut |_| true);
         let read = read.map_err(|damage| Failure::Damage(log_folder(settings), damage))?;
         Ok(read.told())
     }

@@ -18,10 +18,11 @@ use crate::shared::Shared;
 /// | - | - |
 /// | 1 | the first one |
 /// | 2 | the group knows its version; a state is written while the log goes on |
+/// | 3 | a state is sent and stored in parts; a quota above 2 GiB |
 ///
 /// A group has the newest version that all its members can take part in. Whatever an older program
 /// cannot read is used only from its version on ([`quorate_store::Store::version`]).
-pub const VERSIONS: Versions = Versions { oldest: 1, newest: 2 };
+pub const VERSIONS: Versions = Versions { oldest: 1, newest: 3 };
 
 /// The facts that a process knows of the others by their links.
 #[derive(Debug)]
@@ -132,11 +133,11 @@ mod tests {
         assert_eq!(gate.versions(), versions(2), "and may take part");
         gate.hears(2, versions(3));
         assert_eq!(gate.next_version(others()), Some(2));
-        shared.store_mut().apply(&Command::Version(2)).expect("it is never refused");
+        shared.change(|store| store.apply(&Command::Version(2))).expect("it is never refused");
         assert_eq!(gate.next_version(others()), None);
         assert_eq!(gate.versions().oldest, 2, "the old program may take part no more");
         assert_eq!(gate.outgrown(), None);
-        shared.store_mut().apply(&Command::Version(3)).expect("it is never refused");
+        shared.change(|store| store.apply(&Command::Version(3))).expect("it is never refused");
         assert!(gate.outgrown().is_some_and(Refusal::is_final));
     }
 }

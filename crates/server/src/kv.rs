@@ -1,5 +1,6 @@
 //! The store as the application of a log.
 
+pub(crate) mod backlog;
 mod comparison;
 mod forwarded;
 mod leases;
@@ -9,6 +10,7 @@ pub(crate) mod roster;
 pub(crate) mod sealed;
 pub(crate) mod seen;
 mod waiting;
+mod writes;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::marker::PhantomData;
@@ -19,34 +21,32 @@ use bytes::Bytes;
 use quorate_kernel::{Process, RecordOf};
 use quorate_log::{Item, Log};
 use quorate_problems::{Applied, Call};
-use quorate_runtime::{Application, Note, Sealed};
+use quorate_runtime::{Application, Backlog, Note, Sealed};
 use quorate_service::{LeaseTime, Outcome, Unavailable};
-use quorate_store::{Command, Quota, Store};
+use quorate_store::{Quota, Store};
 use tokio::sync::oneshot::Sender;
 
+use self::backlog::Queue;
 use self::comparison::Comparison;
 use self::forwarded::{Forwarded, Forwarding};
 use self::leases::Leases;
 pub use self::others::Founders;
 use self::roster::Roster;
-use self::sealed::{CHECKPOINTS, Kept};
+use self::sealed::{CHECKPOINTS, Incoming, Kept, PART_BYTES, PARTS};
 use self::seen::called;
-use self::waiting::{Held, Reader, Waiting, Write};
+use self::waiting::{Held, Reader, Write};
 use crate::shared::Shared;
 use crate::shared::leadership::Leadership;
 
-/// The number of bytes of commands of this process may wait until they are applied.
-const WAITING_BYTES: usize = 64 << 20;
-/// What a command takes besides its bytes, about.
-const WRITE_BYTES: usize = 128;
 /// What the words between stores begin with.
-const CLAIM: u8 = 0;
+const OLD_CLAIM: u8 = 0;
 const LEAD: u8 = 1;
 const FORWARD: u8 = 2;
 const ANSWER: u8 = 3;
 const LEASE: u8 = 4;
 const LEASE_TIME: u8 = 5;
 const REMOVED: u8 = 6;
+const CLAIM: u8 = 7;
 
 /// What the store is asked for.
 #[derive(Debug)]
@@ -79,6 +79,7 @@ pub struct Kv<L> {
     applied: u64,
     /// The revision of the store.
     revision: i64,
+    queue: Queue,
     comparison: Comparison,
     leadership: Leadership,
     /// What the next command of a client of this process is called: no two are the same, not even
@@ -119,6 +120,8 @@ pub struct Kv<L> {
     /// States that came with messages, by how many commands are in each: not more than there are
     /// processes, of which each may offer one.
     opened: BTreeMap<u64, Store>,
+    /// States of which some parts have come, by sender.
+    incoming: BTreeMap<Process, Incoming>,
     term: u64,
     /// The leader as of the last commit, and its term.
     leader: Option<Process>,
@@ -136,6 +139,7 @@ impl<L: Log> Kv<L> {
             shared,
             applied: 0,
             revision: 1,
+            queue: Queue::default(),
             comparison: Comparison::new(me, n),
             leadership: Leadership::new(me),
             token,
@@ -147,7 +151,7 @@ impl<L: Log> Kv<L> {
             reads: VecDeque::new(),
             asked: 0,
             fresh: false,
-            leases: Leases::default(),
+            leases: Leases::numbered_from(token),
             quota: Quota::default(),
             roster: Roster::new(me, n),
             founders: None,
@@ -160,6 +164,7 @@ impl<L: Log> Kv<L> {
             kept: None,
             taken_over: false,
             opened: BTreeMap::new(),
+            incoming: BTreeMap::new(),
             term: 0,
             leader: None,
             led: 0,
@@ -167,101 +172,57 @@ impl<L: Log> Kv<L> {
         }
     }
 
+    /// The same, which does so much work between two commits, in the unit of [`Store::work`]. Tests
+    /// choose little, so that outputs have to wait.
+    #[must_use]
+    pub fn with_turns_of(mut self, work: u64) -> Self {
+        self.queue.turn_work = work.max(1);
+        self
+    }
+
     /// What it shares with those who answer clients.
     pub fn shared(&self) -> &Arc<Shared> {
         &self.shared
     }
 
-    /// A command goes into the log: by way of the leader, who proposes it as its own. So nothing
-    /// of it is stored here before it is there. Who knows of no other leader proposes it; so does
-    /// one that would not miss a leader that is gone if it had nothing of its own to propose.
-    fn write(&mut self, command: &[u8], waiting: Waiting) -> Option<Call<Item>> {
-        let token = self.token;
-        self.token = token.wrapping_add(1);
-        let item = Item::titled(self.me, token, command);
-        let bytes = item.0.len() + WRITE_BYTES;
-        self.waiting_bytes += bytes;
-        let forwarded =
-            self.leader.filter(|leader| L::READS && *leader != self.me).map(|_| self.led);
-        self.writes.push_back(Write { token, bytes, forwarded, waiting });
-        if forwarded.is_none() {
-            return Some(Call::Write(item));
-        }
-        self.forwarding.push(&item);
-        None
-    }
-
-    fn propose(
-        &mut self,
-        command: &[u8],
-        to: Sender<Result<Outcome, Unavailable>>,
-    ) -> Option<Call<Item>> {
-        if self.shared.known().corrupt {
-            let _ = to.send(Err(Unavailable::Corrupt));
-            return None;
-        }
-        if self.waiting_bytes > WAITING_BYTES {
-            let _ = to.send(Err(Unavailable::TooManyRequests));
-            return None;
-        }
-        self.write(command, Waiting::Outcome(to))
-    }
-
-    /// A command of the log: what came of it goes to whoever waits, if a client of this process
-    /// gave it.
-    fn apply(&mut self, slot: u64, item: &Item) {
-        self.applied = slot;
-        let Some((origin, token, command)) = item.parts() else { return self.passed() };
-        let title = item.0.len() - command.len();
-        let answer = match Command::decode_within(&item.0, title) {
-            Ok(command) => {
-                let mut store = self.shared.store_mut();
-                let answer = store.apply(&command);
-                self.leases.applied(&command, &answer, &store, self.led);
-                self.revision = store.revision();
-                Some(Outcome { answer, revision: self.revision, term: self.term })
+    /// Takes an output of the protocol, which was handed out in a term, when it is its turn.
+    fn take(&mut self, output: Applied<Item>, term: u64) {
+        match output {
+            Applied::Command { slot, payload, .. } => self.apply_command(slot, payload),
+            Applied::Noop { slot } => {
+                // A leader begins its term: what an earlier one was forwarded may be lost.
+                self.give_up(|write| write.forwarded.is_some_and(|before| before < term));
+                self.pass(slot);
             }
-            Err(_) => None,
-        };
-        if origin == self.me {
-            self.answer(token, answer);
+            Applied::Members { slot, members } => {
+                self.set_members(&members);
+                // With 0 it says who the first are.
+                if slot > 0 {
+                    self.pass(slot);
+                }
+            }
+            Applied::Installed { through, members, .. } => {
+                self.installed(through);
+                members.iter().for_each(|members| self.set_members(members));
+            }
+            Applied::Answer { number, .. } => {
+                let number = u64::from(number);
+                while self.reads.front().is_some_and(|(asked, _)| *asked <= number) {
+                    let Some((_, reader)) = self.reads.pop_front() else { break };
+                    self.reached(reader, Ok(()));
+                }
+            }
+            Applied::Anew { .. } => self.empty(),
+            Applied::Changed { .. } => self.roster.asks = false,
+            _ => {}
         }
+    }
+
+    /// The next slot of the log is applied.
+    fn pass(&mut self, slot: u64) {
+        assert_eq!(slot, self.applied + 1, "the log is applied in order, and without a gap");
+        self.applied = slot;
         self.passed();
-    }
-
-    /// What came of a command. One that was given before, and was not applied before, was lost on
-    /// its way, or is after it in the log: what comes of it is not known.
-    fn answer(&mut self, token: u64, mut outcome: Option<Outcome>) {
-        let first = self.writes.front().map_or(token, |write| write.token);
-        // One of an earlier life is before all of this one, or far after them.
-        let many = token.wrapping_sub(first);
-        if many >= self.token.wrapping_sub(first) {
-            return;
-        }
-        while self.writes.front().is_some_and(|one| one.token.wrapping_sub(first) <= many) {
-            let Some(write) = self.writes.pop_front() else { return };
-            let known = if write.token == token { outcome.take() } else { None };
-            // Whoever gave a later command had everything before: so a read does.
-            self.let_go(write, known, true);
-        }
-    }
-
-    fn let_go(&mut self, write: Write, outcome: Option<Outcome>, passed: bool) {
-        self.waiting_bytes -= write.bytes;
-        let unknown = Unavailable::TimedOut;
-        match write.waiting {
-            Waiting::Outcome(to) => self.held.push(Held::Outcome(to, outcome.ok_or(unknown))),
-            Waiting::Barrier(reader) => self.reached(reader, passed.then_some(()).ok_or(unknown)),
-        }
-    }
-
-    /// What was given before something happened may never come, or was passed over: nobody waits
-    /// for it any more.
-    fn give_up(&mut self, which: impl Fn(&Write) -> bool) {
-        let (gone, kept) = std::mem::take(&mut self.writes).into_iter().partition(which);
-        self.writes = kept;
-        let gone: VecDeque<Write> = gone;
-        gone.into_iter().for_each(|write| self.let_go(write, None, false));
     }
 }
 
@@ -311,45 +272,39 @@ impl<L: Log> Application<L> for Kv<L> {
 
     fn apply(&mut self, output: Applied<Item>, state: Option<&L>, _: &L::Stable) {
         self.term = state.map_or(0, |state| u64::from(state.round()));
+        // The state that stands for a drop is kept in the same step.
+        let is_urgent = matches!(output, Applied::Installed { .. } | Applied::Anew { .. });
         match output {
-            Applied::Command { slot, payload, .. } => self.apply(slot, &payload),
-            Applied::Noop { slot } => {
-                // A leader begins its term: what an earlier one was forwarded may be lost.
-                let term = self.term;
-                self.give_up(|write| write.forwarded.is_some_and(|before| before < term));
-                self.applied = slot;
-                self.passed();
-            }
-            Applied::Members { slot, members } => {
-                self.set_members(&members);
-                // With 0 it says who the first are.
-                if slot > 0 {
-                    self.applied = slot;
-                    self.passed();
-                }
-            }
-            Applied::Installed { through, members, .. } => {
-                self.installed(through);
-                members.iter().for_each(|members| self.set_members(members));
-            }
-            Applied::Answer { number, .. } => {
-                self.fresh = false;
-                let number = u64::from(number);
-                while self.reads.front().is_some_and(|(asked, _)| *asked <= number) {
-                    let Some((_, reader)) = self.reads.pop_front() else { break };
-                    self.reached(reader, Ok(()));
-                }
-            }
             // After a crash that is said again, and what was on the disk is right.
-            Applied::Anew { .. } if self.boots => {}
-            Applied::Anew { .. } => self.empty(),
+            Applied::Anew { .. } if self.boots => return,
             // Without sessions nobody is told.
             Applied::Told { .. }
             | Applied::Leads { .. }
             | Applied::Stored { .. }
-            | Applied::Committed { .. } => {}
-            Applied::Changed { .. } => self.roster.asks = false,
+            | Applied::Committed { .. } => return,
+            Applied::Answer { .. } => self.fresh = false,
+            _ => {}
         }
+        self.enqueue(output, self.term);
+        if is_urgent {
+            self.drain(true);
+        }
+    }
+
+    fn work(&mut self) {
+        self.work_off();
+    }
+
+    fn backlog(&self) -> Backlog {
+        self.queue.backlog()
+    }
+
+    fn flush(&mut self) {
+        self.drain(true);
+    }
+
+    fn is_congested(&self) -> bool {
+        self.queue.is_congested()
     }
 
     fn is_alone(&self) -> bool {
@@ -358,6 +313,7 @@ impl<L: Log> Application<L> for Kv<L> {
 
     fn on_durable(&mut self, state: &L, stable: &L::Stable) {
         self.boots = false;
+        self.queue.next_turn();
         self.held.drain(..).for_each(Held::say);
         self.fresh = false;
         let words = self.leader.and_then(|_| self.forwarding.take(FORWARD, self.led, self.life));
@@ -378,6 +334,9 @@ impl<L: Log> Application<L> for Kv<L> {
         known.leader = self.leader.map(|leader| leader.0);
         known.commit = state.commit();
         known.last = L::last(stable);
+        if self.queue.is_empty() {
+            known.applied = known.commit;
+        }
         known.commands = self.applied;
         known.commits += 1;
     }
@@ -386,11 +345,13 @@ impl<L: Log> Application<L> for Kv<L> {
         self.roster.hears(from);
         match words.split_first() {
             Some((&REMOVED, [])) => self.removed = true,
-            Some((&CLAIM, claim)) => {
+            // The claims of older programs have another hash.
+            Some((&kind @ (CLAIM | OLD_CLAIM), claim)) => {
                 if self.has_left(from) {
                     self.words.push_back((from, Bytes::from_static(&[REMOVED])));
                 }
                 let answer = Comparison::answer(claim, &self.shared.store(), self.applied);
+                let answer = answer.filter(|_| kind == CLAIM);
                 let words = answer.map(|answer| [&[ANSWER], &answer[..]].concat());
                 self.words.extend(words.map(|words| (from, words.into())));
             }
@@ -414,14 +375,28 @@ impl<L: Log> Application<L> for Kv<L> {
         self.words.pop_front()
     }
 
-    fn restore(&mut self, state: &[u8]) -> bool {
-        if state.is_empty() {
-            return true;
+    fn part_bytes(&self) -> usize {
+        if self.shared.store().version() < PARTS { usize::MAX } else { PART_BYTES }
+    }
+
+    fn load(&mut self, from: Process, part: &[u8]) -> bool {
+        let new = || Incoming::new(&self.shared.store());
+        self.incoming.entry(from).or_insert_with(new).push(part)
+    }
+
+    fn abandon(&mut self, from: Process) {
+        self.incoming.remove(&from);
+    }
+
+    fn restore(&mut self, state: &[u8], stable: &L::Stable) -> bool {
+        let (_, dropped) = L::dropped(stable);
+        if state.is_empty() && self.incoming.is_empty() {
+            return dropped == 0;
         }
-        let Some((index, applied, kept)) = self.read(state) else { return false };
+        let Some((index, applied, kept)) = self.read(self.me, state) else { return false };
         self.kept = Some(Kept::new(&kept, index, applied));
         self.begin_with(applied, kept);
-        true
+        applied >= dropped
     }
 
     fn drops(&self, record: &RecordOf<L>) -> bool {
@@ -430,7 +405,7 @@ impl<L: Log> Application<L> for Kv<L> {
 
     fn dropped(&mut self, stable: &L::Stable) {
         let (index, slots) = L::dropped(stable);
-        self.keep = Some((slots, index));
+        (self.keep, self.kept) = (Some((slots, index)), None);
         if self.applied == slots {
             self.seal();
         }
@@ -454,8 +429,8 @@ impl<L: Log> Application<L> for Kv<L> {
         !self.comparison.found().1
     }
 
-    fn open(&mut self, message: &L::Message, state: Bytes) -> bool {
-        let Some((index, applied, state)) = self.read(&state) else { return false };
+    fn open(&mut self, from: Process, message: &L::Message, state: Bytes) -> bool {
+        let Some((index, applied, state)) = self.read(from, &state) else { return false };
         if L::carries(message) != Some((index, applied)) {
             return false;
         }

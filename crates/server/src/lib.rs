@@ -9,6 +9,7 @@ mod config;
 mod data;
 mod gatekeeper;
 mod kv;
+mod memory;
 mod metrics;
 mod owner;
 mod peers;
@@ -32,3 +33,7 @@ pub use service::Service;
 pub use settings::{Failure, Settings, member_id};
 pub use shared::leadership::LeadershipCounts;
 pub use shared::{Known, Shared};
+
+/// The names of the threads that change the state of a member. If one of them panics, an invariant
+/// is false, and the process must end at once.
+pub const STATE_THREADS: [&str; 2] = [owner::OWNER_THREAD, kv::backlog::APPLY_THREAD];

@@ -10,6 +10,7 @@ use crate::gatekeeper::Gatekeeper;
 use crate::replica::Metrics;
 use crate::shared::Shared;
 use crate::shared::leadership::LeadershipCounts;
+use crate::shared::stalls::StallCounts;
 
 /// Everything that is counted of one process.
 #[derive(Debug)]
@@ -42,7 +43,7 @@ impl Counted {
         let mut gauge = |name, help, value| scrape.gauge(name, help, &[], value);
         gauge("quorate_term", "The term, or the round of the highest ballot.", known.term);
         gauge("quorate_has_leader", "Whether a leader is known.", known.leader.is_some().into());
-        gauge("quorate_commit_index", "The last index committed and applied.", known.commit);
+        gauge("quorate_commit_index", "The last index committed.", known.commit);
         gauge("quorate_last_index", "The last index of the log.", known.last);
         gauge("quorate_disk_bytes", "What the log takes on the disk.", known.disk_bytes);
         gauge("quorate_corrupt", "Whether no majority has this state.", known.corrupt.into());
@@ -50,11 +51,15 @@ impl Counted {
         gauge("quorate_alarmed", "Processes whose states differ.", alarmed);
         gauge("quorate_version", "The version of the group.", version);
         gauge("quorate_keys", "How many keys there are.", keys);
+        let StallCounts { is_stalled, stalls, slow_syncs } = self.shared.stalls.counts();
+        gauge("quorate_stalled", "Whether consensus has stood for a second.", is_stalled.into());
         let LeadershipCounts { terms, leaders, lost } = known.leadership;
         let mut counter = |name, help, value| scrape.counter(name, help, &[], value);
         counter("quorate_log_batches_total", "Batches of the log, a sync each.", known.batches);
         counter("quorate_commands_total", "Commands applied.", known.commands);
         counter("quorate_commits_total", "Steps finished, with a sync or without.", known.commits);
+        counter("quorate_stalls_total", "Times that consensus stood for a second.", stalls);
+        counter("quorate_slow_syncs_total", "Syncs that took half a second or more.", slow_syncs);
         counter("quorate_garbled_total", "Messages refused.", known.garbled);
         counter("quorate_compared_total", "Parts of the state that were equal.", known.compared);
         counter("quorate_terms_total", "Terms that began, one for each election.", terms);
@@ -73,7 +78,7 @@ impl Counted {
         gauge("etcd_server_has_leader", "Whether it has a leader.", known.leader.is_some().into());
         gauge("etcd_server_is_leader", "Whether this member leads.", leads.into());
         gauge("etcd_server_proposals_committed_total", "The last index committed.", known.commit);
-        gauge("etcd_server_proposals_applied_total", "The last index applied.", known.commit);
+        gauge("etcd_server_proposals_applied_total", "The last index applied.", known.applied);
         gauge("etcd_server_proposals_pending", "Commands that clients wait for.", pending);
         gauge("etcd_server_quota_backend_bytes", "The largest size of the store.", quota);
         gauge("etcd_mvcc_db_total_size_in_bytes", "The size of the store.", known.bytes);

@@ -14,7 +14,8 @@ use quorate_service::{
     Unavailable, VERSION,
 };
 use quorate_store::{Command, Operation, Store, Txn};
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::mpsc::error::TrySendError;
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::kv::Ask;
@@ -29,10 +30,22 @@ const LEADERLESS: Duration = Duration::from_millis(50);
 /// How often it is looked whether another leads.
 const LOOK: Duration = Duration::from_millis(5);
 
+/// The bytes of large commands that a member proposes at a time; further ones wait. Commands up to
+/// the second size pass them.
+pub(crate) const PROPOSED_BYTES: usize = 8 << 20;
+const SMALL_BYTES: usize = 16 << 10;
+
+/// A client that waits for a barrier.
+pub(crate) type Reader = oneshot::Sender<Result<(), Unavailable>>;
+
 /// A node, as those who answer clients see it. A clone is of the same.
 #[derive(Clone, Debug)]
 pub struct Handle {
     pub(crate) events: mpsc::Sender<Event<Ask>>,
+    /// The clients that wait for the next barrier: see [`Handle::serve_readers`].
+    pub(crate) readers: mpsc::Sender<Reader>,
+    /// A permit for each byte of [`PROPOSED_BYTES`].
+    pub(crate) room: Arc<Semaphore>,
     pub(crate) shared: Arc<Shared>,
     pub(crate) cluster: u64,
     pub(crate) me: u16,
@@ -66,6 +79,16 @@ impl Handle {
             answer.await.unwrap_or(Err(Unavailable::Stopped))
         };
         timeout(self.patience, asked).await.unwrap_or_else(|_| Err(self.why_not()))
+    }
+
+    /// Asks for one barrier at a time, for all readers that came before it, as etcd does. So the
+    /// owner is woken once for all of them.
+    pub(crate) async fn serve_readers(self, mut readers: mpsc::Receiver<Reader>) {
+        let mut waiting = Vec::new();
+        while !self.events.is_closed() && readers.recv_many(&mut waiting, usize::MAX).await > 0 {
+            let passed = self.ask(Ask::Barrier).await;
+            waiting.drain(..).for_each(|reader| _ = reader.send(passed));
+        }
     }
 
     /// The number of the next call, if a trace is to tell of it.
@@ -116,6 +139,13 @@ impl Replica for Handle {
 
     async fn propose(&self, command: Vec<u8>) -> Result<Outcome, Unavailable> {
         let _pending = self.shared.wait();
+        let _room = match command.len() {
+            ..=SMALL_BYTES => None,
+            bytes => {
+                let room = self.room.acquire_many(bytes.min(PROPOSED_BYTES) as u32);
+                Some(timeout(self.patience, room).await.map_err(|_| Unavailable::TooManyRequests)?)
+            }
+        };
         let outcome = match self.number() {
             None => self.ask(|to| Ask::Propose(command, to)).await,
             Some(number) => {
@@ -154,7 +184,13 @@ impl Replica for Handle {
     }
 
     async fn barrier(&self) -> Result<(), Unavailable> {
-        self.ask(Ask::Barrier).await
+        let (to, answer) = oneshot::channel();
+        self.readers.try_send(to).map_err(|why| match why {
+            TrySendError::Full(_) => Unavailable::TooManyRequests,
+            TrySendError::Closed(_) => Unavailable::Stopped,
+        })?;
+        let answer = timeout(self.patience, answer).await.map_err(|_| self.why_not())?;
+        answer.unwrap_or(Err(Unavailable::Stopped))
     }
 
     fn revisions(&self) -> watch::Receiver<i64> {
@@ -196,7 +232,7 @@ impl Replica for Handle {
             leader: known.leader.map_or(0, |leader| self.id(leader)),
             term: known.term,
             committed: known.commit,
-            applied: known.commit,
+            applied: known.applied,
             size: known.bytes,
             size_used: known.bytes,
             version: VERSION,
@@ -230,6 +266,10 @@ impl Replica for Handle {
 
     async fn change_members(&self, change: ClusterChange) -> Result<u64, ChangeRefused> {
         self.make(change).await
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        self.shared.stalls.warnings(Instant::now().into_std())
     }
 
     fn folder(&self) -> PathBuf {

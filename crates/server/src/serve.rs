@@ -2,6 +2,7 @@
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -13,7 +14,7 @@ use quorate_service::{Listener, Member, Replica};
 use quorate_store::{RECENT_BYTES, Store};
 use quorate_wire::protocol::hello::Refusal;
 use quorate_wire::{Arrival, Delivery};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{sleep, timeout};
 
 use crate::admission::{admitted, refused};
@@ -25,13 +26,15 @@ use crate::kv::Ask;
 use crate::metrics::Counted;
 use crate::owner::{Go, own};
 use crate::peers;
-use crate::replica::Handle;
+use crate::replica::{Handle, PROPOSED_BYTES};
 use crate::service::{monitoring, within_file_limit};
 use crate::settings::{Failure, Settings, member_id};
 use crate::shared::Shared;
 
 /// The number of events that may wait for the owner of the node.
 const EVENTS: usize = 1 << 13;
+/// The number of clients that may wait for the next barrier.
+const READERS: usize = 1 << 16;
 /// The number of messages that may wait until they become events.
 const ARRIVALS: usize = 1 << 8;
 /// The number of comparisons with the states of others in the least time of an election.
@@ -54,7 +57,6 @@ pub struct Keeper {
     stopped: oneshot::Receiver<()>,
     clients: tokio::task::JoinHandle<()>,
     stop_clients: oneshot::Sender<()>,
-    links: Arc<quorate_wire::Links>,
     admission: tokio::task::JoinHandle<()>,
     /// The reason for which the others refuse this process, if they do.
     forgot: Arc<OnceLock<Refusal>>,
@@ -100,7 +102,6 @@ impl Keeper {
             }
         };
         timeout(ENDS, owner).await.map_err(|_| Failure::NoRoom)?;
-        let _ = timeout(Duration::from_millis(200), self.links.flushed()).await;
         match (self.owner.join(), self.forgot.get()) {
             (Ok(Ok(Stopped::Disk(error))), _) => Err(Failure::Disk(error)),
             (Ok(Err(failure)), _) => Err(failure),
@@ -179,9 +180,12 @@ pub fn serve_store<L: Log>(
     let (arrivals, arrived) = mpsc::channel(ARRIVALS);
     let (n, logs) = (settings.group.n, data::known_logs(logs));
     let gate = Arc::new(Gatekeeper::new(logs, shared.clone(), n, settings.version));
-    let links = Arc::new(link(settings, peers, arrivals, gate.clone())?);
+    let links = {
+        let _on_the_owners_thread = owner.runtime.enter();
+        Arc::new(link(settings, peers, arrivals, gate.clone())?)
+    };
     let cut = Cut { file: settings.cut.clone(), from: Vec::new(), read_at: None };
-    tokio::spawn(pass_on(arrived, events.clone(), cut));
+    owner.runtime.spawn(pass_on(arrived, events.clone(), cut));
     let handle = handle(settings, events, shared, (&links, &gate));
     let forgot = Arc::new(OnceLock::new());
     let admission =
@@ -191,6 +195,7 @@ pub fn serve_store<L: Log>(
         tokio::spawn(stay_in_touch(handle.clone(), settings.pulse.election));
     }
     tokio::spawn(count_leases(handle.clone()));
+    tokio::spawn(watch_owner(handle.clone()));
     let every = settings.pulse.election / COMPARISONS;
     tokio::spawn(compare(handle.clone(), every, settings.spoil.clone()));
     let followed = (links.clone(), gate);
@@ -208,7 +213,7 @@ pub fn serve_store<L: Log>(
     let shutdown = async { drop(stops.await) };
     let clients = tokio::spawn(quorate_service::serve(replica, listeners, shutdown));
     let (owner, data) = (owner.thread, settings.data.clone());
-    Ok(Keeper { handle, owner, stopped, clients, stop_clients, links, admission, forgot, data })
+    Ok(Keeper { handle, owner, stopped, clients, stop_clients, admission, forgot, data })
 }
 
 /// Lets the owner begin once the others have nothing against it, and ends it if somebody who was
@@ -219,18 +224,23 @@ async fn admit(
     go: Go,
     forgot: Arc<OnceLock<Refusal>>,
 ) {
+    let mut waiting = None;
     let why = match admitted(&links, handle.me, pulse.election).await {
         Ok(()) => {
             let _ = go.send(links.clone());
             refused(&links).await
         }
-        Err(why) => why,
+        Err(why) => {
+            waiting = Some(go);
+            why
+        }
     };
     if let Refusal::Removed { .. } = why {
         tracing::warn!("{why}");
     }
     let _ = forgot.set(why);
-    drop(go);
+    // An owner that has not begun ends now, and the reason is known by then.
+    drop(waiting);
     let _ = handle.events.send(Event::Stop).await;
 }
 
@@ -308,14 +318,16 @@ async fn stay_in_touch(handle: Handle, every: Duration) {
 /// Compares the state with that of the others, a part at a time. By that they also hear how far
 /// this process's log has come.
 async fn compare(handle: Handle, every: Duration, spoil: Option<PathBuf>) {
+    let mut commits = 0;
     while !handle.events.is_closed() {
         sleep(every).await;
-        let spoils = |marker: &PathBuf| std::fs::remove_file(marker).is_ok();
-        if spoil.as_ref().is_some_and(spoils) {
+        if cfg!(debug_assertions) && spoil.iter().any(|file| std::fs::remove_file(file).is_ok()) {
             handle.shared.spoil();
         }
-        // Whoever has no room for this is busy, or waits until it may begin.
-        let _ = handle.events.try_send(Event::Ask(Ask::Compare));
+        // Whoever has not taken the last one is busy, or waits until it may begin.
+        if std::mem::replace(&mut commits, handle.shared.known().commits) != commits {
+            let _ = handle.events.try_send(Event::Ask(Ask::Compare));
+        }
     }
 }
 
@@ -327,6 +339,17 @@ async fn count_leases(handle: Handle) {
         // The time is that at which it can be heard: what is asked before is not later.
         if let Ok(room) = handle.events.reserve().await {
             room.send(Event::Ask(Ask::Tick(began.elapsed())));
+        }
+    }
+}
+
+/// Logs stalls of the owner, and gives the memory that it has freed back to the system.
+async fn watch_owner(handle: Handle) {
+    while !handle.events.is_closed() {
+        sleep(LEASES).await;
+        handle.shared.stalls.watch(Instant::now());
+        if handle.shared.freed_memory.swap(false, Ordering::Relaxed) {
+            let _ = tokio::task::spawn_blocking(crate::memory::release).await;
         }
     }
 }
@@ -354,9 +377,11 @@ fn handle(
             learner: false,
         }
     });
-    let n = settings.group.n;
-    Handle {
+    let (n, (readers, waiting)) = (settings.group.n, mpsc::channel(READERS));
+    let handle = Handle {
         events,
+        readers,
+        room: Arc::new(Semaphore::new(PROPOSED_BYTES)),
         calls: settings.trace.as_ref().map(|_| Arc::default()),
         cluster: settings.cluster,
         me: settings.me,
@@ -375,7 +400,9 @@ fn handle(
         }),
         folder: settings.data.clone(),
         shared,
-    }
+    };
+    tokio::spawn(handle.clone().serve_readers(waiting));
+    handle
 }
 
 /// A listener on a free port of this machine, or on a given one.

@@ -7,8 +7,7 @@ use bytesize::ByteSize;
 use quorate_service::{Listener, Options, Retention};
 use serde::{Deserialize, Serialize};
 
-use crate::config::time;
-use crate::settings::Failure;
+use crate::settings::{Failure, time};
 
 /// The open files that clients cannot take, besides two for each member: 16 for the log, 64 for
 /// unauthenticated links, 16 for probes, 8 for snapshots, and 24 for all else.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use quorate_kernel::Group;
 use quorate_log::Pulse;
@@ -116,4 +117,21 @@ impl std::error::Error for Failure {}
 pub fn member_id(cluster: u64, at: u16) -> u64 {
     let mixed = (cluster ^ (u64::from(at) + 1)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     (mixed ^ mixed >> 29) | 1
+}
+
+/// A time as it is written: 100ms, 2s, 5m, 1h.
+pub(crate) fn time(key: &str, text: &str) -> Result<Duration, Failure> {
+    let end = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
+    let number = text[..end].parse::<u32>().ok().filter(|number| *number > 0);
+    let time = number.and_then(|number| match &text[end..] {
+        "us" => Some(Duration::from_micros(number.into())),
+        "ms" => Some(Duration::from_millis(number.into())),
+        "s" => Some(Duration::from_secs(number.into())),
+        "m" => Some(Duration::from_secs(60 * u64::from(number))),
+        "h" => Some(Duration::from_secs(3_600 * u64::from(number))),
+        _ => None,
+    });
+    time.ok_or_else(|| {
+        Failure::Settings(format!("{key} is {text:?}: it is a time as in 100ms, 2s"))
+    })
 }

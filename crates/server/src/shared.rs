@@ -1,15 +1,20 @@
 //! What the owner of a node tells everybody else.
 
 pub(crate) mod leadership;
+pub(crate) mod stalls;
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorate_service::Histogram;
-use quorate_store::{Put, Store};
+use quorate_store::Store;
 use tokio::sync::watch;
 
 use self::leadership::LeadershipCounts;
+use self::stalls::Stalls;
+
+/// The number of keys from which on another thread frees a store that was replaced.
+const MANY_KEYS: usize = 1 << 12;
 
 /// What is known of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -18,8 +23,10 @@ pub struct Known {
     pub term: u64,
     /// The leader, as far as is known.
     pub leader: Option<u16>,
-    /// Through which index everything is committed, and applied.
+    /// Through which index everything is committed.
     pub commit: u64,
+    /// An index through which everything is applied.
+    pub applied: u64,
     /// The last index of the log.
     pub last: u64,
     /// The number of bytes that the store counts as.
@@ -55,7 +62,11 @@ pub struct Known {
 /// What the owner of a node shares with those who answer clients.
 #[derive(Debug, Default)]
 pub struct Shared {
-    store: RwLock<Store>,
+    /// Readers hold the lock only to take a snapshot, and the owner for one short change.
+    store: Mutex<Arc<Store>>,
+    /// True if much memory was freed since it was last given back to the system.
+    pub(crate) freed_memory: AtomicBool,
+    pub(crate) stalls: Stalls,
     revision: watch::Sender<i64>,
     known: Mutex<Known>,
     /// The durations of the log's syncs.
@@ -78,24 +89,45 @@ impl Drop for Pending<'_> {
 impl Shared {
     /// The shared state of a node that begins with this store.
     pub fn of(store: Store) -> Self {
-        Self { store: RwLock::new(store), ..Self::default() }
+        Self { store: Mutex::new(store.into()), ..Self::default() }
     }
 
-    /// The store, to be read. A writer that panicked has ended the process.
-    pub fn store(&self) -> RwLockReadGuard<'_, Store> {
-        self.store.read().unwrap_or_else(PoisonError::into_inner)
+    /// A snapshot of the store. Nobody waits for whoever reads it.
+    pub fn store(&self) -> Arc<Store> {
+        self.locked_store().clone()
     }
 
-    pub(crate) fn store_mut(&self) -> RwLockWriteGuard<'_, Store> {
-        self.store.write().unwrap_or_else(PoisonError::into_inner)
+    fn locked_store(&self) -> MutexGuard<'_, Arc<Store>> {
+        self.store.lock().expect("no change of the store has stopped in the middle")
+    }
+
+    /// Changes the store. Readers wait for that, so it must be short.
+    pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Store) -> T) -> T {
+        change(Arc::make_mut(&mut self.locked_store()))
+    }
+
+    pub(crate) fn replace(&self, store: Store) {
+        let old = std::mem::replace(&mut *self.locked_store(), store.into());
+        if old.len() >= MANY_KEYS {
+            // If no thread can be started, it is freed here.
+            let _ = std::thread::Builder::new().name("free".into()).spawn(|| drop(old));
+        }
+    }
+
+    pub(crate) fn has_freed_memory(&self) {
+        self.freed_memory.store(true, Relaxed);
+    }
+
+    /// The owner has taken a tick of the clock, so it is not stalled.
+    pub(crate) fn has_ticked(&self) {
+        self.stalls.has_ticked();
     }
 
     /// Changes the state behind the log's back, to see that the others notice.
-    #[doc(hidden)]
-    pub fn spoil(&self) {
-        let put = Put { key: b"spoiled".to_vec(), ..Put::default() };
+    pub(crate) fn spoil(&self) {
+        let put = quorate_store::Put { key: b"spoiled".to_vec(), ..Default::default() };
         // A put of a key is never refused.
-        let _ = self.store_mut().put(&put);
+        let _ = self.change(|store| store.put(&put));
     }
 
     /// The revision of the store, as it grows.

@@ -14,6 +14,7 @@ use prost_reflect::MethodDescriptor;
 use tonic::body::Body;
 use tonic::{Code, Status};
 
+use crate::blocking::{self, Large};
 use crate::metrics::{Histogram, Scrape};
 
 /// The header, or trailer, with the code of an answer.
@@ -144,7 +145,8 @@ impl Call {
     /// Counts the bytes and the code of its answer.
     pub(crate) fn answered(mut self, response: Response<Body>) -> Response<Answered> {
         self.note_code(response.headers());
-        response.map(|body| Answered { body, call: self })
+        let is_large = response.extensions().get::<Large>().is_some();
+        response.map(|body| Answered { body, call: self, is_large })
     }
 
     fn note_code(&mut self, headers: &HeaderMap) {
@@ -176,6 +178,8 @@ pub(crate) struct Asked<B> {
 pub(crate) struct Answered {
     body: Body,
     call: Call,
+    /// True until a large answer is encoded.
+    is_large: bool,
 }
 
 type Polled<E> = Poll<Option<Result<Frame<Bytes>, E>>>;
@@ -210,7 +214,8 @@ impl http_body::Body for Answered {
     type Error = Status;
 
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Polled<Status> {
-        let polled = Pin::new(&mut self.body).poll_frame(context);
+        let is_large = std::mem::take(&mut self.is_large);
+        let polled = blocking::run(is_large, || Pin::new(&mut self.body).poll_frame(context));
         self.call.counts.sent_bytes.fetch_add(bytes(&polled), Relaxed);
         if let Poll::Ready(Some(Ok(frame))) = &polled
             && let Some(trailers) = frame.trailers_ref()

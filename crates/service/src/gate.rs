@@ -11,8 +11,10 @@ use crate::options::Options;
 use crate::proto::etcdserverpb::ResponseHeader;
 use crate::refused;
 use crate::replica::{Replica, Unavailable};
-use crate::snapshot::SNAPSHOTS;
 use crate::watch_index::Index;
+
+/// The number of snapshots that are sent at once. Each takes a file and a thread.
+const SNAPSHOTS: usize = 8;
 
 /// True if somebody wants to hear at once that there is no leader.
 pub(crate) fn wants_leader(metadata: &MetadataMap) -> bool {
@@ -30,6 +32,8 @@ pub(crate) struct Gate<R> {
     pub(crate) options: Arc<Options>,
     /// A permit for each snapshot that may be sent now.
     pub(crate) snapshots: Arc<Semaphore>,
+    /// A permit for each long read that may run now: one for each core.
+    pub(crate) long_reads: Arc<Semaphore>,
 }
 
 impl<R> Clone for Gate<R> {
@@ -42,6 +46,7 @@ impl<R> Clone for Gate<R> {
             watches: Arc::clone(&self.watches),
             options: Arc::clone(&self.options),
             snapshots: Arc::clone(&self.snapshots),
+            long_reads: Arc::clone(&self.long_reads),
         }
     }
 }
@@ -50,7 +55,9 @@ impl<R: Replica> Gate<R> {
     pub(crate) fn new(replica: Arc<R>, stopped: watch::Receiver<bool>) -> Self {
         let (passwords, sessions, watches) = Default::default();
         let (options, snapshots) = (replica.options().into(), Semaphore::new(SNAPSHOTS).into());
-        Self { replica, stopped, passwords, sessions, watches, options, snapshots }
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let long_reads = Semaphore::new(cores).into();
+        Self { replica, stopped, passwords, sessions, watches, options, snapshots, long_reads }
     }
 
     /// True if a request is taken. A learner takes only what it can answer by itself; whoever says

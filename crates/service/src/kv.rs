@@ -2,10 +2,13 @@
 
 use std::fmt::Debug;
 
-use quorate_store::{Caller, Command, Done, Error, Order, Range, Ranged, Store, Target, Txn};
+use quorate_store::{
+    Caller, Command, Done, Error, LONG_WORK, Order, Range, Ranged, Store, Target, Txn,
+};
 use tonic::codegen::BoxStream;
 use tonic::{Request, Response, Status};
 
+use crate::blocking::{self, respond, size, size_of_all};
 use crate::gate::Gate;
 use crate::guard::caller;
 use crate::proto::etcdserverpb as pb;
@@ -44,12 +47,12 @@ impl<R: Replica> Gate<R> {
         caller: &Caller,
         txn: &Txn,
         serializable: bool,
-    ) -> Result<pb::TxnResponse, Status> {
+    ) -> Result<Response<pb::TxnResponse>, Status> {
         let what = || Read::Txn(txn.clone());
-        let may = |store: &Store| store.permit_txn(caller, txn);
+        let may = |store: &Store| store.permit_txn(caller, txn).map(|()| store.txn_work(txn));
         let done = self.read(what, serializable, may, |store| store.read_txn(txn)).await?;
         let done = done.ok_or_else(refused::other)?.map_err(refused::error)?;
-        Ok(answers::txn(self.header(done.revision), done))
+        Ok(respond(size_of_all(&done.done), || answers::txn(self.header(done.revision), done)))
     }
 
     async fn read_range(
@@ -60,18 +63,20 @@ impl<R: Replica> Gate<R> {
     ) -> Result<Ranged, Status> {
         range.check().map_err(refused::error)?;
         let what = || Read::Range(range.clone());
-        let may = |store: &Store| store.permit_range(caller, range);
+        let may =
+            |store: &Store| store.permit_range(caller, range).map(|()| store.range_work(range));
         let done = self.read(what, serializable, may, |store| store.range(range)).await?;
         done.map_err(refused::error)
     }
 
-    /// Reads, if the caller may, and says so to whoever writes down what clients see.
+    /// Reads, if the caller may, and says so to whoever writes down what clients see. `may` also
+    /// gives the work of the read.
     async fn read<T: Debug + Send + Sync>(
         &self,
         what: impl FnOnce() -> Read + Send,
         serializable: bool,
-        may: impl FnOnce(&Store) -> Result<(), Error> + Send,
-        read: impl FnOnce(&Store) -> T + Send,
+        may: impl Fn(&Store) -> Result<u64, Error> + Send + Sync,
+        read: impl Fn(&Store) -> T + Send + Sync,
     ) -> Result<T, Status> {
         let number = self.replica.reads(what, serializable).await;
         let current = if serializable { Ok(()) } else { self.barrier().await };
@@ -81,10 +86,19 @@ impl<R: Replica> Gate<R> {
             status if status.waits => Err(refused::unavailable(Unavailable::NoLeader)),
             _ => Ok(()),
         });
-        let done = current.and_then(|()| {
-            let done = self.replica.read(|store| may(store).map(|()| read(store)));
-            done.map_err(refused::error)
-        });
+        let read = |is_long: bool| {
+            let done = self
+                .replica
+                .read(|store| Ok((may(store)? <= LONG_WORK || is_long).then(|| read(store))));
+            done.map_err(refused::error).transpose()
+        };
+        let done = match current.map_or_else(|status| Some(Err(status)), |()| read(false)) {
+            Some(done) => done,
+            None => {
+                let _turn = self.long_reads.acquire().await;
+                blocking::run(true, || read(true)).unwrap_or_else(|| Err(refused::other()))
+            }
+        };
         if let Some(number) = number {
             self.replica.has_read(number, done.as_ref().map_err(Status::message)).await;
         }
@@ -116,7 +130,7 @@ impl<R: Replica> Kv for Gate<R> {
         self.pass(&metadata, serializable)?;
         let range = requests::range(asked).map_err(refused::error)?;
         let done = self.read_range(&caller(&extensions), &range, serializable).await?;
-        Ok(Response::new(answers::range(self.header(done.revision), done)))
+        Ok(respond(size(&done.found), || answers::range(self.header(done.revision), done)))
     }
 
     async fn range_stream(
@@ -161,7 +175,9 @@ impl<R: Replica> Kv for Gate<R> {
         let (metadata, extensions, asked) = request.into_parts();
         self.pass(&metadata, false)?;
         match self.done(&caller(&extensions), &Command::Delete(requests::delete(asked))).await? {
-            (Done::Delete(done), header) => Ok(Response::new(answers::delete(header, done))),
+            (Done::Delete(done), header) => {
+                Ok(respond(size(&done.previous), || answers::delete(header, done)))
+            }
             _ => Err(refused::other()),
         }
     }
@@ -177,10 +193,12 @@ impl<R: Replica> Kv for Gate<R> {
         let caller = caller(&extensions);
         txn.check_with_limit(self.options.max_txn_ops).map_err(refused::error)?;
         if txn.only_reads() {
-            return self.read_txn(&caller, &txn, serializable).await.map(Response::new);
+            return self.read_txn(&caller, &txn, serializable).await;
         }
         match self.done(&caller, &Command::Txn(txn)).await? {
-            (Done::Txn(done), header) => Ok(Response::new(answers::txn(header, done))),
+            (Done::Txn(done), header) => {
+                Ok(respond(size_of_all(&done.done), || answers::txn(header, done)))
+            }
             _ => Err(refused::other()),
         }
     }

@@ -9,6 +9,7 @@ mod alarms;
 mod answers;
 mod authority;
 mod batched;
+mod blocking;
 mod calls;
 mod client;
 mod cluster;

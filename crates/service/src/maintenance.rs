@@ -57,7 +57,7 @@ impl<R: Replica> Maintenance for Gate<R> {
             raft_index: status.committed,
             raft_term: status.term,
             raft_applied_index: status.applied,
-            errors: leaderless.into_iter().chain(alarms).collect(),
+            errors: leaderless.into_iter().chain(alarms).chain(self.replica.warnings()).collect(),
             db_size_in_use: size(status.size_used),
             is_learner: status.learner,
             storage_version: CLUSTER_VERSION.into(),

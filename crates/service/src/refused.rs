@@ -17,7 +17,7 @@ pub(crate) fn error(error: Error) -> Status {
         | Error::SortOption => Code::InvalidArgument,
         Error::NoMember => Code::NotFound,
         Error::PeerExists | Error::TooManyLearners | Error::NotLearner => Code::FailedPrecondition,
-        Error::NoSeat | Error::NoSpace => Code::ResourceExhausted,
+        Error::NoSeat | Error::NoSpace | Error::AnswerTooLarge => Code::ResourceExhausted,
         Error::LeaseNotFound => Code::NotFound,
         Error::LeaseExists => Code::FailedPrecondition,
         Error::Compacted | Error::Future | Error::LeaseTooLong => Code::OutOfRange,

@@ -13,8 +13,7 @@ use crate::options::Options;
 /// A member of a group that keeps a [`Store`] by a replicated log, as the interface sees it. It is
 /// asked by many tasks at once.
 pub trait Replica: Send + Sync + 'static {
-    /// Lets somebody read the store as it is here. What is applied waits meanwhile, so `read` is
-    /// short and does not wait for anything.
+    /// Lets somebody read a snapshot of the store as it is here. Nobody waits for that.
     fn read<T>(&self, read: impl FnOnce(&Store) -> T) -> T;
 
     /// Replicates a command, which is the bytes of a [`quorate_store::Command`], and answers once
@@ -100,6 +99,11 @@ pub trait Replica: Send + Sync + 'static {
 
     /// The numbers of the members whose states differ from others', as far as is known here.
     fn alarmed(&self) -> Vec<u64> {
+        Vec::new()
+    }
+
+    /// A sentence for each trouble of this member, such as a stall or a slow disk.
+    fn warnings(&self) -> Vec<String> {
         Vec::new()
     }
 

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 
-use quorate_backup::{Hashed, Part, save};
+use quorate_backup::{Hashed, save};
 use tokio::sync::mpsc::{Sender, channel};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
@@ -18,8 +18,6 @@ use crate::{CLUSTER_VERSION, refused};
 const BLOB: usize = 32 << 10;
 /// The number of answers that may wait for somebody who reads slowly.
 const WAITING: usize = 16;
-/// The number of snapshots that are sent at once. Each takes a file and a thread.
-pub(crate) const SNAPSHOTS: usize = 8;
 
 /// Sends a file and its hash, until whoever asked for it goes away.
 fn send(mut file: File, to: &Sender<Result<SnapshotResponse, Status>>) -> io::Result<()> {
@@ -63,7 +61,7 @@ impl<R: Replica> Gate<R> {
             let _permit = permit;
             let folder = self.replica.folder();
             let written = tempfile::tempfile_in(&folder).and_then(|file| {
-                save(&file, |wanted| self.replica.read(|store| Part::of(store, wanted)))?;
+                save(&file, &self.replica.read(Clone::clone))?;
                 Ok(file)
             });
             if let Err(error) = written.and_then(|file| send(file, &to)) {

@@ -1,10 +1,11 @@
-//! The archive: room outside memory for the past of a store (decision 0039).
+//! The archive: room outside memory for the values of a store (decision 0039).
 
 use std::fmt::Debug;
 use std::io;
+use std::ops::Range;
 use std::sync::Arc;
 
-/// Room for bytes that are seldom read, such as a file. It need not survive a crash: the store is
+/// Room for bytes, such as a file. It need not survive a crash: the store is
 /// made again from its log.
 pub trait Archive: Debug + Send + Sync {
     /// Writes bytes, and returns their offset; `None` if there is no room.
@@ -29,7 +30,7 @@ pub trait Archive: Debug + Send + Sync {
 pub(crate) struct Extent {
     archive: Arc<dyn Archive>,
     offset: u64,
-    pub(crate) length: u32,
+    length: u32,
 }
 
 impl Extent {
@@ -40,9 +41,9 @@ impl Extent {
     }
 
     /// Reads a range of the bytes.
-    pub(crate) fn read(&self, from: u32, until: u32) -> Vec<u8> {
-        let mut bytes = vec![0; (until - from) as usize];
-        if let Err(error) = self.archive.read(self.offset + u64::from(from), &mut bytes) {
+    pub(crate) fn read(&self, range: Range<usize>) -> Vec<u8> {
+        let mut bytes = vec![0; range.len()];
+        if let Err(error) = self.archive.read(self.offset + range.start as u64, &mut bytes) {
             self.archive.fail(&error);
         }
         bytes

@@ -1,35 +1,39 @@
-//! The changes of a store, in the order of their revisions.
+//! The change log: all changes that are kept, with their values, in the order of their revisions.
 //!
-//! They are in parts that copies have in common. So a copy of all of them costs little, and stays
-//! as it is while changes are added to the store. All but the newest parts go to an archive, if
-//! there is one.
+//! They are in parts that copies have in common. All but the newest parts go to an archive, if
+//! there is one (decisions 0039 and 0043).
 
 mod part;
 
-use std::borrow::Cow;
+use std::cmp::Ordering;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
-pub(crate) use self::part::Part;
+use self::part::{Part, Slot};
 use crate::archive::Archive;
 use crate::change::{Change, Revision};
+use crate::tree::Tree;
 
-/// The number of parts that stay in memory.
-const RECENT: usize = 16;
-/// The number of bytes that the newest changes of a server count as, which it keeps in memory.
-/// Watches and comparisons with other replicas mostly read these.
-pub const RECENT_BYTES: u64 = 1 << 20;
+/// The number of bytes of the newest changes that a server keeps in memory. Watches mostly read
+/// these.
+pub const RECENT_BYTES: u64 = 8 << 20;
+/// The number of bytes from which on a part is full, unless few are to stay in memory.
+const PART_BYTES: u64 = 64 << 10;
 
-/// Changes, each with its revision.
+/// The change log.
 #[derive(Clone, Debug)]
 pub(crate) struct Changes {
-    /// None is empty.
-    parts: Vec<Part>,
-    many: usize,
-    /// The number of bytes from which on a part is full.
-    part_bytes: u64,
+    /// Each part under the revision of the first change that it ever had.
+    parts: Tree<Revision, Part>,
     archive: Option<Arc<dyn Archive>>,
-    /// The number of parts that were offered to the archive.
-    offered: usize,
+    recent_bytes: u64,
+    /// The revision of the last compaction; -1 if there was none.
+    pub(crate) compacted: i64,
+    /// The bytes that all changes so far count as, those of them that some compaction would free,
+    /// and those that the last one has freed.
+    written: u64,
+    garbage: u64,
+    freed: u64,
 }
 
 impl Default for Changes {
@@ -38,175 +42,120 @@ impl Default for Changes {
     }
 }
 
-impl PartialEq for Changes {
-    /// The same changes may be in other parts.
-    fn eq(&self, other: &Self) -> bool {
-        self.many == other.many && self.iter().eq(other.iter())
-    }
+fn probe(at: Revision) -> impl Fn(&Revision) -> Ordering {
+    move |first| first.cmp(&at)
 }
-
-impl Eq for Changes {}
 
 impl Changes {
     pub(crate) fn new(archive: Option<Arc<dyn Archive>>, recent_bytes: u64) -> Self {
-        let part_bytes = recent_bytes / RECENT as u64;
-        Self { parts: Vec::new(), many: 0, part_bytes, archive, offered: 0 }
+        let (parts, written, garbage, freed) = Default::default();
+        Self { parts, archive, recent_bytes, compacted: -1, written, garbage, freed }
     }
 
     /// No changes, with the same archive.
     pub(crate) fn emptied(&self) -> Self {
-        Self::new(self.archive.clone(), self.part_bytes * RECENT as u64)
+        Self::new(self.archive.clone(), self.recent_bytes)
     }
 
-    pub(crate) fn len(&self) -> usize {
-        self.many
+    /// The number of bytes that the changes count as. It does not depend on how much of the garbage
+    /// has been collected.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.written - self.freed
     }
 
-    /// Adds a change after all others.
-    pub(crate) fn push(&mut self, at: Revision, change: Change) {
-        self.many += 1;
-        match self.parts.last_mut() {
-            Some(part) if part.bytes < self.part_bytes => part.push(at, change),
-            _ => {
-                let mut part = Part::new(at);
-                part.push(at, change);
-                self.parts.push(part);
-                self.archive_old();
-            }
+    /// Adds a change after all others. It supersedes one that counts as so many bytes.
+    pub(crate) fn push(&mut self, change: &Change<'_>, superseded: u64) {
+        self.written += change.bytes();
+        self.garbage += superseded + if change.is_tombstone() { change.bytes() } else { 0 };
+        let part_bytes = PART_BYTES.min(self.recent_bytes / 16) as usize;
+        let open = self.parts.last().filter(|(_, part)| part.has_room(part_bytes));
+        let first = open.map_or(change.at, |(first, _)| *first);
+        self.parts.edit(probe(first), |entry| {
+            entry.get_or_insert_with(|| (first, Part::default())).1.push(change, self.garbage);
+        });
+        if first == change.at {
+            self.archive_old();
         }
     }
 
-    /// Offers all but the newest parts to the archive, each once.
+    /// Moves the oldest parts in memory to the archive, while there are too many and it has room.
     fn archive_old(&mut self) {
-        let Some(archive) = &self.archive else { return };
-        let old = self.parts.len().saturating_sub(RECENT);
-        self.parts.iter_mut().take(old).skip(self.offered).for_each(|part| part.archive(archive));
-        self.offered = old;
+        while let Some(archive) = &self.archive
+            && self.parts.summary().bytes > self.recent_bytes
+            && let Some(&(first, _)) = self.parts.find(&|summary| summary.bytes > 0)
+            && self.parts.edit(probe(first), |entry| {
+                entry.as_mut().is_some_and(|(_, part)| part.archive(archive))
+            })
+        {}
     }
 
-    pub(crate) fn last(&self) -> Option<Revision> {
-        self.parts.last()?.last()
+    /// Reads the change at a revision, which must be kept.
+    pub(crate) fn read<R>(&self, at: Revision, read: impl FnOnce(Change<'_>) -> R) -> R {
+        let part = self.parts.floor(&probe(at));
+        let found = part.and_then(|(_, part)| Some((part, part.position(at)?)));
+        let (part, position) = found.expect("each version in the index is in the change log");
+        read(part.read(position..position + 1).change(position))
     }
 
-    /// The number of the part in which a change at a revision would be.
-    fn part_of(&self, at: Revision) -> usize {
-        self.parts.partition_point(|part| part.first <= at).saturating_sub(1)
+    /// The parts with the changes from a revision on, each with the position of the first.
+    fn parts_from(&self, at: Revision) -> impl Iterator<Item = (&Part, usize)> {
+        let first = self.parts.floor(&probe(at)).map_or(at, |(first, _)| *first);
+        self.parts.from(probe(first), |_| true).map(move |(_, part)| (part, part.before(at)))
     }
 
-    pub(crate) fn get(&self, at: Revision) -> Option<Cow<'_, Change>> {
-        self.parts.get(self.part_of(at))?.get(at)
+    /// The changes from a revision on, each with its size when written. The archive is not read.
+    pub(crate) fn slots(&self, from: Revision) -> impl Iterator<Item = (&Slot, usize)> {
+        let all = self.parts_from(from).flat_map(|(part, first)| part.kept(first, self.compacted));
+        all.map(|(_, slot, bytes)| (slot, bytes))
     }
 
-    /// True if the change at a revision removes its key.
-    pub(crate) fn removes(&self, at: Revision) -> bool {
-        self.parts.get(self.part_of(at)).is_some_and(|part| part.removes(at))
+    /// Visits the changes from a revision on, until `visit` breaks off.
+    pub(crate) fn scan<B>(
+        &self,
+        from: Revision,
+        mut visit: impl FnMut(Change<'_>) -> ControlFlow<B>,
+    ) -> Option<B> {
+        let scanned = self.parts_from(from).try_for_each(|(part, first)| {
+            let mut loaded = None;
+            part.kept(first, self.compacted).try_for_each(|(position, ..)| {
+                visit(loaded.get_or_insert_with(|| part.read_from(position)).change(position))
+            })
+        });
+        scanned.break_value()
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (Revision, Cow<'_, Change>)> {
-        self.parts.iter().flat_map(|part| part.from(0))
+    /// Notes a compaction. That takes logarithmic time: the garbage is collected later.
+    pub(crate) fn compact(&mut self, revision: i64) {
+        let end = Revision::last(revision);
+        let last = self.parts.floor(&probe(end)).and_then(|(_, part)| {
+            part.before(end).checked_sub(1).map(|position| part.slot(position).garbage)
+        });
+        // If the last change through that revision is gone, an earlier compaction has counted it.
+        (self.compacted, self.freed) = (revision, self.freed.max(last.unwrap_or(0)));
     }
 
-    /// The changes from a revision on.
-    pub(crate) fn from(&self, from: Revision) -> impl Iterator<Item = (Revision, Cow<'_, Change>)> {
-        self.parts[self.part_of(from)..].iter().flat_map(move |part| part.from(part.before(from)))
+    /// Removes a put that was superseded before the compaction.
+    pub(crate) fn remove(&mut self, at: Revision) {
+        let first = self.parts.floor(&probe(at)).map_or(at, |(first, _)| *first);
+        let removed = self.parts.edit(probe(first), |entry| {
+            let (_, part) = entry.as_mut()?;
+            part.position(at).map(|position| part.remove(position))
+        });
+        removed.expect("each version in the index is in the change log");
     }
 
-    /// A part, by its number.
-    pub(crate) fn part(&self, number: usize) -> Option<&Part> {
-        self.parts.get(number)
+    /// True if [`Changes::rewrite`] has something to do.
+    pub(crate) fn has_garbage(&self) -> bool {
+        self.parts.summary().oldest <= self.compacted
     }
 
-    /// Removes all changes from a revision on, and hands them out.
-    pub(crate) fn cut(&mut self, from: Revision) -> Vec<Change> {
-        let mut gone = Vec::new();
-        while let Some(part) = self.parts.last_mut()
-            && part.last().is_some_and(|last| last >= from)
-        {
-            gone.splice(..0, part.cut(from));
-            self.parts.pop_if(|part| part.len() == 0);
-        }
-        self.many -= gone.len();
-        self.offered = self.offered.min(self.parts.len().saturating_sub(1));
-        gone
-    }
-
-    /// Removes the changes at these revisions, which are in order, and hands out how many bytes
-    /// they counted as.
-    pub(crate) fn remove(&mut self, mut gone: &[Revision]) -> u64 {
-        let mut bytes = 0;
-        self.offered = 0;
-        for mut part in std::mem::take(&mut self.parts) {
-            let own;
-            (own, gone) = gone.split_at(gone.partition_point(|at| Some(*at) <= part.last()));
-            if !own.is_empty() {
-                let before = (part.len(), part.bytes);
-                part.remove(own);
-                self.many -= before.0 - part.len();
-                bytes += before.1 - part.bytes;
-            }
-            match self.parts.last_mut() {
-                _ if part.len() == 0 => {}
-                // What is left of two fits into one.
-                Some(before) if before.bytes + part.bytes <= self.part_bytes => {
-                    part.from(0).for_each(|(at, change)| before.push(at, change.into_owned()));
-                }
-                _ => {
-                    self.parts.push(part);
-                    self.archive_old();
-                }
-            }
-        }
-        bytes
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeMap;
-
-    use super::*;
-
-    fn at(main: i64) -> Revision {
-        Revision { main, sub: 0 }
-    }
-
-    fn change(main: i64) -> Change {
-        Change { key: main.to_be_bytes().as_slice().into(), value: None }
-    }
-
-    fn borrowed<'m>((at, change): (&Revision, &'m Change)) -> (Revision, Cow<'m, Change>) {
-        (*at, Cow::Borrowed(change))
-    }
-
-    /// Changes are added, cut off and removed; a map has the same at each time, and a copy that was
-    /// taken before stays as it was.
-    #[test]
-    fn they_are_as_a_map_of_them() {
-        let (mut changes, mut map) = (Changes::default(), BTreeMap::new());
-        let mut next = 0;
-        for round in 1..40_i64 {
-            for _ in 0..97 * round % 1_300 {
-                next += 1;
-                changes.push(at(next), change(next));
-                map.insert(at(next), change(next));
-            }
-            let (copy, then) = (changes.clone(), map.clone());
-            let gone: Vec<Revision> =
-                map.keys().filter(|one| one.main * 7 % round > round / 2).copied().collect();
-            changes.remove(&gone);
-            map.retain(|one, _| !gone.contains(one));
-            let end = at(next - round * 11 % 700);
-            let cut: Vec<Change> = map.split_off(&end).into_values().collect();
-            assert_eq!(changes.cut(end), cut);
-            assert!(changes.iter().eq(map.iter().map(borrowed)));
-            assert_eq!(changes.len(), map.len());
-            assert_eq!(changes.last(), map.keys().next_back().copied());
-            assert!(copy.iter().eq(then.iter().map(borrowed)));
-            for one in [0, next / 3, next / 2, next - 1, next, next + 1].map(at) {
-                assert_eq!(changes.get(one).as_deref(), map.get(&one));
-                let rest = map.range(one..).map(borrowed);
-                assert!(changes.from(one).eq(rest), "from {one:?}");
-            }
-        }
+    /// Rewrites or drops the first part that is mostly garbage, or has compacted tombstones.
+    /// Returns the number of bytes that it had; `None` if there is no such part.
+    pub(crate) fn rewrite(&mut self) -> Option<usize> {
+        let (first, part) = self.parts.find(&|summary| summary.oldest <= self.compacted)?;
+        let (first, bytes, rewritten) = (*first, part.bytes(), part.rewritten(self.compacted));
+        self.parts.edit(probe(first), |entry| *entry = rewritten.map(|part| (first, part)));
+        self.archive_old();
+        Some(bytes)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::command::Command;
+use crate::command::{Command, DEPTH_MAX};
 use crate::error::Error;
 use crate::lease::TTL_MAX;
 use crate::request::{Compare, Delete, Operation, Put, Range, Txn, Wanted};
@@ -120,13 +120,17 @@ impl Txn {
     /// # Errors
     /// If it is refused.
     pub fn check_with_limit(&self, limit: usize) -> Result<(), Error> {
-        self.check_operations(limit)?;
+        self.check_operations(limit, 0)?;
         Changes::of(&self.success)?;
         Changes::of(&self.failure)?;
         Ok(())
     }
 
-    fn check_operations(&self, limit: usize) -> Result<(), Error> {
+    fn check_operations(&self, limit: usize, depth: usize) -> Result<(), Error> {
+        // A deeper one could not be read back from the log, and would stop every member.
+        if depth > DEPTH_MAX {
+            return Err(Error::TooManyOperations);
+        }
         let longest = self.compare.len().max(self.success.len()).max(self.failure.len());
         let left = limit.checked_sub(longest).ok_or(Error::TooManyOperations)?;
         self.compare.iter().try_for_each(|compare| compare.wanted().check())?;
@@ -134,7 +138,7 @@ impl Txn {
             Operation::Range(range) => range.check(),
             Operation::Put(put) => put.check(),
             Operation::Delete(delete) => delete.check(),
-            Operation::Txn(inner) => inner.check_operations(left),
+            Operation::Txn(inner) => inner.check_operations(left, depth + 1),
         })
     }
 }
@@ -177,7 +181,7 @@ impl Store {
 
     /// True if the lease of a put is there.
     pub(crate) fn check_lease(&self, put: &Put) -> Result<(), Error> {
-        let there = put.lease == 0 || self.leases.contains_key(&put.lease);
+        let there = put.lease == 0 || self.lease(put.lease).is_some();
         if there { Ok(()) } else { Err(Error::LeaseNotFound) }
     }
 
@@ -186,7 +190,7 @@ impl Store {
         match range.revision {
             0 => Ok(()),
             revision if revision > self.revision => Err(Error::Future),
-            revision if revision < self.compacted => Err(Error::Compacted),
+            revision if revision < self.changes.compacted => Err(Error::Compacted),
             _ => Ok(()),
         }
     }

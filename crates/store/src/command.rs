@@ -1,5 +1,7 @@
 //! What changes the store, as bytes for a log.
 
+use std::sync::Arc;
+
 use crate::error::Error;
 use crate::members::MemberChange;
 use crate::request::{
@@ -218,7 +220,7 @@ impl Command {
 }
 
 impl Store {
-    /// Does what a command says.
+    /// Does what a command says. A compaction leaves its garbage to [`Store::collect_garbage`].
     ///
     /// # Errors
     /// If it is refused. Nothing has changed then, but that there may be an alarm.
@@ -231,7 +233,7 @@ impl Store {
             Command::Delete(delete) => Done::Delete(self.delete(delete)?),
             Command::Txn(txn) => Done::Txn(self.txn(txn)?),
             Command::Compact(revision) => {
-                self.compact(*revision)?;
+                self.begin_compaction(*revision)?;
                 Done::Compact(self.revision())
             }
             Command::Grant { id, ttl } => {
@@ -261,7 +263,7 @@ impl Store {
                 Done::Lease(self.revision())
             }
             Command::Users(change) => {
-                let began = self.users.change(change)?;
+                let began = Arc::make_mut(&mut self.users).change(change)?;
                 began.map_or_else(|| Done::Users(self.revision()), Done::Login)
             }
             // Nobody writes one in another.

@@ -1,51 +1,71 @@
-//! Forgetting what was at earlier revisions.
+//! Compaction: forgetting what was at earlier revisions.
+//!
+//! A compaction takes effect at once, for every answer and for the size of the store. The memory
+//! and the disk of its garbage are freed later, at any pace: no answer depends on that.
 
 use crate::error::Error;
-use crate::history::History;
-use crate::store::{Revision, Store};
-use crate::value::Bytes;
+use crate::store::Store;
+
+/// The work of removing one version, in bytes that take as long to rewrite.
+const VERSION_WORK: usize = 256;
+/// The work of one call of [`Store::collect_garbage`].
+const STEP_WORK: usize = 64 << 10;
 
 impl Store {
-    /// Forgets what was before a revision, which can still be read.
+    /// Forgets what was before a revision, which can still be read, and collects the garbage.
     ///
     /// # Errors
     /// If it is compacted so far already, or the revision has not come.
     pub fn compact(&mut self, revision: i64) -> Result<(), Error> {
-        if revision <= self.compacted {
+        self.begin_compaction(revision)?;
+        while self.collect_garbage() {}
+        Ok(())
+    }
+
+    /// The same in logarithmic time. The garbage is left to [`Store::collect_garbage`].
+    pub(crate) fn begin_compaction(&mut self, revision: i64) -> Result<(), Error> {
+        if revision <= self.changes.compacted {
             return Err(Error::Compacted);
         }
         if revision > self.revision {
             return Err(Error::Future);
         }
-        self.compacted = revision;
-        let removed_then = |(key, history): (&Bytes, &History)| {
-            let at = history.changes[..history.through(revision)].last()?;
-            (at.main == revision && self.changes.removes(*at)).then(|| (at.sub, key.clone()))
-        };
-        self.removed = self.keys.iter().filter_map(removed_then).collect();
-        self.removed.sort_unstable();
-        let many = |history: &History| {
-            history.through(revision) - usize::from(self.kept(history, revision).is_some())
-        };
-        let many: Vec<usize> = self.keys.values().map(many).collect();
-        let mut gone: Vec<Revision> = Vec::new();
-        for (history, many) in self.keys.values_mut().zip(many) {
-            gone.extend(history.changes.drain(..many));
-            history.changes.shrink_to(2 * history.changes.len());
-        }
-        gone.sort_unstable();
-        self.bytes -= self.changes.remove(&gone);
-        self.keys.retain(|_, history| !history.changes.is_empty());
+        self.changes.compact(revision);
+        self.removed = Default::default();
         Ok(())
     }
 
-    /// The change by which a key is there at a revision; `None` if it is not there.
-    pub(crate) fn kept(&self, history: &History, revision: i64) -> Option<Revision> {
-        let (before, after) = history.changes.split_at(history.through(revision));
-        let is_there = |last: &Revision| match after.is_empty() {
-            true => history.now.is_some(),
-            false => !self.changes.removes(*last),
-        };
-        before.last().copied().filter(is_there)
+    /// True if a compaction has left garbage that is not collected.
+    pub fn has_garbage(&self) -> bool {
+        self.index.past.has_garbage(self.changes.compacted) || self.changes.has_garbage()
+    }
+
+    /// Collects some garbage: a few hundred versions, or about one value if that is large. True if
+    /// more is left.
+    pub fn collect_garbage(&mut self) -> bool {
+        let mut work = 0;
+        while work < STEP_WORK
+            && let Some(more) = self.collect_version().or_else(|| self.changes.rewrite())
+        {
+            work += more;
+        }
+        self.has_garbage()
+    }
+
+    /// Removes one version that is garbage, and returns the work; `None` if there is none.
+    pub(crate) fn collect_version(&mut self) -> Option<usize> {
+        let (key, version) = self.index.past.pop_garbage(self.changes.compacted)?;
+        self.index.drop_tombstone(&key, self.changes.compacted);
+        if version.is_put() {
+            self.changes.remove(version.at);
+        }
+        Some(VERSION_WORK)
+    }
+
+    /// A copy whose change log has no garbage. That takes as long as collecting it.
+    pub(crate) fn without_garbage(&self) -> Self {
+        let mut copy = self.clone();
+        while copy.collect_version().is_some() {}
+        copy
     }
 }

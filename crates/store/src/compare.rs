@@ -1,6 +1,7 @@
 //! What a transaction compares.
 
-use crate::request::{Compare, KeyValue, Relation};
+use crate::index::Version;
+use crate::request::{Compare, Relation};
 use crate::store::Store;
 
 impl Relation {
@@ -18,28 +19,23 @@ impl Store {
     /// True if what is said holds of every key that is wanted. Where there is none, numbers are 0,
     /// and nothing holds of a value.
     pub(crate) fn holds(&self, compare: &Compare) -> bool {
-        let mut there = self
-            .wanted(compare.wanted())
-            .filter_map(|(_, history)| self.at(history, self.revision))
-            .peekable();
+        let mut there = self.index.range(compare.wanted(), self.revision).peekable();
         if there.peek().is_none() {
-            return compare.holds_of(None);
+            return self.holds_of(compare, None);
         }
-        there.all(|one| compare.holds_of(Some(&one)))
+        there.all(|(_, version)| self.holds_of(compare, Some(version)))
     }
-}
 
-impl Compare {
-    fn holds_of(&self, there: Option<&KeyValue>) -> bool {
-        let number = |of: fn(&KeyValue) -> i64| there.map_or(0, of);
-        match self {
-            Self::Version(_, relation, said) => relation.holds(&number(|one| one.version), said),
-            Self::Created(_, relation, said) => relation.holds(&number(|one| one.created), said),
-            Self::Modified(_, relation, said) => relation.holds(&number(|one| one.modified), said),
-            Self::Lease(_, relation, said) => relation.holds(&number(|one| one.lease), said),
-            Self::Value(_, relation, said) => {
-                there.is_some_and(|one| relation.holds(&*one.value, said.as_slice()))
+    fn holds_of(&self, compare: &Compare, there: Option<Version>) -> bool {
+        let (relation, said, number): (_, _, fn(Version) -> i64) = match compare {
+            Compare::Version(_, relation, said) => (relation, said, |one| one.number),
+            Compare::Created(_, relation, said) => (relation, said, |one| one.created),
+            Compare::Modified(_, relation, said) => (relation, said, |one| one.at.main),
+            Compare::Lease(_, relation, said) => (relation, said, |one| one.lease),
+            Compare::Value(_, relation, said) => {
+                return there.is_some_and(|one| relation.holds(&*self.value(one), &said[..]));
             }
-        }
+        };
+        relation.holds(&there.map_or(0, number), said)
     }
 }

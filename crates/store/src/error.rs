@@ -43,6 +43,8 @@ pub enum Error {
     Compacted,
     /// That revision has not come.
     Future,
+    /// The answer would have more than 2 GiB.
+    AnswerTooLarge,
     /// It is about users, or its sender may not ask for it.
     Users(UserError),
 }
@@ -70,6 +72,7 @@ impl fmt::Display for Error {
                 "this group has had as many members as it can: make a new one from a backup"
             }
             Self::NoSpace => "mvcc: database space exceeded",
+            Self::AnswerTooLarge => "the answer would have more than 2 GiB: ask for fewer keys",
             Self::Compacted => "mvcc: required revision has been compacted",
             Self::Future => "mvcc: required revision is a future revision",
         })

@@ -1,10 +1,11 @@
 //! What happened to keys, for those who watch them.
 
-use std::borrow::Cow;
+use std::ops::ControlFlow;
 
+use crate::change::{Change, Revision};
 use crate::error::Error;
 use crate::request::{KeyValue, Wanted};
-use crate::store::{Change, Revision, Store};
+use crate::store::Store;
 use crate::value::Bytes;
 
 /// A change of a key, as whoever watches it sees it.
@@ -42,10 +43,48 @@ pub struct Watched {
     pub previous: bool,
 }
 
-/// The number of bytes of keys and values after which no further revision is read.
-const BYTES: usize = 1 << 20;
-/// The number of revisions that are read at once at most, whether or not they are wanted.
-const REVISIONS: i64 = 10_000;
+/// The number of bytes of changes after which no further revision is read, wanted or not.
+const BYTES: u64 = 1 << 20;
+/// The number of changes that are read without a look at the index, and of keys whose histories are
+/// merged.
+const FEW: usize = 128;
+
+/// The events of one call, while they are read.
+struct Reading<'a> {
+    store: &'a Store,
+    watched: &'a Watched,
+    events: Vec<(Revision, Event)>,
+    bytes: u64,
+    last: i64,
+}
+
+impl Reading<'_> {
+    /// Takes a change, or breaks off before its revision.
+    fn take(&mut self, change: Change<'_>) -> ControlFlow<i64> {
+        let (store, watched, at) = (self.store, self.watched, change.at);
+        if self.bytes > BYTES && at.main != self.last {
+            return ControlFlow::Break(at.main);
+        }
+        (self.last, self.bytes) = (at.main, self.bytes + change.bytes());
+        let is_left_out = if change.is_tombstone() { watched.no_deletes } else { watched.no_puts };
+        if is_left_out || !watched.wanted.has(change.key) {
+            return ControlFlow::Continue(());
+        }
+        let is_compacted = at.main == store.changes.compacted;
+        let is_kept = || store.index.get(change.key, at.main).is_some_and(|(_, put)| put.at == at);
+        if is_compacted && !change.is_tombstone() && !is_kept() {
+            return ControlFlow::Continue(());
+        }
+        let before = (watched.previous && !is_compacted).then_some(at.main - 1);
+        let before = before.and_then(|revision| store.index.get(change.key, revision));
+        self.bytes += before.map_or(0, |(_, version)| version.bytes);
+        let previous = before.map(|(key, version)| store.key_value(key, version, true));
+        let value = change.key_value();
+        let key = value.as_ref().map_or_else(|| change.key.into(), |value| value.key.clone());
+        self.events.push((at, Event { key, revision: at.main, value, previous }));
+        ControlFlow::Continue(())
+    }
+}
 
 impl Store {
     /// What happened to keys from a revision on: whole revisions, as many as are read at once. All
@@ -54,75 +93,54 @@ impl Store {
     /// # Errors
     /// If something that happened since is compacted.
     pub fn events(&self, watched: &Watched, from: i64) -> Result<Events, Error> {
-        if from < self.compacted || from < 0 {
+        let compacted = self.changes.compacted;
+        if from < compacted || from < 0 {
             return Err(Error::Compacted);
         }
         if from > self.revision {
             return Ok(Events { events: Vec::new(), next: from });
         }
-        let mut found = match watched.wanted.is_one() {
-            true => self.events_of_key(watched, from),
-            false => self.events_between(watched, from),
+        let mut reading = Reading { store: self, watched, events: Vec::new(), bytes: 0, last: 0 };
+        let next = match self.few_changed_keys(&watched.wanted, from) {
+            Some(keys) => {
+                let histories = keys.into_iter().map(|key| self.index.history(key, from));
+                let read = |at| self.changes.read(at, |change| reading.take(change));
+                merged(histories).try_for_each(read).break_value()
+            }
+            None => self.changes.scan(Revision::first(from), |change| reading.take(change)),
         };
-        if from == self.compacted && !watched.no_deletes {
-            let gone = self.removed.iter().filter(|(_, key)| watched.wanted.has(key));
-            let gone = gone.map(|(sub, key)| {
-                let event = Event { key: key.clone(), revision: from, value: None, previous: None };
-                (Revision { main: from, sub: *sub }, event)
-            });
-            found.0.extend(gone);
-            found.0.sort_by_key(|(at, _)| *at);
+        for (sub, key) in self.removed.iter().filter(|_| from == compacted) {
+            reading.last = from;
+            let _ = reading.take(Change::tombstone(Revision { main: from, sub: *sub }, key));
         }
-        let events = found.0.into_iter().map(|(_, event)| event).collect();
-        Ok(Events { events, next: found.1 })
+        reading.events.sort_by_key(|(at, _)| *at);
+        let events = reading.events.into_iter().map(|(_, event)| event).collect();
+        Ok(Events { events, next: next.unwrap_or(self.revision + 1) })
     }
 
-    fn events_of_key(&self, watched: &Watched, from: i64) -> (Vec<(Revision, Event)>, i64) {
-        let history = self.keys.get(&*watched.wanted.key);
-        let changes = history.map_or(&[][..], |all| &all.changes[all.through(from - 1)..]);
-        let all = changes.iter().filter_map(|at| Some((*at, self.changes.get(*at)?)));
-        self.take(watched, all, self.revision + 1)
-    }
-
-    fn events_between(&self, watched: &Watched, from: i64) -> (Vec<(Revision, Event)>, i64) {
-        let end = (from + REVISIONS).min(self.revision + 1);
-        let all = self.changes.from(Revision { main: from, sub: 0 });
-        let all = all.take_while(|(at, _)| at.main < end);
-        self.take(watched, all.filter(|(_, change)| watched.wanted.has(&change.key)), end)
-    }
-
-    /// The events that changes are, in whole revisions, and the revision after them; `end` if these
-    /// are all before it.
-    fn take<'a>(
-        &'a self,
-        watched: &Watched,
-        changes: impl Iterator<Item = (Revision, Cow<'a, Change>)>,
-        end: i64,
-    ) -> (Vec<(Revision, Event)>, i64) {
-        let (mut all, mut bytes, mut last) = (Vec::new(), 0, 0);
-        for (at, change) in changes {
-            if bytes > BYTES && at.main != last {
-                return (all, at.main);
-            }
-            last = at.main;
-            let left_out = match change.value {
-                Some(_) => watched.no_puts,
-                None => watched.no_deletes,
-            };
-            if left_out {
-                continue;
-            }
-            let previous = if watched.previous { self.before(&change.key, at) } else { None };
-            let length = |value: &Option<KeyValue>| value.as_ref().map_or(0, |one| one.value.len());
-            bytes += change.key.len() + length(&change.value) + length(&previous);
-            let Change { key, value } = change.into_owned();
-            all.push((at, Event { key, revision: at.main, value, previous }));
+    /// The wanted keys that have changed from a revision on, if their histories are quicker to read
+    /// than all changes since.
+    fn few_changed_keys<'a>(&'a self, wanted: &'a Wanted, from: i64) -> Option<Vec<&'a [u8]>> {
+        // The index does not have the tombstones of the compacted revision.
+        if from == self.changes.compacted {
+            return None;
         }
-        (all, end)
+        if wanted.is_one() {
+            return Some(vec![&wanted.key]);
+        }
+        self.changes.slots(Revision::first(from)).nth(FEW)?;
+        let keys: Vec<_> = self.index.changed(wanted, from).take(FEW + 1).collect();
+        (keys.len() <= FEW).then_some(keys)
     }
+}
 
-    /// What was there before the revision of a change; `None` too if that is compacted.
-    fn before(&self, key: &Bytes, at: Revision) -> Option<KeyValue> {
-        self.at(self.keys.get(key)?, at.main - 1).map(Cow::into_owned)
-    }
+/// Merges lists that are in order.
+fn merged(
+    lists: impl Iterator<Item = impl Iterator<Item = Revision>>,
+) -> impl Iterator<Item = Revision> {
+    let mut lists: Vec<_> = lists.map(Iterator::peekable).collect();
+    std::iter::from_fn(move || {
+        let heads = lists.iter_mut().filter_map(|list| Some((*list.peek()?, list)));
+        heads.min_by_key(|(at, _)| *at)?.1.next()
+    })
 }

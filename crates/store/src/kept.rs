@@ -1,13 +1,12 @@
 //! A store taken apart, and put together again: what is kept of the past, change by change.
 
-use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 
-use crate::history::History;
+use crate::change::{Change, Revision};
 use crate::lease::TTL_MAX;
-use crate::request::{KeyValue, Lease};
+use crate::request::KeyValue;
 use crate::snapshot::REVISION_MAX;
-use crate::store::{Change, Revision, Store};
+use crate::store::Store;
 use crate::users::Users;
 use crate::value::Bytes;
 
@@ -23,34 +22,16 @@ pub struct Kept {
 }
 
 impl Store {
-    /// The changes that are kept, after one of them or from the first on, in order: `most` of them,
-    /// or all if there are fewer.
-    pub fn kept_after(&self, after: Option<Revision>, most: usize) -> Vec<Kept> {
-        let first = Revision { main: 0, sub: 0 };
-        let from = after.map_or(first, |at| Revision { sub: at.sub + 1, ..at });
-        let all = self.changes.from(from).take(most);
-        let kept = |(at, change): (Revision, Cow<'_, Change>)| {
-            let Change { key, value } = change.into_owned();
-            Kept { at, key, value }
-        };
-        all.map(kept).collect()
-    }
-
-    /// Puts the next change in its place.
-    pub(crate) fn keep(&mut self, at: Revision, Change { key, value }: Change) {
-        let (key, history) = History::of(&mut self.keys, key);
-        let change = history.add(at, key, value);
-        self.bytes += change.bytes();
-        self.changes.push(at, change);
-    }
-
-    /// Notes which keys live by which lease now.
-    pub(crate) fn attach_all(&mut self) {
-        for (key, history) in &self.keys {
-            if let Some(lease) = self.leases.get_mut(&history.lease()) {
-                lease.keys.insert(key.clone());
-            }
-        }
+    /// Visits the changes that are kept, in order, until `visit` fails.
+    ///
+    /// # Errors
+    /// That of `visit`.
+    pub fn each_kept<E>(&self, mut visit: impl FnMut(Kept) -> Result<(), E>) -> Result<(), E> {
+        let failed = self.without_garbage().changes.scan(Revision::first(0), |change| {
+            let kept = Kept { at: change.at, key: change.key.into(), value: change.key_value() };
+            visit(kept).map_or_else(ControlFlow::Break, ControlFlow::Continue)
+        });
+        failed.map_or(Ok(()), Err)
     }
 
     /// Raises the revision by a number, and compacts to there. So whoever has seen one that this
@@ -69,53 +50,52 @@ impl Store {
 #[derive(Clone, Default, Debug)]
 pub struct Builder {
     store: Store,
+    last: Option<Revision>,
 }
 
 impl Builder {
     /// Takes the next change; `None` if no store has it after those before.
     pub fn change(&mut self, kept: Kept) -> Option<()> {
         let Kept { at, key, value } = kept;
-        let first = Revision { main: 1, sub: 0 };
-        let last = self.store.changes.last().unwrap_or(first);
-        let fits = |there: &KeyValue| {
-            there.key == key
-                && there.modified == at.main
-                && (1..=at.main).contains(&there.created)
-                && (1..=at.main).contains(&there.version)
-        };
-        let right = at > last
+        let mut change = Change::tombstone(at, &key);
+        if let Some(there) = &value {
+            let KeyValue { created, version, lease, .. } = *there;
+            change = Change { version, created, lease, value: &there.value, ..change };
+        }
+        let fits = |there: &KeyValue| there.key == key && there.modified == at.main;
+        let right = at > self.last.unwrap_or(Revision::first(1))
             && at.main.unsigned_abs() <= REVISION_MAX
-            && !key.is_empty()
-            && value.as_ref().is_none_or(fits);
-        right.then(|| self.store.keep(at, Change { key, value }))
+            && change.is_valid()
+            && value.as_ref().is_none_or(|there| fits(there) && !change.is_tombstone());
+        right.then(|| {
+            self.last = Some(at);
+            self.store.record(&key, |_| change);
+        })
     }
 
     /// Takes a lease; `None` if no store has it beside those before.
     pub fn lease(&mut self, id: i64, ttl: i64) -> Option<()> {
-        let right = id > 0 && (0..=TTL_MAX).contains(&ttl);
-        let lease = Lease { ttl, keys: BTreeSet::new() };
-        (right && self.store.leases.insert(id, lease).is_none()).then_some(())
+        (0..=TTL_MAX).contains(&ttl).then(|| self.store.grant(id, ttl).ok())?
     }
 
     /// Takes all users and roles.
     pub fn users(&mut self, users: Users) {
-        self.store.users = users;
+        self.store.users = users.into();
     }
 
     /// The store that was compacted to a revision, or never, and is to be compacted to another, if
     /// to any; `None` if none has these changes then.
     pub fn build(self, compacted: Option<i64>, compact: Option<i64>) -> Option<Store> {
         let mut store = self.store;
-        let last = store.changes.last().map_or(1, |last| last.main);
+        let last = self.last.map_or(1, |last| last.main);
         let named = [compacted, compact].into_iter().flatten();
         if named.clone().any(|one| one < 0 || one.unsigned_abs() > REVISION_MAX) {
             return None;
         }
-        store.revision = named.fold(last, i64::max);
-        store.compacted = compacted.unwrap_or(-1);
+        store.revision = named.clone().fold(last, i64::max);
         store.attach_all();
-        if let Some(compact) = compact.filter(|one| *one > store.compacted) {
-            store.compact(compact).ok()?;
+        if let Some(revision) = named.max() {
+            store.compact(revision).ok()?;
         }
         Some(store)
     }

@@ -4,10 +4,12 @@
 //! it. It reads no clock. Whoever counts the time asks for [`Store::expire`], with the term in
 //! which it counts: if another counts meanwhile, nothing happens.
 
-use std::collections::BTreeSet;
+use std::cmp::Ordering;
+use std::sync::Arc;
 
 use crate::error::Error;
-use crate::request::{Delete, Lease, Wanted};
+use crate::leased::{Keys, Lease};
+use crate::request::Wanted;
 use crate::store::Store;
 use crate::users::SESSION_TTL;
 use crate::value::Bytes;
@@ -15,14 +17,18 @@ use crate::value::Bytes;
 /// The longest time that a lease can be granted for, in seconds.
 pub const TTL_MAX: i64 = 9_000_000_000;
 
+fn probe(id: i64) -> impl Fn(&i64) -> Ordering {
+    move |other| other.cmp(&id)
+}
+
 impl Store {
     /// A lease, if it is there.
     pub fn lease(&self, id: i64) -> Option<&Lease> {
-        self.leases.get(&id)
+        self.leases.get(probe(id)).map(|(_, lease)| lease)
     }
 
     /// All leases, by number.
-    pub fn leases(&self) -> impl ExactSizeIterator<Item = (i64, &Lease)> {
+    pub fn leases(&self) -> impl Iterator<Item = (i64, &Lease)> {
         self.leases.iter().map(|(id, lease)| (*id, lease))
     }
 
@@ -55,10 +61,11 @@ impl Store {
         if ttl > TTL_MAX {
             return Err(Error::LeaseTooLong);
         }
-        if id <= 0 || self.leases.contains_key(&id) {
+        if id <= 0 || self.lease(id).is_some() {
             return Err(Error::LeaseExists);
         }
-        self.leases.insert(id, Lease { ttl: ttl.max(0), keys: BTreeSet::new() });
+        let lease = Lease { ttl: ttl.max(0), keys: Keys::default() };
+        self.leases.edit(probe(id), |entry| *entry = Some((id, lease)));
         Ok(())
     }
 
@@ -68,12 +75,9 @@ impl Store {
     /// # Errors
     /// If there is no such lease.
     pub fn revoke(&mut self, id: i64) -> Result<(), Error> {
-        let lease = self.leases.remove(&id).ok_or(Error::LeaseNotFound)?;
+        let (_, lease) = self.leases.edit(probe(id), Option::take).ok_or(Error::LeaseNotFound)?;
         let mut step = self.step();
-        for key in lease.keys {
-            let wanted = Wanted { key: key.to_vec(), end: Vec::new() };
-            step.delete(&Delete { wanted, previous: false });
-        }
+        lease.keys.iter().for_each(|key| step.remove(key));
         step.end();
         Ok(())
     }
@@ -90,7 +94,9 @@ impl Store {
             // One that somebody has revoked before is not there any more.
             for id in ids {
                 match id.checked_neg() {
-                    Some(session) if session > 0 => self.users.end_session(session),
+                    Some(session) if session > 0 => {
+                        Arc::make_mut(&mut self.users).end_session(session);
+                    }
                     _ => drop(self.revoke(*id)),
                 }
             }
@@ -98,12 +104,23 @@ impl Store {
     }
 
     /// Moves a key from one lease to another; 0 stands for none.
-    pub(crate) fn attach(&mut self, key: Bytes, before: i64, now: i64) {
-        if let Some(lease) = self.leases.get_mut(&before) {
-            lease.keys.remove(&key);
+    pub(crate) fn attach(&mut self, key: &Bytes, before: i64, now: i64) {
+        for (id, has_key) in [(before, false), (now, true)] {
+            if id == 0 || before == now {
+                continue;
+            }
+            self.leases.edit(probe(id), |lease| {
+                let Some((_, Lease { keys: Keys(keys), .. })) = lease else { return };
+                keys.edit(|other| other.cmp(key), |one| *one = has_key.then(|| (key.clone(), ())));
+            });
         }
-        if let Some(lease) = self.leases.get_mut(&now) {
-            lease.keys.insert(key);
+    }
+
+    /// Notes which keys live by which lease, once the leases of a store that is loaded are there.
+    pub(crate) fn attach_all(&mut self) {
+        if self.leases.summary().count > 0 {
+            let (index, all) = (self.index.clone(), Wanted::all());
+            index.range(&all, i64::MAX).for_each(|(key, put)| self.attach(key, 0, put.lease));
         }
     }
 }

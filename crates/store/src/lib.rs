@@ -5,8 +5,11 @@
 //! Nothing here reads a clock, draws a lot or fails for want of room: whoever is given the same
 //! requests has the same state, and [`Store::hash`] says so in a number.
 //!
+//! A clone of a [`Store`] takes constant time, and is a snapshot that later changes leave alone.
+//!
 //! Source: etcd's `rpc.proto` and `kv.proto`, and what 3.4.23 answers where these leave it open.
 
+mod answer;
 mod archive;
 mod change;
 mod changes;
@@ -17,9 +20,10 @@ mod compare;
 mod error;
 mod event;
 mod hash;
-mod history;
+mod index;
 mod kept;
 mod lease;
+mod leased;
 mod lessor;
 mod members;
 mod permit;
@@ -29,10 +33,12 @@ mod saving;
 mod snapshot;
 mod space;
 mod store;
+mod tree;
 mod txn;
 mod users;
 mod value;
 mod wire;
+mod work;
 
 pub use archive::Archive;
 pub use changes::RECENT_BYTES;
@@ -42,15 +48,18 @@ pub use error::Error;
 pub use event::{Event, Events, Watched};
 pub use kept::{Builder, Kept};
 pub use lease::TTL_MAX;
+pub use leased::{Keys, Lease};
 pub use lessor::Lessor;
 pub use members::{Member, MemberChange, Members};
 pub use request::{
-    Compare, Delete, Deleted, Done, KeyValue, Lease, Operation, Order, Put, PutDone, Quota, Range,
-    Ranged, Relation, Target, Txn, TxnDone, Wanted,
+    Compare, Delete, Deleted, Done, KeyValue, Operation, Order, Put, PutDone, Quota, Range, Ranged,
+    Relation, Target, Txn, TxnDone, Wanted,
 };
 pub use saving::Saving;
+pub use snapshot::Loading;
 pub use store::{Revision, Store};
 pub use users::{Access, Caller, Change, ROOT, Role, SESSION_TTL, Secret, User, UserError, Users};
 pub use value::Bytes;
 pub use value::Value;
 pub use wire::Damaged;
+pub use work::LONG_WORK;

@@ -108,7 +108,7 @@ impl Store {
         if !self.users.is_enabled() {
             return Ok(());
         }
-        let mut keys = self.lease(id).into_iter().flat_map(|lease| &lease.keys);
+        let mut keys = self.lease(id).into_iter().flat_map(|lease| lease.keys.iter());
         Ok(keys.try_for_each(|key| self.users.allow(caller, access, &Wanted::one(key)))?)
     }
 }

@@ -1,49 +1,65 @@
 //! Reading.
 
-use std::borrow::Cow;
-use std::cmp::Ordering;
-
+use crate::answer::AnswerSize;
 use crate::error::Error;
-use crate::request::{KeyValue, Order, Range, Ranged, Target};
+use crate::index::Version;
+use crate::request::{Order, Range, Ranged, Target};
 use crate::store::Store;
-use crate::value::Value;
 
 impl Store {
-    /// Reads keys, where the store's revision is `now`.
-    pub(crate) fn read(&self, range: &Range, now: i64) -> Result<Ranged, Error> {
+    /// Reads keys, where the store's revision is `now`. Only the values that are returned or sorted
+    /// by are read.
+    pub(crate) fn read(
+        &self,
+        range: &Range,
+        now: i64,
+        size: &mut AnswerSize,
+    ) -> Result<Ranged, Error> {
         if range.revision > now {
             return Err(Error::Future);
         }
         let revision = if range.revision <= 0 { now } else { range.revision };
-        if revision < self.compacted {
+        if revision < self.changes.compacted {
             return Err(Error::Compacted);
         }
-        let wanted = self.wanted(&range.wanted).map(|(_, history)| history);
-        // Keys are counted without a look into the archive.
-        let mut there = wanted.filter(|history| self.kept(history, revision).is_some());
-        let mut done = Ranged { revision: now, ..Ranged::default() };
+        let count = || self.index.size(&range.wanted, revision).0 as i64;
         if range.count_only {
-            done.count = there.count() as i64;
-            return Ok(done);
+            return Ok(Ranged { revision: now, count: count(), ..Ranged::default() });
         }
-        // As etcd does: what is sorted or picked is read whole, everything else up to the limit.
         let limit = usize::try_from(range.limit).ok().filter(|limit| *limit > 0);
-        let read = limit.filter(|_| range.order == Order::None && !range.picks());
-        let most = read.map_or(usize::MAX, |limit| limit.saturating_add(1));
-        let found = there.by_ref().take(most).filter_map(|history| self.at(history, revision));
-        let mut found: Vec<KeyValue> = found.map(Cow::into_owned).collect();
-        done.count = (found.len() + there.count()) as i64;
-        found.retain(|one| range.picked(one));
-        range.sort(&mut found);
-        if let Some(limit) = limit.filter(|limit| found.len() > *limit) {
-            found.truncate(limit);
-            done.more = true;
+        let limit = limit.unwrap_or(usize::MAX);
+        // As etcd does: without an order or bounds, only one more than the limit is sorted.
+        let is_in_order = range.target == Target::Key && range.order != Order::Descending;
+        let stops = is_in_order || range.order == Order::None && !range.picks();
+        let most = if stops { limit.saturating_add(1) } else { usize::MAX };
+        let there = self.index.range(&range.wanted, revision);
+        let mut found: Vec<_> = there.filter(|(_, one)| range.picked(one)).take(most).collect();
+        let is_all = found.len() < most && !range.picks();
+        let count = if is_all { found.len() as i64 } else { count() };
+        // The sorts are stable, so that ties stay in the order of their keys in either direction.
+        let is_reversed = range.order == Order::Descending;
+        if is_reversed {
+            found.reverse();
         }
-        if range.keys_only {
-            found.iter_mut().for_each(|one| one.value = Value::default());
+        match range.target {
+            Target::Key => {}
+            Target::Version => found.sort_by_key(|(_, one)| one.number),
+            Target::Created => found.sort_by_key(|(_, one)| one.created),
+            Target::Modified => found.sort_by_key(|(_, one)| one.at.main),
+            Target::Value => {
+                AnswerSize::default().add(&found, true)?;
+                found.sort_by_cached_key(|(_, one)| self.value(*one));
+            }
         }
-        done.found = found;
-        Ok(done)
+        if is_reversed && range.target != Target::Key {
+            found.reverse();
+        }
+        let more = found.len() > limit;
+        found.truncate(limit);
+        size.add(&found, !range.keys_only)?;
+        let found = found.into_iter();
+        let found = found.map(|(key, one)| self.key_value(key, one, !range.keys_only)).collect();
+        Ok(Ranged { revision: now, found, more, count })
     }
 }
 
@@ -53,28 +69,11 @@ impl Range {
         bounds.iter().any(|bound| *bound != 0)
     }
 
-    fn picked(&self, one: &KeyValue) -> bool {
+    fn picked(&self, one: &Version) -> bool {
         let within = |least: i64, most: i64, at: i64| {
             (least == 0 || at >= least) && (most == 0 || at <= most)
         };
-        within(self.modified_min, self.modified_max, one.modified)
+        within(self.modified_min, self.modified_max, one.at.main)
             && within(self.created_min, self.created_max, one.created)
-    }
-
-    fn sort(&self, found: &mut [KeyValue]) {
-        let by = |a: &KeyValue, b: &KeyValue| match self.target {
-            Target::Key => a.key.cmp(&b.key),
-            Target::Version => a.version.cmp(&b.version),
-            Target::Created => a.created.cmp(&b.created),
-            Target::Modified => a.modified.cmp(&b.modified),
-            Target::Value => a.value.cmp(&b.value),
-        };
-        let reversed = |ordering: Ordering| match self.order {
-            Order::Descending => ordering.reverse(),
-            _ => ordering,
-        };
-        if self.order != Order::None || self.target != Target::Key {
-            found.sort_by(|a, b| reversed(by(a, b)));
-        }
     }
 }

@@ -1,7 +1,5 @@
 //! Requests and their answers.
 
-use std::collections::BTreeSet;
-
 use crate::value::{Bytes, Value};
 
 /// A key with all that is known of it.
@@ -19,15 +17,6 @@ pub struct KeyValue {
     pub value: Value,
     /// The lease that it lives by; 0 for none.
     pub lease: i64,
-}
-
-/// A lease: the keys that live by it are removed when it ends.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Lease {
-    /// For how many seconds it was granted.
-    pub ttl: i64,
-    /// The keys.
-    pub keys: BTreeSet<Bytes>,
 }
 
 /// Which keys are wanted: one, or all from it on up to another that is not wanted any more. An end
@@ -217,13 +206,14 @@ pub struct Quota {
 }
 
 impl Quota {
-    /// The size that no store grows beyond, in bytes. It is etcd's default quota. A state goes to
-    /// the disk and to another process in one piece, and these pieces have a largest size.
-    pub const BYTES_MAX: u64 = 2 << 30;
+    /// The quota of a store for which none is set, in bytes. It is etcd's default.
+    pub const BYTES_DEFAULT: u64 = 2 << 30;
+    /// The largest quota, in bytes. It is the largest that etcd recommends.
+    pub const BYTES_MAX: u64 = 8 << 30;
 
     /// The number of bytes that the store may have.
     pub fn limit(self) -> u64 {
-        if (1..Self::BYTES_MAX).contains(&self.bytes) { self.bytes } else { Self::BYTES_MAX }
+        if self.bytes == 0 { Self::BYTES_DEFAULT } else { self.bytes.min(Self::BYTES_MAX) }
     }
 }
 

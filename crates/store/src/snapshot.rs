@@ -1,12 +1,12 @@
 //! The whole store as bytes, with all that is kept of the past.
 
-use std::collections::BTreeSet;
-
+use crate::change::{Change, Revision};
 use crate::lease::TTL_MAX;
 use crate::members::Members;
-use crate::request::{Lease, Quota};
-use crate::store::{Change, Revision, Store};
+use crate::request::Quota;
+use crate::store::Store;
 use crate::users::Users;
+use crate::value::Bytes;
 use crate::wire::{Damaged, Reader, Written, put_bytes, put_number};
 
 /// The part of a store that is written.
@@ -38,8 +38,9 @@ const BEGIN_WITH_LEASES: [u8; 8] = *b"quostor\x02";
 const BEGIN_WITH_ALL: [u8; 8] = *b"quostor\x03";
 const BEGIN_WITH_VERSION: [u8; 8] = *b"quostor\x04";
 
-/// The bytes of the checksum at the end.
-const CHECKSUM: usize = 4;
+/// The bytes of the version and the length at the beginning, and of the checksum at the end.
+pub(crate) const BEGIN_BYTES: usize = 8 + 8;
+pub(crate) const CHECKSUM: usize = 4;
 
 /// No store gets there: a revision a nanosecond is 146 years. So nothing that is counted overflows.
 pub(crate) const REVISION_MAX: u64 = 1 << 62;
@@ -98,48 +99,45 @@ impl Store {
     /// # Errors
     /// As [`Store::load`].
     pub fn load_like(&self, bytes: &[u8]) -> Result<Self, Damaged> {
-        let (form, inner) = whole(bytes)?;
-        let mut from = Reader::new(inner);
-        let revision = from.at_most(REVISION_MAX)?;
-        let compacted = from.at_most(revision as u64 + 1)? - 1;
-        let mut store = Self { revision, compacted, ..self.emptied() };
-        let mut before = Revision { main: 0, sub: 0 };
-        for _ in 0..from.many()? {
-            let main = before.main + from.at_most((revision - before.main) as u64)?;
-            let at = Revision { main, sub: from.at_most(REVISION_MAX)? };
-            // The first may be numbered 0, but no request has the revision 0.
-            if at <= before || main == 0 {
-                return from.wrong();
-            }
-            store.keep(at, Change::read(&mut from, main)?);
-            before = at;
-        }
+        check_whole(bytes)?;
+        let mut loading = self.loading();
+        loading.push(bytes)?;
+        loading.finish()
+    }
+
+    /// A store with the archive of this one, to be loaded part by part.
+    pub fn loading(&self) -> Loading {
+        let (head, pending, taken, checksum) = Default::default();
+        Loading { store: self.emptied(), head, last: Revision::first(0), pending, taken, checksum }
+    }
+
+    /// Reads the bytes after the changes.
+    fn read_rest(&mut self, form: Form, from: &mut Reader<'_>) -> Result<(), Damaged> {
         if form >= Form::Leases {
-            store.read_more(&mut from)?;
+            self.read_more(from)?;
         }
         if form >= Form::All {
-            store.read_all(&mut from)?;
+            self.read_all(from)?;
         }
         if form >= Form::Version {
-            store.version = from.at_most(u16::MAX.into())? as u16;
+            self.version = from.at_most(u16::MAX.into())? as u16;
         }
         // Whoever has less is written in an earlier form.
-        if form != store.form() {
+        if form != self.form() {
             return from.wrong();
         }
-        from.end()?;
-        Ok(store)
+        from.end()
     }
 
     /// True if there is anything that the second version has.
     fn has_leases(&self) -> bool {
-        self.lessor != 0 || !self.leases.is_empty() || !self.removed.is_empty()
+        self.lessor != 0 || self.leases.last().is_some() || !self.removed.is_empty()
     }
 
     /// True if there is anything that only the third version has.
     fn has_all(&self) -> bool {
         let has_quota = self.quota != Quota::default() || !self.alarms.is_empty();
-        has_quota || !self.members.is_empty() || self.users != Users::default()
+        has_quota || !self.members.is_empty() || *self.users != Users::default()
     }
 
     fn put_all(&self, out: &mut Vec<u8>) {
@@ -161,20 +159,20 @@ impl Store {
             self.alarms.insert(member);
         }
         self.members = Members::read(from)?;
-        self.users = Users::read(from, 0)?;
+        self.users = Users::read(from, 0)?.into();
         Ok(())
     }
 
     /// Leases, and what was removed at the last compaction.
     fn put_more(&self, out: &mut Vec<u8>) {
         put_number(out, self.lessor);
-        put_number(out, self.leases.len() as u64);
-        for (id, lease) in &self.leases {
+        put_number(out, self.leases.summary().count);
+        for (id, lease) in self.leases.iter() {
             put_number(out, *id as u64);
             put_number(out, lease.ttl as u64);
         }
         put_number(out, self.removed.len() as u64);
-        for (sub, key) in &self.removed {
+        for (sub, key) in self.removed.iter() {
             put_number(out, *sub as u64);
             put_bytes(out, key);
         }
@@ -183,33 +181,131 @@ impl Store {
     fn read_more(&mut self, from: &mut Reader<'_>) -> Result<(), Damaged> {
         self.lessor = from.number()?;
         for _ in 0..from.many()? {
-            let last = self.leases.last_key_value().map_or(0, |(id, _)| *id);
+            let last = self.leases.last().map_or(0, |(id, _)| *id);
             let (id, ttl) = (from.at_most(i64::MAX as u64)?, from.at_most(TTL_MAX as u64)?);
-            if id <= last {
+            if id <= last || self.grant(id, ttl).is_err() {
                 return from.wrong();
             }
-            self.leases.insert(id, Lease { ttl, keys: BTreeSet::new() });
         }
+        let mut removed: Vec<(i64, Bytes)> = Vec::new();
         for _ in 0..from.many()? {
             let (sub, key) = (from.at_most(REVISION_MAX)?, from.bytes()?);
-            if key.is_empty() || self.removed.last().is_some_and(|(last, _)| *last >= sub) {
+            if key.is_empty() || removed.last().is_some_and(|(last, _)| *last >= sub) {
                 return from.wrong();
             }
-            self.removed.push((sub, key.into()));
+            removed.push((sub, key.into()));
         }
+        self.removed = removed.into();
         self.attach_all();
         Ok(())
     }
 }
 
-/// What bytes begin with, and what is between the length and the checksum, if both are right.
-fn whole(bytes: &[u8]) -> Result<(Form, &[u8]), Damaged> {
+/// A saved store that is read in parts of any size. Its values go to the archive as they come.
+#[derive(Debug)]
+pub struct Loading {
+    store: Store,
+    head: Option<Head>,
+    /// The last change that was read.
+    last: Revision,
+    /// The bytes that are not read yet, and the number and the checksum of those before.
+    pending: Vec<u8>,
+    taken: u64,
+    checksum: u32,
+}
+
+/// What a saved store says before its changes.
+#[derive(Clone, Copy, Debug)]
+struct Head {
+    form: Form,
+    length: u64,
+    compacted: i64,
+    /// The number of changes that are still to come.
+    changes: u64,
+}
+
+impl Loading {
+    /// Reads the next bytes.
+    ///
+    /// # Errors
+    /// If no saved store goes on like that. Then this is of no use any more.
+    pub fn push(&mut self, part: &[u8]) -> Result<(), Damaged> {
+        let mut pending = std::mem::take(&mut self.pending);
+        if !pending.is_empty() {
+            pending.extend(part);
+        }
+        let bytes = if pending.is_empty() { part } else { &pending };
+        let mut taken = 0;
+        while self.head.is_none_or(|head| head.changes > 0) {
+            match self.read_next(&bytes[taken..]) {
+                Ok(more) => taken += more,
+                Err(Damaged::Short) => break,
+                Err(error) => return Err(error.after(self.taken as usize + taken)),
+            }
+        }
+        self.checksum = crc32c::crc32c_append(self.checksum, &bytes[..taken]);
+        self.taken += taken as u64;
+        self.pending =
+            if taken == 0 && !pending.is_empty() { pending } else { bytes[taken..].into() };
+        Ok(())
+    }
+
+    /// Reads the head or the next change, and returns the number of its bytes.
+    fn read_next(&mut self, bytes: &[u8]) -> Result<usize, Damaged> {
+        let Some(head) = &mut self.head else {
+            let (form, length, rest) = begin(bytes)?;
+            let mut from = Reader::new(rest);
+            self.store.revision = from.at_most(REVISION_MAX)?;
+            let compacted = from.at_most(self.store.revision as u64 + 1)? - 1;
+            self.head = Some(Head { form, length, compacted, changes: from.number()? });
+            return Ok(BEGIN_BYTES + from.position());
+        };
+        let mut from = Reader::new(bytes);
+        let main = self.last.main + from.at_most((self.store.revision - self.last.main) as u64)?;
+        let at = Revision { main, sub: from.at_most(REVISION_MAX)? };
+        // The first may be numbered 0, but no request has the revision 0.
+        if at <= self.last || main == 0 {
+            return from.wrong();
+        }
+        let change = Change::read(&mut from, at)?;
+        self.store.record(change.key, |_| change);
+        (self.last, head.changes) = (at, head.changes - 1);
+        Ok(from.position())
+    }
+
+    /// The store, once all its bytes have come.
+    ///
+    /// # Errors
+    /// If they were not those of a store, from the first to the last.
+    pub fn finish(self) -> Result<Store, Damaged> {
+        let Self { mut store, head, pending, taken, checksum, .. } = self;
+        let head = head.filter(|head| head.changes == 0).ok_or(Damaged::Short)?;
+        let (rest, saved) = pending.split_last_chunk::<CHECKSUM>().ok_or(Damaged::Short)?;
+        if taken + rest.len() as u64 - BEGIN_BYTES as u64 != head.length {
+            return Err(Damaged::Short);
+        }
+        if crc32c::crc32c_append(checksum, rest) != u32::from_le_bytes(*saved) {
+            return Err(Damaged::Checksum);
+        }
+        store.changes.compact(head.compacted);
+        let read = store.read_rest(head.form, &mut Reader::new(rest));
+        read.map(|()| store).map_err(|error| error.after(taken as usize))
+    }
+}
+
+/// The form and the length that a saved store begins with, and the bytes after them.
+fn begin(bytes: &[u8]) -> Result<(Form, u64, &[u8]), Damaged> {
     let (begin, rest) = bytes.split_first_chunk().ok_or(Damaged::Short)?;
     let forms = [Form::Plain, Form::Leases, Form::All, Form::Version];
     let form = forms.into_iter().find(|form| form.begin() == *begin).ok_or(Damaged::Version)?;
     let (length, rest) = rest.split_first_chunk().ok_or(Damaged::Short)?;
+    Ok((form, u64::from_le_bytes(*length), rest))
+}
+
+/// Checks the length and the checksum of a whole saved store.
+fn check_whole(bytes: &[u8]) -> Result<(), Damaged> {
+    let (_, length, rest) = begin(bytes)?;
     let (inner, checksum) = rest.split_last_chunk::<CHECKSUM>().ok_or(Damaged::Short)?;
-    let length = u64::from_le_bytes(*length);
     if length > inner.len() as u64 {
         return Err(Damaged::Short);
     }
@@ -220,5 +316,5 @@ fn whole(bytes: &[u8]) -> Result<(Form, &[u8]), Damaged> {
     if crc32c::crc32c(checked) != u32::from_le_bytes(*checksum) {
         return Err(Damaged::Checksum);
     }
-    Ok((form, inner))
+    Ok(())
 }

@@ -1,48 +1,43 @@
 //! The store: what was at every revision.
 
-use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Bound;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::answer::AnswerSize;
 use crate::archive::Archive;
 use crate::changes::Changes;
 use crate::error::Error;
-use crate::history::History;
+use crate::index::{Index, Version};
+use crate::leased::Lease;
 use crate::members::Members;
-use crate::request::{
-    Delete, Deleted, KeyValue, Lease, Put, PutDone, Quota, Range, Ranged, Wanted,
-};
+use crate::request::{Delete, Deleted, KeyValue, Put, PutDone, Quota, Range, Ranged};
+use crate::tree::Tree;
 use crate::users::Users;
-use crate::value::Bytes;
+use crate::value::{Bytes, Value};
 
-pub(crate) use crate::change::Change;
+use crate::change::Change;
 pub use crate::change::Revision;
 
 /// The revision of a store in which nothing was written.
 const FIRST: i64 = 1;
 
-/// The state.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The state. A clone takes constant time, and shares all that neither side changes.
+#[derive(Clone, Debug)]
 pub struct Store {
     pub(crate) revision: i64,
-    /// Up to which revision it is compacted; -1 if it never was.
-    pub(crate) compacted: i64,
     pub(crate) changes: Changes,
-    pub(crate) keys: BTreeMap<Bytes, History>,
-    /// The keys that were removed at the revision of the last compaction, with their numbers
-    /// within it: whoever watches from there on is told.
-    pub(crate) removed: Vec<(i64, Bytes)>,
-    pub(crate) leases: BTreeMap<i64, Lease>,
+    pub(crate) index: Index,
+    /// The tombstones at the revision of the last compaction, with their numbers within it, if the
+    /// store was saved by a program that did not keep them among its changes.
+    pub(crate) removed: Arc<[(i64, Bytes)]>,
+    pub(crate) leases: Tree<i64, Lease>,
     /// The term in which the time of leases is counted.
     pub(crate) lessor: u64,
-    /// The number of bytes that the changes count as.
-    pub(crate) bytes: u64,
     pub(crate) quota: Quota,
     /// The members in whose names there is an alarm.
     pub(crate) alarms: BTreeSet<u64>,
     pub(crate) members: Members,
-    pub(crate) users: Users,
+    pub(crate) users: Arc<Users>,
     /// The version of the group; 0 before anybody has said so.
     pub(crate) version: u16,
 }
@@ -51,33 +46,39 @@ impl Default for Store {
     fn default() -> Self {
         Self {
             revision: FIRST,
-            compacted: -1,
             changes: Changes::default(),
-            keys: BTreeMap::new(),
-            removed: Vec::new(),
-            leases: BTreeMap::new(),
+            index: Index::default(),
+            removed: Arc::default(),
+            leases: Tree::default(),
             lessor: 0,
-            bytes: 0,
             quota: Quota::default(),
             alarms: BTreeSet::new(),
             members: Members::default(),
-            users: Users::default(),
+            users: Arc::default(),
             version: 0,
         }
     }
 }
 
+/// Two stores are equal if they answer the same to everything. That reads all of both.
+impl PartialEq for Store {
+    fn eq(&self, other: &Self) -> bool {
+        self.bytes() == other.bytes() && self.save() == other.save()
+    }
+}
+
+impl Eq for Store {}
+
 /// A request that is being worked off: all that it changes has one revision.
 pub(crate) struct Step<'a> {
     pub(crate) store: &'a mut Store,
     changed: i64,
-    /// The keys whose leases change when the request ends: from which lease to which.
-    moved: Vec<(Bytes, i64, i64)>,
+    pub(crate) size: AnswerSize,
 }
 
 impl Store {
-    /// An empty store that keeps its past in an archive. In memory stay the value of each key,
-    /// about 50 bytes for each change, and the newest changes, which count as `recent_bytes`.
+    /// An empty store that keeps its values in an archive. In memory stay each key, about 110 bytes
+    /// for each change, and the newest changes, which have `recent_bytes`.
     pub fn with_archive(archive: Arc<dyn Archive>, recent_bytes: u64) -> Self {
         Self { changes: Changes::new(Some(archive), recent_bytes), ..Self::default() }
     }
@@ -94,7 +95,7 @@ impl Store {
 
     /// Up to which revision it is compacted, if it ever was.
     pub fn compacted(&self) -> Option<i64> {
-        (self.compacted >= 0).then_some(self.compacted)
+        Some(self.changes.compacted).filter(|revision| *revision >= 0)
     }
 
     /// The members; none in a group whose members never change.
@@ -109,7 +110,7 @@ impl Store {
 
     /// The number of keys that there are now.
     pub fn len(&self) -> usize {
-        self.keys.values().filter(|history| history.now.is_some()).count()
+        self.index.len() as usize
     }
 
     /// True if there is none.
@@ -128,7 +129,7 @@ impl Store {
     /// If no key is given, or that revision cannot be read.
     pub fn range(&self, range: &Range) -> Result<Ranged, Error> {
         range.check()?;
-        self.read(range, self.revision)
+        self.read(range, self.revision, &mut AnswerSize::default())
     }
 
     /// Writes a key.
@@ -148,49 +149,45 @@ impl Store {
     /// Removes keys.
     ///
     /// # Errors
-    /// If no key is given.
+    /// If no key is given, or the answer would be too large.
     pub fn delete(&mut self, delete: &Delete) -> Result<Deleted, Error> {
         delete.check()?;
         let mut step = self.step();
-        let done = step.delete(delete);
+        let done = step.delete(delete)?;
         step.end();
         Ok(done)
     }
 
     pub(crate) fn step(&mut self) -> Step<'_> {
-        Step { store: self, changed: 0, moved: Vec::new() }
+        Step { store: self, changed: 0, size: AnswerSize::default() }
     }
 
-    /// The value of a key after the last change.
-    pub(crate) fn now(&self, key: &[u8]) -> Option<&KeyValue> {
-        self.keys.get(key)?.now.as_ref()
+    /// The put by which a key exists after the last change.
+    pub(crate) fn now(&self, key: &[u8]) -> Option<Version> {
+        self.index.get(key, i64::MAX).map(|(_, version)| version)
     }
 
-    /// The value of a key at a revision.
-    pub(crate) fn at<'a>(&self, history: &'a History, revision: i64) -> Option<Cow<'a, KeyValue>> {
-        let (before, after) = history.changes.split_at(history.through(revision));
-        if after.is_empty() {
-            return history.now.as_ref().map(Cow::Borrowed);
-        }
-        self.changes.get(*before.last()?)?.into_owned().value.map(Cow::Owned)
+    pub(crate) fn value(&self, version: Version) -> Value {
+        self.changes.read(version.at, |change| change.value.into())
     }
 
-    /// The keys that are wanted, with all their changes.
-    pub(crate) fn wanted<'a>(
-        &'a self,
-        wanted: &'a Wanted,
-    ) -> Box<dyn Iterator<Item = (&'a Bytes, &'a History)> + 'a> {
-        if wanted.is_one() {
-            return Box::new(self.keys.get_key_value(&*wanted.key).into_iter());
-        }
-        if !wanted.is_open() && wanted.key >= wanted.end {
-            return Box::new(std::iter::empty());
-        }
-        let end = match wanted.is_open() {
-            true => Bound::Unbounded,
-            false => Bound::Excluded(&*wanted.end),
-        };
-        Box::new(self.keys.range::<[u8], _>((Bound::Included(&*wanted.key), end)))
+    /// A version of a key, with its value or an empty one.
+    pub(crate) fn key_value(&self, key: &Bytes, version: Version, with_value: bool) -> KeyValue {
+        let Version { at, number, created, lease, .. } = version;
+        let value = if with_value { self.value(version) } else { Value::default() };
+        KeyValue { key: key.clone(), created, modified: at.main, version: number, value, lease }
+    }
+
+    /// Adds the change that `make` makes of a key's present put, and returns that put.
+    pub(crate) fn record<'c>(
+        &mut self,
+        key: &[u8],
+        make: impl FnOnce(Option<Version>) -> Change<'c>,
+    ) -> Option<(Bytes, Version)> {
+        let (change, key, before) = self.index.add(key, make);
+        self.changes.push(&change, before.map_or(0, |before| before.counted(&key)));
+        self.attach(&key, before.map_or(0, |before| before.lease), change.lease);
+        Some(key).zip(before)
     }
 }
 
@@ -202,73 +199,50 @@ impl Step<'_> {
 
     pub(crate) fn end(self) {
         self.store.revision = self.revision();
-        for (key, before, now) in self.moved {
-            self.store.attach(key, before, now);
-        }
     }
 
-    /// Changes a key to what `make` makes of it and its value, and returns the value before.
-    fn change(
-        &mut self,
-        key: Bytes,
-        make: impl FnOnce(&Bytes, Option<&KeyValue>) -> Option<KeyValue>,
-    ) -> Option<KeyValue> {
-        let at = Revision { main: self.store.revision + 1, sub: self.changed };
+    /// The moment of the next change.
+    fn next(&mut self) -> Revision {
         self.changed += 1;
-        let (key, history) = History::of(&mut self.store.keys, key);
-        let (lease, before) = (history.lease(), history.now.take());
-        let value = make(&key, before.as_ref());
-        let change = history.add(at, key, value);
-        if history.lease() != lease {
-            self.moved.push((change.key.clone(), lease, history.lease()));
-        }
-        self.store.bytes += change.bytes();
-        self.store.changes.push(at, change);
-        before
-    }
-
-    /// Everything is as it was before the request.
-    pub(crate) fn undo(self) {
-        let begun = Revision { main: self.store.revision + 1, sub: 0 };
-        for change in self.store.changes.cut(begun) {
-            self.store.bytes -= change.bytes();
-            let Some(history) = self.store.keys.get_mut(&change.key) else { continue };
-            history.changes.truncate(history.through(self.store.revision));
-            match history.changes.last().and_then(|last| self.store.changes.get(*last)) {
-                Some(last) => history.now.clone_from(&last.value),
-                None => drop(self.store.keys.remove(&change.key)),
-            }
-        }
+        Revision { main: self.store.revision + 1, sub: self.changed - 1 }
     }
 
     /// Fails if what is to be kept is not there.
     pub(crate) fn put(&mut self, put: &Put) -> Result<PutDone, Error> {
         self.store.check_kept(put)?;
-        let revision = self.store.revision + 1;
-        let before = self.change(put.key.as_slice().into(), |key, before| {
-            let kept = |ignore: bool| before.filter(|_| ignore);
-            Some(KeyValue {
-                key: key.clone(),
-                created: before.map_or(revision, |before| before.created),
-                modified: revision,
-                version: before.map_or(1, |before| before.version + 1),
-                value: kept(put.ignore_value).map_or(&put.value, |kept| &kept.value).clone(),
-                lease: kept(put.ignore_lease).map_or(put.lease, |kept| kept.lease),
-            })
+        let kept = put.ignore_value.then(|| self.store.now(&put.key)).flatten();
+        let kept = kept.map(|version| self.store.value(version));
+        let at = self.next();
+        let before = self.store.record(&put.key, |before| Change {
+            at,
+            key: &put.key,
+            version: before.map_or(1, |before| before.number + 1),
+            created: before.map_or(at.main, |before| before.created),
+            lease: before.filter(|_| put.ignore_lease).map_or(put.lease, |kept| kept.lease),
+            value: kept.as_ref().unwrap_or(&put.value),
         });
-        Ok(PutDone { revision, previous: before.filter(|_| put.previous) })
+        let previous = before.filter(|_| put.previous);
+        let previous = previous.map(|(key, version)| self.store.key_value(&key, version, true));
+        Ok(PutDone { revision: at.main, previous })
     }
 
-    pub(crate) fn delete(&mut self, delete: &Delete) -> Deleted {
-        let there = self.store.wanted(&delete.wanted);
-        let removed: Vec<KeyValue> = there.filter_map(|(_, history)| history.now.clone()).collect();
-        for gone in &removed {
-            self.change(gone.key.clone(), |_, _| None);
+    /// Removes a key that exists.
+    pub(crate) fn remove(&mut self, key: &[u8]) {
+        let at = self.next();
+        self.store.record(key, |_| Change::tombstone(at, key));
+    }
+
+    /// Fails before it changes anything if the answer would be too large.
+    pub(crate) fn delete(&mut self, delete: &Delete) -> Result<Deleted, Error> {
+        let (store, mut previous) = (&*self.store, Vec::new());
+        let there = || store.index.range(&delete.wanted, i64::MAX);
+        if delete.previous {
+            let all: Vec<_> = there().collect();
+            self.size.add(&all, true)?;
+            previous.extend(all.into_iter().map(|(key, put)| store.key_value(key, put, true)));
         }
-        Deleted {
-            revision: self.revision(),
-            deleted: removed.len() as i64,
-            previous: if delete.previous { removed } else { Vec::new() },
-        }
+        let keys: Vec<Bytes> = there().map(|(key, _)| key.clone()).collect();
+        keys.iter().for_each(|key| self.remove(key));
+        Ok(Deleted { revision: self.revision(), deleted: keys.len() as i64, previous })
     }
 }

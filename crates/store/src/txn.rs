@@ -1,5 +1,6 @@
 //! Transactions.
 
+use crate::answer::AnswerSize;
 use crate::error::Error;
 use crate::request::{Done, Operation, Range, Txn, TxnDone};
 use crate::store::{Step, Store};
@@ -32,6 +33,7 @@ impl Store {
 
     /// Changes what a transaction changes; nothing if an operation fails.
     fn change(&mut self, txn: &Txn, path: &Path) -> Result<TxnDone, Error> {
+        let before = txn.may_fail(path).then(|| self.clone());
         let mut step = self.step();
         match step.txn(txn, path) {
             Ok(mut done) => {
@@ -40,7 +42,7 @@ impl Store {
                 Ok(done)
             }
             Err(error) => {
-                step.undo();
+                *self = before.expect("it was known that it may fail");
                 Err(error)
             }
         }
@@ -55,7 +57,7 @@ impl Store {
             txn.check()?;
             let path = self.path(txn);
             self.check_ranges(txn, &path)?;
-            let done = self.reads(txn, &path)?;
+            let done = self.reads(txn, &path, &mut AnswerSize::default())?;
             Ok(TxnDone { revision: self.revision, ..done })
         })
     }
@@ -67,16 +69,16 @@ impl Store {
         })
     }
 
-    fn reads(&self, txn: &Txn, path: &Path) -> Result<TxnDone, Error> {
+    fn reads(&self, txn: &Txn, path: &Path, size: &mut AnswerSize) -> Result<TxnDone, Error> {
         let mut inner = path.inner.iter();
         let mut all = Vec::new();
         for operation in txn.side(path.succeeds) {
             if let Operation::Range(range) = operation {
-                all.push(Done::Range(self.read(range, self.revision)?));
+                all.push(Done::Range(self.read(range, self.revision, size)?));
             }
             if let (Operation::Txn(txn), Some(path)) = (operation, inner_of(operation, &mut inner))
             {
-                all.push(Done::Txn(self.reads(txn, path)?));
+                all.push(Done::Txn(self.reads(txn, path, size)?));
             }
         }
         Ok(TxnDone { revision: 0, succeeded: path.succeeds, done: all })
@@ -107,6 +109,18 @@ impl Txn {
         })
     }
 
+    /// True if an operation that will be done may fail after the checks: a put that keeps something
+    /// of a key, which an earlier operation may remove, or one whose answer may be too large.
+    fn may_fail(&self, path: &Path) -> bool {
+        let may_fail = |operation: &Operation| match operation {
+            Operation::Put(put) => put.ignore_value || put.ignore_lease,
+            Operation::Delete(delete) => delete.previous,
+            Operation::Range(_) => true,
+            Operation::Txn(_) => false,
+        };
+        self.each(path, &|one| if may_fail(one) { Err(Error::NoKey) } else { Ok(()) }).is_err()
+    }
+
     /// Checks every operation that will be done.
     fn each(
         &self,
@@ -134,8 +148,8 @@ fn inner_of<'p>(
 }
 
 impl Step<'_> {
-    fn read(&self, range: &Range) -> Result<Done, Error> {
-        Ok(Done::Range(self.store.read(range, self.revision())?))
+    fn read(&mut self, range: &Range) -> Result<Done, Error> {
+        Ok(Done::Range(self.store.read(range, self.revision(), &mut self.size)?))
     }
 
     fn txn(&mut self, txn: &Txn, path: &Path) -> Result<TxnDone, Error> {
@@ -145,7 +159,7 @@ impl Step<'_> {
             all.push(match operation {
                 Operation::Range(range) => self.read(range)?,
                 Operation::Put(put) => Done::Put(self.put(put)?),
-                Operation::Delete(delete) => Done::Delete(self.delete(delete)),
+                Operation::Delete(delete) => Done::Delete(self.delete(delete)?),
                 Operation::Txn(txn) => match inner.next() {
                     Some(path) => Done::Txn(self.txn(txn, path)?),
                     None => continue,
@@ -159,7 +173,7 @@ impl Step<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::request::Put;
+    use crate::request::{Put, Wanted};
 
     /// The checks before would have refused it; this is what holds without them.
     #[test]
@@ -173,6 +187,24 @@ mod tests {
         let txn = Txn { success, ..Txn::default() };
         let path = Path { succeeds: true, inner: Vec::new() };
         assert_eq!(store.change(&txn, &path), Err(Error::KeyNotFound));
+        assert_eq!(store, before);
+    }
+
+    /// One small request can read the whole store 127 times. It is in the log, so it would end all
+    /// members for want of memory, and again after each restart.
+    #[test]
+    fn a_transaction_whose_answer_is_too_large_is_refused_and_changes_nothing() {
+        let mut store = Store::default();
+        let put =
+            |key: &[u8]| Put { key: key.into(), value: vec![0; 20_000].into(), ..Put::default() };
+        store.put(&put(b"a")).expect("it has a key");
+        let read = Operation::Range(Range { wanted: Wanted::all(), ..Range::default() });
+        let reads = Txn { success: vec![read; 127], ..Txn::default() };
+        let mut txn = reads.clone();
+        txn.success.insert(0, Operation::Put(put(b"b")));
+        let before = store.clone();
+        assert_eq!(store.read_txn(&reads), Some(Err(Error::AnswerTooLarge)));
+        assert_eq!(store.txn(&txn), Err(Error::AnswerTooLarge));
         assert_eq!(store, before);
     }
 }

@@ -36,6 +36,13 @@ impl fmt::Display for Damaged {
 
 impl error::Error for Damaged {}
 
+impl Damaged {
+    /// The same error, where the bytes that were read came after so many others.
+    pub(crate) fn after(self, bytes: usize) -> Self {
+        if let Self::Byte(at) = self { Self::Byte(bytes + at) } else { self }
+    }
+}
+
 /// Seven bits a byte, from the lowest on, as protobuf has it.
 pub(crate) fn put_number(out: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
@@ -55,7 +62,7 @@ pub(crate) fn put_signed(out: &mut Vec<u8>, number: i64) {
     put_number(out, zigzag(number));
 }
 
-pub(crate) fn zigzag(number: i64) -> u64 {
+fn zigzag(number: i64) -> u64 {
     ((number << 1) ^ (number >> 63)) as u64
 }
 
@@ -177,6 +184,11 @@ impl<'a> Reader<'a> {
     pub(crate) fn one_of<T: Copy>(&mut self, all: &[T]) -> Result<T, Damaged> {
         let at = usize::from(self.byte()?);
         all.get(at).copied().map_or_else(|| self.wrong(), Ok)
+    }
+
+    /// The number of bytes that were read.
+    pub(crate) fn position(&self) -> usize {
+        self.at
     }
 
     /// Nothing is left.

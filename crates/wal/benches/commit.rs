@@ -27,7 +27,7 @@ fn commits<D: Disk>(bencher: Bencher<'_, '_>, batch: usize, disk: D) {
             wal.append(&RECORD).expect("it is short");
         }
         wal.commit().expect("there is room");
-        if wal.disk_bytes().expect("it can be measured") > 64 << 20 {
+        if wal.disk_bytes() > 64 << 20 {
             wal.begin_anew(&[]).expect("there is room");
         }
     });

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
+use std::thread::JoinHandle;
 
 use crate::disk::Disk;
 use crate::durable;
@@ -13,12 +14,17 @@ use crate::error::Error;
 const LOCK: &str = "lock";
 /// How much is written at a time when a file is filled with zeros.
 const ZEROS: usize = 1 << 20;
+/// The number of open files at which those that are synced are closed.
+const OPEN_MAX: usize = 4;
 
 /// A folder, which nobody else uses as long as it is open.
 #[derive(Debug)]
 pub struct Folder {
     path: PathBuf,
-    open: HashMap<String, File>,
+    /// The files that are open, each with true if it was written since its last sync.
+    open: HashMap<String, (File, bool)>,
+    /// The thread that removes the files that were discarded last.
+    discarding: Option<JoinHandle<()>>,
     /// Held until it is dropped.
     _lock: File,
     /// The file that notes the number of batches that are safe here.
@@ -48,24 +54,44 @@ impl Folder {
         let said = lock.set_len(0).and_then(|()| lock.write_all(own.as_bytes()));
         // On a disk without room nobody can say who has it; it is locked all the same.
         drop(said);
-        Ok(Self { path: path.into(), open: HashMap::new(), _lock: lock, notes: None })
+        Ok(Self {
+            path: path.into(),
+            open: HashMap::new(),
+            discarding: None,
+            _lock: lock,
+            notes: None,
+        })
     }
 
     /// The same, which notes in a file elsewhere how many batches are safe here: so an older copy
     /// of the folder is known from the newest one. Where there can be no such file there is none.
     #[must_use]
-    pub fn noting(self, file: &Path) -> Self {
+    pub fn noting(mut self, file: &Path) -> Self {
         let mut options = OpenOptions::new();
-        let notes = options.read(true).write(true).create(true).truncate(false).open(file).ok();
-        Self { notes, ..self }
+        self.notes = options.read(true).write(true).create(true).truncate(false).open(file).ok();
+        self
     }
 
-    fn file(&mut self, name: &str) -> io::Result<&mut File> {
+    /// A file that stays open until its next sync if it is to be written, so that the sync reports
+    /// the errors of all writes.
+    fn file(&mut self, name: &str, writes: bool) -> io::Result<&mut File> {
         if !self.open.contains_key(name) {
+            if self.open.len() >= OPEN_MAX {
+                self.open.retain(|_, (_, is_dirty)| *is_dirty);
+            }
             let file = OpenOptions::new().read(true).write(true).open(self.path.join(name))?;
-            self.open.insert(name.into(), file);
+            self.open.insert(name.into(), (file, false));
         }
-        self.open.get_mut(name).ok_or_else(|| io::ErrorKind::NotFound.into())
+        let (file, is_dirty) = self.open.get_mut(name).ok_or(io::ErrorKind::NotFound)?;
+        *is_dirty |= writes;
+        Ok(file)
+    }
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        // The next user must not find files that are about to go.
+        self.discarding.take().map(JoinHandle::join);
     }
 }
 
@@ -79,16 +105,15 @@ impl Disk for Folder {
     }
 
     fn size(&mut self, name: &str) -> io::Result<u64> {
-        Ok(self.file(name)?.metadata()?.len())
+        Ok(self.file(name, false)?.metadata()?.len())
     }
 
     /// The zeros are written, so that no later write has to find room for itself, and a sync has
     /// nothing but bytes to bring to the disk.
     fn create(&mut self, name: &str, bytes: u64) -> io::Result<()> {
         self.open.remove(name);
-        let mut options = OpenOptions::new();
-        let path = self.path.join(name);
-        let mut file = options.read(true).write(true).create(true).truncate(true).open(path)?;
+        File::create(self.path.join(name))?;
+        let file = self.file(name, true)?;
         let zeros = vec![0; ZEROS];
         let mut left = bytes;
         while left > 0 {
@@ -96,30 +121,31 @@ impl Disk for Folder {
             file.write_all(&zeros[..many as usize])?;
             left -= many;
         }
-        self.open.insert(name.into(), file);
         Ok(())
     }
 
     fn read(&mut self, name: &str, at: u64, into: &mut [u8]) -> io::Result<()> {
-        let file = self.file(name)?;
+        let file = self.file(name, false)?;
         file.seek(SeekFrom::Start(at))?;
         file.read_exact(into)
     }
 
     fn write(&mut self, name: &str, at: u64, bytes: &[u8]) -> io::Result<()> {
-        let file = self.file(name)?;
+        let file = self.file(name, true)?;
         file.seek(SeekFrom::Start(at))?;
         file.write_all(bytes)
     }
 
     fn append(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        let file = self.file(name)?;
+        let file = self.file(name, true)?;
         file.seek(SeekFrom::End(0))?;
         file.write_all(bytes)
     }
 
     fn sync(&mut self, name: &str) -> io::Result<()> {
-        self.file(name)?.sync_data()
+        self.file(name, false)?.sync_data()?;
+        self.open.get_mut(name).into_iter().for_each(|(_, is_dirty)| *is_dirty = false);
+        Ok(())
     }
 
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
@@ -136,13 +162,20 @@ impl Disk for Folder {
         std::fs::remove_file(self.path.join(name))
     }
 
-    /// A file system frees a file when it is closed, which takes long if the file is large. So
-    /// another thread closes them, and no commit waits for that.
+    /// A file system takes long to free many or large files. So another thread removes them, and no
+    /// commit waits for that. What it leaves is removed when the log is opened next.
     fn discard(&mut self, names: &[String]) -> io::Result<()> {
-        let files: Vec<File> = names.iter().filter_map(|name| self.open.remove(name)).collect();
-        names.iter().try_for_each(|name| self.remove(name))?;
-        // If no thread can be started, they are closed here.
-        let _ = std::thread::Builder::new().name("discard".into()).spawn(|| drop(files));
+        self.open.retain(|name, _| !names.contains(name));
+        let paths: Vec<PathBuf> = names.iter().map(|name| self.path.join(name)).collect();
+        let earlier = self.discarding.take();
+        let remove = move || {
+            earlier.map(JoinHandle::join);
+            paths.iter().for_each(|path| drop(std::fs::remove_file(path)));
+        };
+        match std::thread::Builder::new().name("discard".into()).spawn(remove) {
+            Ok(thread) => self.discarding = Some(thread),
+            Err(_) => names.iter().try_for_each(|name| self.remove(name))?,
+        }
         Ok(())
     }
 

@@ -21,8 +21,7 @@ pub(crate) struct Tail {
 #[derive(Debug)]
 pub(crate) struct Recovered {
     /// The segments that are needed, in order.
-    pub(crate) segments: Vec<u64>,
-    pub(crate) records: Vec<Vec<u8>>,
+    pub(crate) segments: Vec<Head>,
     pub(crate) tail: Tail,
     pub(crate) torn: bool,
     /// Segments that are not needed.
@@ -33,8 +32,14 @@ pub(crate) struct Recovered {
     last: Vec<u8>,
 }
 
-/// Reads everything; `None` if there is no log.
-pub(crate) fn read<D: Disk>(disk: &mut D) -> Result<Option<Recovered>, Error> {
+/// The number of sectors that are read at once.
+const WINDOW: u64 = 2 << 10;
+
+/// Reads everything, and hands out the records; `None` if there is no log.
+pub(crate) fn read<D: Disk>(
+    disk: &mut D,
+    each: &mut dyn FnMut(Vec<u8>),
+) -> Result<Option<Recovered>, Error> {
     let names = disk.names().map_err(Error::disk("list the files of", "the folder"))?;
     let mut segments: Vec<u64> = names.iter().filter_map(|name| segment::number(name)).collect();
     segments.sort_unstable();
@@ -61,7 +66,6 @@ pub(crate) fn read<D: Disk>(disk: &mut D) -> Result<Option<Recovered>, Error> {
     if heads.len() == 1 && heads[0].begins == Some(Begins::Checkpoint) {
         return missing(newest + 1);
     }
-    let mut records = Vec::new();
     let head = heads[0];
     let mut tail = Tail { head, sector: 1, batch: head.batch, chain: head.chain, last: None };
     let (mut leftover, mut last) = (Vec::new(), Vec::new());
@@ -76,14 +80,14 @@ pub(crate) fn read<D: Disk>(disk: &mut D) -> Result<Option<Recovered>, Error> {
         }
         tail = Tail { head: *head, sector: 1, last: None, ..tail };
         let is_last = at + 1 == heads.len();
-        (leftover, last) = read_segment(disk, &mut tail, &mut records, is_last)?;
+        (leftover, last) = read_segment(disk, &mut tail, each, is_last)?;
         if head.begins == Some(Begins::Checkpoint) {
             (tail.batch, tail.chain) = (head.batch, head.chain);
         }
     }
-    let (old, segments) = segments.into_iter().partition(|number| *number < oldest);
+    let old = segments.into_iter().filter(|number| *number < oldest).collect();
     let torn = !leftover.is_empty();
-    Ok(Some(Recovered { segments, records, tail, torn, old, leftover, last }))
+    Ok(Some(Recovered { segments: heads, tail, torn, old, leftover, last }))
 }
 
 /// Cuts off what was torn, and removes what is not needed, before anybody acts on what was read.
@@ -132,28 +136,36 @@ fn read_head<D: Disk>(disk: &mut D, number: u64) -> Result<Head, Error> {
     Head::read(&bytes, number, size)
 }
 
-fn read_bytes<D: Disk>(disk: &mut D, head: Head) -> Result<Vec<u8>, Error> {
-    let name = segment::name(head.segment);
-    let mut bytes = vec![0; head.sectors as usize * SECTOR_BYTES];
-    disk.read(&name, 0, &mut bytes).map_err(Error::disk("read", &name))?;
-    Ok(bytes)
-}
-
-/// A segment in memory.
-struct Segment<'a> {
+/// A segment that is read.
+struct Segment<'a, D> {
+    disk: &'a mut D,
     head: Head,
-    bytes: &'a [u8],
+    /// Some of its sectors, and the number of the first.
+    window: Vec<u8>,
+    first: u64,
 }
 
-impl Segment<'_> {
-    fn sector(&self, at: u64) -> Found<'_> {
-        let from = at as usize * SECTOR_BYTES;
-        let place = SectorId { segment: self.head.segment, sector: at };
-        sector::get(&self.bytes[from..from + SECTOR_BYTES], place)
+impl<D: Disk> Segment<'_, D> {
+    fn read(&mut self, from: u64, until: u64) -> Result<Vec<u8>, Error> {
+        let name = segment::name(self.head.segment);
+        let mut bytes = vec![0; (until - from) as usize * SECTOR_BYTES];
+        let read = self.disk.read(&name, from * SECTOR_BYTES as u64, &mut bytes);
+        read.map(|()| bytes).map_err(Error::disk("read", &name))
     }
 
+    fn sector(&mut self, at: u64) -> Result<Found<'_>, Error> {
+        if !(self.first..self.first + (self.window.len() / SECTOR_BYTES) as u64).contains(&at) {
+            (self.first, self.window) = (at, self.read(at, self.head.sectors.min(at + WINDOW))?);
+        }
+        let from = (at - self.first) as usize * SECTOR_BYTES;
+        let place = SectorId { segment: self.head.segment, sector: at };
+        Ok(sector::get(&self.window[from..from + SECTOR_BYTES], place))
+    }
+}
+
+impl Head {
     fn damaged(&self, sector: u64, what: What) -> Error {
-        Error::Damaged { name: segment::name(self.head.segment), sector, what }
+        Error::Damaged { name: segment::name(self.segment), sector, what }
     }
 
     /// Of a batch that was whole and began at a sector only some are left: the first other one.
@@ -168,37 +180,43 @@ impl Segment<'_> {
 fn read_segment<D: Disk>(
     disk: &mut D,
     tail: &mut Tail,
-    records: &mut Vec<Vec<u8>>,
+    each: &mut dyn FnMut(Vec<u8>),
     is_last: bool,
 ) -> Result<(Vec<u64>, Vec<u8>), Error> {
     let head = tail.head;
-    let bytes = read_bytes(disk, head)?;
-    let segment = Segment { head, bytes: &bytes };
-    while let Some((batch, many)) = batch_at(&segment, tail)? {
+    let segment = &mut Segment { disk, head, window: Vec::new(), first: 0 };
+    while let Some((batch, many)) = batch_at(segment, tail)? {
         tail.chain = chained(&tail.chain, &[&batch]);
-        read_records(batch, records).ok_or_else(|| segment.damaged(tail.sector, What::Nonsense))?;
+        read_records(batch, each).ok_or_else(|| head.damaged(tail.sector, What::Nonsense))?;
         tail.last = Some(tail.sector);
         tail.batch += 1;
         tail.sector += many;
     }
-    let leftover = leftovers(&segment, tail, is_last)?;
-    let begins = matches!(head.begins, Some(Begins::Batch | Begins::Checkpoint));
-    if begins && tail.last.is_none() {
-        return Err(segment.lacks(1, &leftover));
+    let leftover = leftovers(segment, tail, is_last)?;
+    let is_whole = match head.begins {
+        Some(Begins::Batch) => tail.last.is_some(),
+        Some(Begins::Checkpoint) => tail.last.is_some() && tail.sector == head.sectors,
+        Some(Begins::Empty) | None => true,
+    };
+    if !is_whole {
+        return Err(head.lacks(tail.sector, &leftover));
     }
-    let from = tail.last.filter(|_| is_last).unwrap_or(tail.sector) as usize * SECTOR_BYTES;
-    Ok((leftover, bytes[from..tail.sector as usize * SECTOR_BYTES].to_vec()))
+    let last = tail.last.filter(|_| is_last).map(|from| segment.read(from, tail.sector));
+    Ok((leftover, last.transpose()?.unwrap_or_default()))
 }
 
 /// The records of the next batch and how many sectors it has, if it is whole.
-fn batch_at(segment: &Segment<'_>, tail: &Tail) -> Result<Option<(Vec<u8>, u64)>, Error> {
-    let first = tail.sector;
-    let left = segment.head.sectors - first;
-    let nonsense = |at| segment.damaged(at, What::Nonsense);
+fn batch_at(
+    segment: &mut Segment<'_, impl Disk>,
+    tail: &Tail,
+) -> Result<Option<(Vec<u8>, u64)>, Error> {
+    let (head, first) = (segment.head, tail.sector);
+    let left = head.sectors.saturating_sub(first);
+    let nonsense = |at| head.damaged(at, What::Nonsense);
     if left == 0 {
         return Ok(None);
     }
-    let Found::Whole { batch, payload, .. } = segment.sector(first) else { return Ok(None) };
+    let Found::Whole { batch, payload, .. } = segment.sector(first)? else { return Ok(None) };
     if batch != tail.batch || payload.len() < PREFACE_BYTES {
         return Ok(None);
     }
@@ -210,11 +228,11 @@ fn batch_at(segment: &Segment<'_>, tail: &Tail) -> Result<Option<(Vec<u8>, u64)>
         return Err(nonsense(first));
     }
     if payload[..16] != tail.chain {
-        return Err(segment.damaged(first, What::Chain));
+        return Err(head.damaged(first, What::Chain));
     }
     let mut bytes = Vec::with_capacity(PREFACE_BYTES + length);
     for at in 0..many {
-        let Found::Whole { kind: of, batch, payload } = segment.sector(first + at) else {
+        let Found::Whole { kind: of, batch, payload } = segment.sector(first + at)? else {
             return Ok(None);
         };
         if batch != tail.batch {
@@ -232,42 +250,46 @@ fn batch_at(segment: &Segment<'_>, tail: &Tail) -> Result<Option<(Vec<u8>, u64)>
 
 /// The sectors that are left of a batch that was torn. Everything else that is behind the last
 /// batch is damage.
-fn leftovers(segment: &Segment<'_>, tail: &Tail, is_last: bool) -> Result<Vec<u64>, Error> {
-    let mut left = Vec::new();
+fn leftovers(
+    segment: &mut Segment<'_, impl Disk>,
+    tail: &Tail,
+    is_last: bool,
+) -> Result<Vec<u64>, Error> {
+    let (head, mut left) = (segment.head, Vec::new());
     let mut later = false;
     for at in tail.sector..segment.head.sectors {
-        match segment.sector(at) {
+        match segment.sector(at)? {
             Found::Empty => {}
-            Found::Damaged => return Err(segment.damaged(at, What::Checksum)),
+            Found::Damaged => return Err(head.damaged(at, What::Checksum)),
             Found::Whole { kind, batch, .. } => match batch.cmp(&tail.batch) {
                 _ if kind == sector::Kind::HEAD => {
-                    return Err(segment.damaged(at, What::Nonsense));
+                    return Err(head.damaged(at, What::Nonsense));
                 }
-                std::cmp::Ordering::Less => return Err(segment.damaged(at, What::Nonsense)),
+                std::cmp::Ordering::Less => return Err(head.damaged(at, What::Nonsense)),
                 std::cmp::Ordering::Equal => left.push(at),
                 std::cmp::Ordering::Greater => later = true,
             },
         }
     }
     if later || !(is_last || left.is_empty()) {
-        return Err(segment.lacks(tail.sector, &left));
+        return Err(head.lacks(tail.sector, &left));
     }
     Ok(left)
 }
 
 /// Splits a batch into its records. The first may be a whole state, and is not copied.
-fn read_records(mut batch: Vec<u8>, records: &mut Vec<Vec<u8>>) -> Option<()> {
+fn read_records(mut batch: Vec<u8>, each: &mut dyn FnMut(Vec<u8>)) -> Option<()> {
     if batch.is_empty() {
         return Some(());
     }
     let first = split_record(&batch)?.0.len();
     let others = batch.split_off(4 + first);
     batch.drain(..4);
-    records.push(batch);
+    each(batch);
     let mut bytes = &others[..];
     while !bytes.is_empty() {
         let (record, rest) = split_record(bytes)?;
-        records.push(record.to_vec());
+        each(record.to_vec());
         bytes = rest;
     }
     Some(())

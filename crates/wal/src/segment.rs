@@ -6,8 +6,8 @@ use crate::sector::{self, Found, Kind, SECTOR_BYTES, SectorId};
 /// The first bytes of every segment, with the version of all this.
 const MAGIC: &[u8; 8] = b"quorate1";
 
-/// The number of sectors that a segment has at most: it is read at once.
-pub(crate) const SECTORS_MAX: u64 = 1 << 23;
+/// The number of sectors that a segment has at most: 32 GiB.
+pub(crate) const SECTORS_MAX: u64 = 1 << 26;
 /// No segment and no batch has a number as high.
 const NUMBER_MAX: u64 = 1 << 62;
 
@@ -36,8 +36,8 @@ pub(crate) enum Begins {
     Empty,
     /// A batch, which was there before the segment had its name. So it was not torn if it is not.
     Batch,
-    /// The same, and nothing else: the batch was written while the log went on. So it is not one of
-    /// those that are counted, and what follows goes on from what was before it.
+    /// Batches that fill it, and were written while the log went on. So they are not among those
+    /// that are counted, and what follows goes on from what was before them.
     Checkpoint,
 }
 

@@ -22,7 +22,7 @@ const PARTS: u64 = 4;
 /// How the log uses the disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settings {
-    /// The number of bytes that a segment has, at most 4 GiB; one that has to hold a larger batch
+    /// The number of bytes that a segment has, at most 32 GiB; one that has to hold a larger batch
     /// has more.
     pub segment_bytes: u64,
 }
@@ -39,7 +39,7 @@ pub struct Wal<D> {
     disk: D,
     settings: Settings,
     /// The segments that are needed, in order. The last is written to.
-    segments: Vec<u64>,
+    segments: Vec<Head>,
     head: Head,
     /// The next sector in it.
     sector: u64,
@@ -68,17 +68,13 @@ pub struct Opened<D> {
 pub struct Closed<D> {
     disk: D,
     found: Option<Recovered>,
+    records: Vec<Vec<u8>>,
 }
 
 impl<D: Disk> Closed<D> {
     /// Its records, from the last [`Wal::begin_anew`] on.
     pub fn records(&self) -> &[Vec<u8>] {
-        self.found.as_ref().map_or(&[], |found| &found.records)
-    }
-
-    /// Takes the records out, so that a reader can free each when it is done with it.
-    pub fn take_records(&mut self) -> Vec<Vec<u8>> {
-        self.found.as_mut().map(|found| std::mem::take(&mut found.records)).unwrap_or_default()
+        &self.records
     }
 
     /// The number of batches that were ever committed to it.
@@ -104,7 +100,7 @@ impl<D: Disk> Closed<D> {
     /// If it is older than it was, or the disk fails.
     pub fn open(mut self, settings: Settings) -> Result<Opened<D>, Error> {
         self.refuse_older()?;
-        let Self { mut disk, found } = self;
+        let Self { mut disk, found, records } = self;
         recover::mend(&mut disk, found.as_ref())?;
         let Some(found) = found else {
             let wal = Wal::begin(disk, settings)?;
@@ -124,7 +120,7 @@ impl<D: Disk> Closed<D> {
             checkpoint: None,
             broken: false,
         };
-        Ok(Opened { wal, records: found.records, torn: found.torn })
+        Ok(Opened { wal, records, torn: found.torn })
     }
 }
 
@@ -133,9 +129,20 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Errors
     /// If the log is damaged, or the disk fails.
-    pub fn read(mut disk: D) -> Result<Closed<D>, Error> {
-        let found = recover::read(&mut disk)?;
-        Ok(Closed { disk, found })
+    pub fn read(disk: D) -> Result<Closed<D>, Error> {
+        let mut records = Vec::new();
+        let closed = Self::read_each(disk, &mut |record| records.push(record))?;
+        Ok(Closed { records, ..closed })
+    }
+
+    /// The same, which hands out each record as it is read, and keeps none. So the log need not fit
+    /// into memory. After an error, what was handed out must not be used.
+    ///
+    /// # Errors
+    /// As [`Wal::read`].
+    pub fn read_each(mut disk: D, each: &mut dyn FnMut(Vec<u8>)) -> Result<Closed<D>, Error> {
+        let found = recover::read(&mut disk, each)?;
+        Ok(Closed { disk, found, records: Vec::new() })
     }
 
     /// Opens the log in a folder, or begins one. What it returns is on the disk.
@@ -193,13 +200,8 @@ impl<D: Disk> Wal<D> {
     }
 
     /// The number of bytes that the segments that are needed have on the disk.
-    ///
-    /// # Errors
-    /// If the disk fails.
-    pub fn disk_bytes(&mut self) -> Result<u64, Error> {
-        let names = self.segments.iter().map(|one| segment::name(*one));
-        let mut size = |name: String| self.disk.size(&name).map_err(Error::disk("measure", &name));
-        names.map(&mut size).sum()
+    pub fn disk_bytes(&self) -> u64 {
+        self.segments.iter().map(|head| head.sectors * SECTOR_BYTES as u64).sum()
     }
 
     /// Writes the batch, and returns once it will survive a crash: all of it, or after a crash in
@@ -238,6 +240,7 @@ impl<D: Disk> Wal<D> {
         self.written(self.sector + needed, &[&records]);
         self.records = records;
         self.records.clear();
+        assert!(self.sector <= self.head.sectors, "a batch ends within its segment");
         Ok(())
     }
 
@@ -250,18 +253,12 @@ impl<D: Disk> Wal<D> {
     pub fn begin_anew(&mut self, records: &[&[&[u8]]]) -> Result<(), Error> {
         self.refuse_broken()?;
         self.give_up_checkpoint()?;
-        let length = |record: &&[&[u8]]| record.iter().map(|part| part.len()).sum::<usize>();
-        let lengths: Vec<usize> = records.iter().map(length).collect();
-        let bytes: usize = lengths.iter().map(|length| length + 4).sum();
-        if bytes > BATCH_MAX {
-            return Err(Error::TooLong { bytes });
-        }
-        let heads: Vec<[u8; 4]> =
-            lengths.iter().map(|length| (*length as u32).to_le_bytes()).collect();
-        let with_head = |(head, record)| iter::once(head).chain(record);
-        let heads = heads.iter().map(|head| &head[..]);
-        let parts = heads.zip(records.iter().map(|record| record.iter().copied()));
-        let parts: Vec<&[u8]> = parts.flat_map(with_head).collect();
+        framed(records, |parts| self.begin_with(parts))
+    }
+
+    /// Begins anew with records that have their lengths before them.
+    fn begin_with(&mut self, records: &[&[u8]]) -> Result<(), Error> {
+        let bytes = records.iter().map(|part| part.len()).sum();
         let next = Head {
             segment: self.head.segment + 1,
             sectors: 0,
@@ -270,18 +267,18 @@ impl<D: Disk> Wal<D> {
             begins: Some(if records.is_empty() { Begins::Empty } else { Begins::Batch }),
         };
         let needed = if records.is_empty() { 0 } else { sectors_of(bytes) };
-        self.begin_segment(next, needed, &parts)?;
+        self.begin_segment(next, needed, records)?;
         self.records.clear();
         if needed > 0 {
-            self.written(1 + needed, &parts);
+            self.written(1 + needed, records);
         }
         let last = self.segments.len() - 1;
-        let unneeded: Vec<u64> = self.segments.drain(..last).collect();
+        let unneeded: Vec<Head> = self.segments.drain(..last).collect();
         self.remove(&unneeded)
     }
 
-    fn remove(&mut self, segments: &[u64]) -> Result<(), Error> {
-        let names: Vec<String> = segments.iter().map(|old| segment::name(*old)).collect();
+    fn remove(&mut self, segments: &[Head]) -> Result<(), Error> {
+        let names: Vec<String> = segments.iter().map(|old| segment::name(old.segment)).collect();
         let removed = self.disk.discard(&names);
         self.trusted(removed.map_err(Error::disk("remove", "an old segment")))
     }
@@ -319,7 +316,7 @@ impl<D: Disk> Wal<D> {
             .and_then(|()| disk.sync_names().map_err(Error::disk("sync the folder of", &name)));
         self.trusted(made)?;
         (self.head, self.sector) = (head, 1);
-        self.segments.push(head.segment);
+        self.segments.push(head);
         Ok(())
     }
 
@@ -362,6 +359,22 @@ impl<D: Disk> Wal<D> {
         self.broken |= result.is_err();
         result
     }
+}
+
+/// Gives `write` the parts of some records, with the length of each record before it.
+fn framed(
+    records: &[&[&[u8]]],
+    write: impl FnOnce(&[&[u8]]) -> Result<(), Error>,
+) -> Result<(), Error> {
+    let length = |record: &&[&[u8]]| record.iter().map(|part| part.len()).sum::<usize>();
+    let bytes = records.iter().map(|record| 4 + length(record)).sum();
+    if bytes > BATCH_MAX {
+        return Err(Error::TooLong { bytes });
+    }
+    let heads: Vec<_> = records.iter().map(|one| (length(one) as u32).to_le_bytes()).collect();
+    let all = heads.iter().zip(records);
+    let parts = all.flat_map(|(head, record)| iter::once(&head[..]).chain(record.iter().copied()));
+    write(&parts.collect::<Vec<_>>())
 }
 
 /// True if there is no room.

@@ -63,6 +63,9 @@ pub(crate) fn check(path: &str, content: &str) -> Vec<Finding> {
     found.into_iter().map(|(line, what)| Finding { path: path.to_owned(), line, what }).collect()
 }
 
+/// The one file that may have unsafe code: it calls `malloc_trim` (decision 0043).
+const UNSAFE_FILE: &str = "crates/server/src/memory.rs";
+
 fn check_source(path: &str, content: &str) -> Objections {
     let file = match syn::parse_file(content) {
         Ok(file) => file,
@@ -70,7 +73,8 @@ fn check_source(path: &str, content: &str) -> Objections {
     };
     let mut found = source::long_functions(&file);
     found.extend(source::unexplained_ignores(&file, content));
-    found.extend(source::banned_everywhere(content));
+    let banned = source::banned_everywhere(content).into_iter();
+    found.extend(banned.filter(|(_, what)| (path, &**what) != (UNSAFE_FILE, "unsafe code")));
     let krate = path.strip_prefix("crates/").and_then(|rest| rest.split('/').next());
     let in_src = path.contains("/src/") && !is_test(path);
     if in_src && !is_golden(path) {

@@ -3,7 +3,7 @@
 
 use std::io::{Cursor, Read, Seek};
 
-use quorate_backup::{Hashed, Part, load, save};
+use quorate_backup::{Hashed, load, save};
 use quorate_fuzz::{check, drawn, write_seeds};
 
 /// The places of the checksummed bytes in the two meta pages, and their number.
@@ -13,7 +13,7 @@ const META_BYTES: usize = 56;
 fn seed(seed: u64) -> Vec<Vec<u8>> {
     let (_, store) = drawn(seed, 15 * seed as usize);
     let (mut file, mut bytes) = (tempfile::tempfile().expect("a file can be made"), Vec::new());
-    save(&file, |wanted| Part::of(&store, wanted)).expect("there is room");
+    save(&file, &store).expect("there is room");
     file.rewind().and_then(|()| file.read_to_end(&mut bytes)).expect("the file can be read");
     assert!(load(Cursor::new(repaired(&bytes))).is_ok(), "the repair keeps a backup valid");
     vec![bytes]

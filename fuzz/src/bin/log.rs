@@ -3,7 +3,7 @@
 #![no_main]
 
 use quorate_fuzz::group::{Member, SETTINGS, run};
-use quorate_fuzz::{parts, write_seeds};
+use quorate_fuzz::{parts, run_until_stopped, write_seeds};
 use quorate_log::{Item, Log};
 use quorate_protocols::log::{multi_paxos::MultiPaxos, raft::Raft};
 use quorate_wal::memory::Memory;
@@ -47,9 +47,9 @@ fn start<L: Log>(kind: u8, parts: &[&[u8]]) {
 
 libfuzzer_sys::fuzz_target!(
     init: write_seeds(seeds::<Raft<Item>>(0).chain(seeds::<MultiPaxos<Item>>(1))),
-    |input: &[u8]| match parts(input).as_slice() {
+    |input: &[u8]| run_until_stopped(|| match parts(input).as_slice() {
         [[0, kind], parts @ ..] => start::<Raft<Item>>(*kind, parts),
         [[1, kind], parts @ ..] => start::<MultiPaxos<Item>>(*kind, parts),
         _ => {}
-    }
+    })
 );

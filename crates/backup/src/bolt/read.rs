@@ -54,7 +54,7 @@ impl<R: Read + Seek> Reader<R> {
         let newest = [first, second].into_iter().flatten().max_by_key(|meta| meta.transaction);
         let meta = newest.ok_or(Error::Foreign)?;
         let size = u64::from(meta.page_size);
-        if !SIZES.contains(&meta.page_size) || meta.pages.checked_mul(size) > Some(bytes) {
+        if !SIZES.contains(&meta.page_size) || meta.pages.saturating_mul(size) > bytes {
             return Err(Error::Damaged("it ends too early"));
         }
         Ok(Self { from, meta, left: meta.pages })

@@ -1,10 +1,9 @@
 //! Files that are written and read back.
 
-use std::cell::RefCell;
 use std::fs::File;
 use std::io::{Cursor, Read, Seek, SeekFrom};
 
-use quorate_backup::{Checksum, Error, Hashed, Part, load, load_from, save};
+use quorate_backup::{Checksum, Error, Hashed, load, load_from, save};
 use quorate_store::{Command, Put, Range, Store, Wanted};
 
 use crate::draw::Draw;
@@ -17,9 +16,9 @@ fn hashed(mut bytes: Vec<u8>) -> Vec<u8> {
     bytes
 }
 
-fn saved(part: impl Fn(quorate_backup::Wanted) -> Part) -> Vec<u8> {
+fn saved(store: &Store) -> Vec<u8> {
     let (mut file, mut bytes) = (tempfile::tempfile().expect("a file"), Vec::new());
-    save(&file, part).expect("there is room");
+    save(&file, store).expect("there is room");
     file.seek(SeekFrom::Start(0)).expect("it is a file");
     File::read_to_end(&mut file, &mut bytes).expect("it can be read");
     hashed(bytes)
@@ -52,7 +51,7 @@ fn a_store_comes_back_from_its_file() {
             let _ = store.apply(&draw.command());
             (draw.revision, draw.compacted) = (store.revision(), store.compacted().unwrap_or(0));
         }
-        let saved = saved(|wanted| Part::of(&store, wanted));
+        let saved = saved(&store);
         same(&store, &load(Cursor::new(saved)).expect("it was saved"));
     }
 }
@@ -64,42 +63,28 @@ fn values_of_any_size_come_back() {
     for (at, bytes) in [0, 1, 1000, 2030, 4000, 4096, 5000, 100_000, 3, 12_288].iter().enumerate() {
         (0..3).for_each(|more| put(&mut store, &format!("{at}"), bytes + more));
     }
-    let loaded = load(Cursor::new(saved(|wanted| Part::of(&store, wanted)))).expect("it was saved");
+    let loaded = load(Cursor::new(saved(&store))).expect("it was saved");
     same(&store, &loaded);
 }
 
-/// Between any two parts a client puts a key; and another removes one and compacts, now and then or
-/// every time. What is in the file is the store as it is when the last part is read.
+/// The file has the store as it was when it was cloned, without the garbage of its compaction.
 #[test]
 fn a_store_may_change_while_it_is_saved() {
-    for every in [0, 1, 4, 9] {
-        let mut store = Store::default();
-        (0..5_000).for_each(|at| put(&mut store, &format!("{at}"), 10));
-        let shared = RefCell::new((store, 0));
-        let bytes = saved(|wanted| {
-            let (store, parts) = &mut *shared.borrow_mut();
-            *parts += 1;
-            if every > 0 && *parts % every == 0 {
-                let gone = quorate_store::Delete {
-                    wanted: Wanted::one(format!("{parts}").as_bytes()),
-                    ..Default::default()
-                };
-                store.apply(&Command::Delete(gone)).expect("it has a key");
-                put(store, "more", 1);
-                store.compact(store.revision()).expect("it has just come");
-            }
-            put(store, "new", *parts);
-            Part::of(store, wanted)
-        });
-        same(&shared.borrow().0, &load(Cursor::new(bytes)).expect("it was saved"));
-    }
+    let mut store = Store::default();
+    (0..5_000).for_each(|at| put(&mut store, &format!("{}", at % 3_000), 10));
+    store.apply(&Command::Compact(4_000)).expect("it has come");
+    let (clone, then) = (store.clone(), Store::load(&store.save()).expect("it was saved"));
+    (0..3_000).for_each(|at| put(&mut store, &format!("{at}"), 1));
+    store.compact(store.revision()).expect("it has just come");
+    assert!(clone.has_garbage());
+    same(&then, &load(Cursor::new(saved(&clone))).expect("it was saved"));
 }
 
 #[test]
 fn what_is_no_backup_is_refused() {
     let mut store = Store::default();
     (0..300).for_each(|at| put(&mut store, &format!("{at}"), 50));
-    let whole = saved(|wanted| Part::of(&store, wanted));
+    let whole = saved(&store);
     let refused = |bytes: &[u8]| load(Cursor::new(bytes)).expect_err("it is none");
     for foreign in [&b""[..], b"text", &[0; 9000]] {
         assert!(matches!(refused(foreign), Error::Foreign), "{foreign:?}");
@@ -116,7 +101,7 @@ fn what_is_no_backup_is_refused() {
 fn a_hash_may_be_missing_but_is_wrong_only_on_request() {
     let mut store = Store::default();
     (0..300).for_each(|at| put(&mut store, &format!("{at}"), 50));
-    let whole = saved(|wanted| Part::of(&store, wanted));
+    let whole = saved(&store);
     let folder = tempfile::tempdir().expect("a folder");
     assert!(matches!(load_from(folder.path(), false), Err(Error::NoDatabase)));
     let read = |bytes: &[u8], skip| {
@@ -139,7 +124,7 @@ fn a_hash_may_be_missing_but_is_wrong_only_on_request() {
 fn any_bytes_are_read_or_refused() {
     let mut store = Store::default();
     (0..300).for_each(|at| put(&mut store, &format!("{at}"), 50));
-    let whole = saved(|wanted| Part::of(&store, wanted));
+    let whole = saved(&store);
     let (inner, mut draw, mut refused) = (&whole[..whole.len() - 32], Draw::new(5), 0);
     for _ in 0..2_000 {
         let mut bytes = inner.to_vec();

@@ -81,11 +81,7 @@ fn threads() -> usize {
 
 /// A runtime for the sockets.
 fn sockets() -> Result<tokio::runtime::Runtime, Failure> {
-    let made = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(threads())
-        // What comes while others run is then read in one turn, and not in one for each.
-        .on_thread_park(std::thread::yield_now)
-        .enable_all()
-        .build();
+    let made =
+        tokio::runtime::Builder::new_multi_thread().worker_threads(threads()).enable_all().build();
     made.map_err(|error| Failure::internal(format!("no thread can be started: {error}")))
 }

@@ -1,10 +1,11 @@
 //! `serve`: one process of a group.
 
+use std::backtrace::Backtrace;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use quorate_edge::Catalogue;
-use quorate_server::{Config, begin_log, keep_store, listen};
+use quorate_server::{Config, STATE_THREADS, begin_log, keep_store, listen};
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
@@ -37,6 +38,7 @@ pub(crate) fn serve(catalogue: &Catalogue, args: &ServeArgs) -> Result<u8, Failu
     let config = Config::read(&args.config).map_err(|broken| failed(&broken))?;
     let folder = args.config.parent().unwrap_or(Path::new("."));
     let settings = config.settings(folder).map_err(|broken| failed(&broken))?;
+    stop_at_a_false_invariant();
     let own = usize::from(settings.me);
     // Whoever has the folder has the addresses: `up` relies on that.
     let own = config.listen.as_ref().unwrap_or(&config.members[own]);
@@ -61,6 +63,22 @@ pub(crate) fn serve(catalogue: &Catalogue, args: &ServeArgs) -> Result<u8, Failu
         keeper.stop().await.map_err(|broken| failed(&broken))?;
         Ok(exit::AS_EXPECTED)
     })
+}
+
+/// Ends the process if a thread that changes its state panics, before anybody reads that state.
+fn stop_at_a_false_invariant() {
+    let usual = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        if !std::thread::current().name().is_some_and(|name| STATE_THREADS.contains(&name)) {
+            return usual(panic);
+        }
+        let (why, trace) = (panic.to_string().replace('\n', " "), Backtrace::force_capture());
+        tracing::error!(
+            "this member stops, since an invariant is false: {why}. Its log is as it was; keep its \
+             folder, and report this.\n{trace}"
+        );
+        std::process::exit(exit::INTERNAL.into());
+    }));
 }
 
 /// What happens is told on standard error, as much as `QUORATE_LOG` asks for: info if it is not

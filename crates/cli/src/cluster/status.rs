@@ -52,6 +52,8 @@ pub(super) struct Said {
     bytes: i64,
     /// The processes whose states differ from others', by what this one knows.
     alarmed: Vec<u64>,
+    /// Its sentences on a stall or a slow disk.
+    warnings: Vec<String>,
 }
 
 impl Said {
@@ -75,7 +77,7 @@ pub(crate) fn status(args: &StatusArgs) -> Result<u8, Failure> {
     let all = lines.iter().all(|line| line.said.is_ok());
     let alarms = alarms(&lines);
     let text = match args.format {
-        Format::Text => table(&lines) + &alarms.concat(),
+        Format::Text => table(&lines) + &alarms.concat() + &warnings(&lines),
         Format::Json => format!("{:#}\n", json(&lines, &alarms)),
     };
     crate::report::terminal::print(&text)?;
@@ -167,6 +169,8 @@ async fn ask(endpoint: Address) -> Result<Said, String> {
     });
     let status = status?.into_inner();
     let header = status.header.unwrap_or_default();
+    let is_warning =
+        |error: &&String| !error.starts_with("memberID:") && !error.starts_with("etcdserver:");
     // As etcd says it: memberID:10276657743932975437 alarm:CORRUPT
     let alarmed = |error: &String| {
         let (id, kind) = error.strip_prefix("memberID:")?.split_once(" alarm:")?;
@@ -181,7 +185,15 @@ async fn ask(endpoint: Address) -> Result<Said, String> {
         hash: None,
         bytes: status.db_size,
         alarmed: status.errors.iter().filter_map(alarmed).collect(),
+        warnings: status.errors.iter().filter(is_warning).cloned().collect(),
     })
+}
+
+/// What members say of their stalls and their disks, a line each.
+fn warnings(lines: &[Line]) -> String {
+    let all = lines.iter().flat_map(|line| line.said.iter().map(move |said| (line, said)));
+    let all = all.flat_map(|(line, said)| said.warnings.iter().map(move |one| (line, one)));
+    all.map(|(line, warning)| format!("WARNING at {}: {warning}\n", line.endpoint)).collect()
 }
 
 /// The alarms about states that differ, a line each.
@@ -243,6 +255,7 @@ pub(super) fn json(lines: &[Line], alarms: &[String]) -> serde_json::Value {
             "revision": said.revision,
             "hash": said.hash,
             "bytes": said.bytes,
+            "warnings": said.warnings,
         }),
         Err(why) => json!({ "endpoint": line.endpoint, "error": why }),
     });

@@ -59,7 +59,7 @@ fn the_version_of_a_group_rises_with_its_last_member() {
     group.kill(1);
     make_older(&config, false);
     let mut back = group.back(1);
-    until_version(&group, 2);
+    until_version(&group, 3);
     back.kill().and_then(|()| back.wait()).expect("it was started here");
     make_older(&config, true);
     let refused = Command::new(env!("CARGO_BIN_EXE_quorate"))

@@ -31,7 +31,8 @@ pub(super) struct Checkpoints {
     drops: Vec<Range<usize>>,
     /// The one that is being written.
     saving: Option<Box<dyn Sealed>>,
-    /// The one that was kept last, and whether it is to be written next.
+    /// The one that stands for the last drop, once the application has got there, and whether it
+    /// is to be written next.
     latest: Option<Box<dyn Sealed>>,
     is_due: bool,
     /// True if the log is to be replaced at once.
@@ -56,7 +57,7 @@ impl Checkpoints {
 
     /// True if one is being written, or to be.
     pub(super) fn is_saving(&self) -> bool {
-        self.saving.is_some() || self.is_due
+        self.saving.is_some() || self.is_due && self.latest.is_some()
     }
 
     /// The state that was kept last.
@@ -89,37 +90,43 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
                 return self.begin_anew(told);
             }
             self.checkpoints.leave_out(&mut self.records);
-            self.checkpoints.latest = self.application.take_sealed();
-            self.checkpoints.is_due = is_due && self.checkpoints.latest.is_some();
+            (self.checkpoints.latest, self.checkpoints.is_due) = (None, is_due);
         }
-        if !self.records.is_empty() {
+        if let Some(state) = self.application.take_sealed() {
+            self.checkpoints.latest = Some(state);
+        }
+        let bytes = self.records.len();
+        if bytes > 0 {
             self.storage.append(&mut self.records, told)?;
         }
-        self.save()
+        self.save(bytes)
     }
 
     /// Puts all that survives, with the state of the application, in the place of the log.
     fn begin_anew(&mut self, told: Option<u64>) -> Result<(), Error> {
+        self.application.flush();
         let checkpoints = &mut self.checkpoints;
         if let Some(state) = self.application.take_sealed() {
             checkpoints.latest = Some(state);
         }
-        let mut state = Vec::new();
-        if let Some(latest) = &checkpoints.latest {
-            latest.write_all(&mut state);
-        }
-        self.storage.begin_anew::<P>(&self.stable, &state, told)?;
+        let state = (checkpoints.latest(), self.application.part_bytes());
+        self.storage.replace_log::<P>(&self.stable, state, told)?;
         *checkpoints = Checkpoints::restored(checkpoints.latest.take());
         self.records.clear();
         Ok(())
     }
 
-    /// Writes the next part of a state, if there is one to be written.
-    fn save(&mut self) -> Result<(), Error> {
+    /// Goes on with a state, if there is one to be written: by one part, and by as many bytes as
+    /// the log has just grown, so that it ends before the log has outgrown it.
+    fn save(&mut self, mut bytes: usize) -> Result<(), Error> {
         let checkpoints = &mut self.checkpoints;
-        if let Some(state) = &mut checkpoints.saving {
+        while let Some(state) = &mut checkpoints.saving {
             match self.storage.write_checkpoint(&mut **state)? {
-                Progress::Goes => {}
+                Progress::Goes(written) if written < bytes => {
+                    bytes -= written;
+                    continue;
+                }
+                Progress::Goes(_) => {}
                 Progress::Done => checkpoints.saving = None,
                 // It is written when the next one is due; until then the log is longer.
                 Progress::GivenUp => {
@@ -129,10 +136,10 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
             }
             return Ok(());
         }
-        if !std::mem::take(&mut checkpoints.is_due) {
+        if checkpoints.latest.is_none() || !std::mem::take(&mut checkpoints.is_due) {
             return Ok(());
         }
-        match self.storage.plan_checkpoint::<P>(&self.stable) {
+        match self.storage.plan_checkpoint::<P>(&self.stable, self.application.part_bytes(), None) {
             Ok(()) => checkpoints.saving = checkpoints.latest().map(Sealed::rewound),
             Err(Error::Full { .. }) => tracing::warn!("{NO_ROOM}"),
             Err(error) => return Err(error),

@@ -1,26 +1,31 @@
-//! A state that takes the place of the log, and is written while the log goes on.
+//! A state that takes the place of the log, and is written in parts.
 
 use quorate_kernel::Protocol;
 use quorate_kernel::engine::encode;
 use quorate_wal::{Disk, Error};
 
-use super::{LOGS, Storage, head};
+use super::{LOGS, PART, Storage, head, mark};
 use crate::application::Sealed;
 
-/// The data beside the application's state: the protocol's durable state, and the others' logs as
-/// far as they are known, both as they were when the checkpoint was planned.
+/// A checkpoint that is being written.
 #[derive(Debug)]
 pub(super) struct Planned {
+    /// The protocol's durable state, the others' logs as far as they are known, and the number of
+    /// events in the trace: all as they were when the checkpoint was planned.
     protocol: Vec<u8>,
     logs: Vec<u8>,
-    begun: bool,
+    told: Option<u64>,
+    /// The size from which on the application's state is stored in parts, and the next part.
+    part_bytes: usize,
+    part: Vec<u8>,
+    is_measured: bool,
 }
 
 /// The progress of a checkpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Progress {
-    /// There is more to be written.
-    Goes,
+    /// There is more to be written, after so many bytes.
+    Goes(usize),
     /// It has taken the place of what was before.
     Done,
     /// There was no room for it. The log is as if it had not been planned.
@@ -37,14 +42,19 @@ impl<D: Disk> Storage<D> {
     ///
     /// # Errors
     /// If the disk fails, or there is no room.
-    pub(crate) fn plan_checkpoint<P: Protocol>(&mut self, stable: &P::Stable) -> Result<(), Error> {
+    pub(crate) fn plan_checkpoint<P: Protocol>(
+        &mut self,
+        stable: &P::Stable,
+        part_bytes: usize,
+        told: Option<u64>,
+    ) -> Result<(), Error> {
         let (wal, _) = self.log.as_mut().ok_or(Error::Broken)?;
         wal.plan_checkpoint()?;
         self.grown = 0;
-        let mut protocol = Vec::new();
+        let (mut protocol, part) = (Vec::new(), Vec::new());
         encode(stable, &mut protocol, None);
         let logs = [&[LOGS], &self.logs.known()[..]].concat();
-        self.planned = Some(Planned { protocol, logs, begun: false });
+        self.planned = Some(Planned { protocol, logs, told, part_bytes, part, is_measured: false });
         Ok(())
     }
 
@@ -65,23 +75,52 @@ impl<D: Disk> Storage<D> {
     fn write_part(&mut self, state: &mut dyn Sealed) -> Result<Progress, Error> {
         let (wal, owner) = self.log.as_mut().ok_or(Error::Broken)?;
         let Some(planned) = &mut self.planned else { return Ok(Progress::GivenUp) };
-        if !planned.begun {
-            let Some(bytes) = state.measure() else { return Ok(Progress::Goes) };
-            self.state_bytes = bytes;
-            let head = head(owner, bytes);
-            let whole = head.len() + bytes + planned.protocol.len();
-            wal.begin_checkpoint(whole, &planned.logs)?;
-            wal.write_checkpoint(&head)?;
-            planned.begun = true;
-            return Ok(Progress::Goes);
+        if !planned.is_measured {
+            let Some(bytes) = state.measure() else { return Ok(Progress::Goes(usize::MAX)) };
+            (self.state_bytes, planned.is_measured) = (bytes, true);
         }
-        let mut part = Vec::new();
-        if state.write(&mut part) {
-            wal.write_checkpoint(&part)?;
-            return Ok(Progress::Goes);
+        let Planned { protocol, logs, told, part_bytes, part, .. } = planned;
+        let before = part.len();
+        if state.write(part) {
+            let bytes = part.len() - before;
+            if part.len() >= *part_bytes {
+                wal.write_checkpoint(&[&[&[PART], part]])?;
+                part.clear();
+            }
+            return Ok(Progress::Goes(bytes));
         }
-        wal.write_checkpoint(&planned.protocol)?;
+        let (head, mark) = (head(owner, part.len()), told.map(mark));
+        let (whole, logs): ([&[u8]; 3], _) = ([&head, part, protocol], [&logs[..]]);
+        let mark = mark.as_ref().map(|mark| [&mark[..]]);
+        let mut records = vec![&whole[..], &logs];
+        records.extend(mark.as_ref().map(|mark| &mark[..]));
+        wal.write_checkpoint(&records)?;
         self.planned = None;
         Ok(if wal.end_checkpoint()? { Progress::Done } else { Progress::GivenUp })
+    }
+
+    /// Puts what survives, with an application's state, in the place of all records, and returns
+    /// once that is safe. A state of more than `part_bytes` is stored in parts.
+    ///
+    /// # Errors
+    /// If the disk fails; or if there is no room, in which case the same call can be made again.
+    pub(crate) fn replace_log<P: Protocol>(
+        &mut self,
+        stable: &P::Stable,
+        (state, part_bytes): (Option<&dyn Sealed>, usize),
+        told: Option<u64>,
+    ) -> Result<(), Error> {
+        let Some(mut state) = state.map(Sealed::rewound) else {
+            return self.begin_anew::<P>(stable, &[], told);
+        };
+        if std::iter::repeat_with(|| state.measure()).flatten().next() <= Some(part_bytes) {
+            let mut whole = Vec::new();
+            state.write_all(&mut whole);
+            return self.begin_anew::<P>(stable, &whole, told);
+        }
+        self.plan_checkpoint::<P>(stable, part_bytes, told)?;
+        while let Progress::Goes(_) = self.write_part(&mut *state)? {}
+        // A checkpoint is not counted as a batch, and the others must see that this log is newer.
+        self.append(&mut vec![super::STEPS], told)
     }
 }

@@ -2,7 +2,8 @@
 //!
 //! Now and then each process tells the others the hash of some changes of its store, other ones
 //! each time, and they say whether they have the same. One whose state differs from others', and is
-//! not that of a majority, must not serve: nobody can tell which is right.
+//! not that of a majority, must not serve: nobody can tell which is right. The hash is made of the
+//! checksums that changes get when they are applied, so its cost does not depend on their values.
 
 use bytes::Bytes;
 use quorate_kernel::Process;
@@ -50,9 +51,9 @@ enum Answer {
 impl Claim {
     fn of(store: &Store, (round, applied, after): (u64, u64, i64)) -> Self {
         let revision = store.revision();
-        let (through, hash) = store.hash_part(after, revision, CHANGES);
-        let compacted = store.compacted().unwrap_or(-1);
-        let (hash, users) = (hash.into(), users(store));
+        let (compacted, users) = (store.compacted().unwrap_or(-1), users(store));
+        // While garbage is collected, the claim is about no change.
+        let (through, hash) = store.digest(after, revision, CHANGES).unwrap_or((after, 0));
         Self { round, applied, revision, compacted, after, through, hash, users }
     }
 
@@ -94,8 +95,11 @@ impl Claim {
         if compacted != self.compacted || revision < self.through {
             return Answer::Unknown;
         }
-        let (_, hash) = store.hash_part(self.after, self.through, usize::MAX);
-        if u64::from(hash) == self.hash { Answer::Same } else { Answer::Differs }
+        match store.digest(self.after, self.through, CHANGES) {
+            None => Answer::Unknown,
+            Some(found) if found == (self.through, self.hash) => Answer::Same,
+            Some(_) => Answer::Differs,
+        }
     }
 }
 

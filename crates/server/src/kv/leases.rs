@@ -59,7 +59,7 @@ pub(crate) struct Leases {
     counted: Option<(u64, Lessor)>,
     /// The term in which this process has said last that it counts, and when.
     said: (u64, Duration),
-    /// The number of questions of clients of this process in this life, and who waits for which.
+    /// The number of the last question of a client of this process, and who waits for which.
     asked: u64,
     waiting: BTreeMap<u64, Sender<Option<LeaseTime>>>,
     /// Questions and answers that have not left yet, as bytes.
@@ -68,6 +68,12 @@ pub(crate) struct Leases {
 }
 
 impl Leases {
+    /// No questions yet. They are numbered after `first`, which is drawn in each life of the
+    /// process, so that a late answer to an earlier life fits none.
+    pub(crate) fn numbered_from(first: u64) -> Self {
+        Self { asked: first, ..Self::default() }
+    }
+
     /// A client asks for a lease, to be renewed or not.
     pub(crate) fn asks(
         &mut self,
@@ -75,7 +81,7 @@ impl Leases {
         (lease, renew): (i64, bool),
         to: Sender<Option<LeaseTime>>,
     ) -> Question {
-        self.asked += 1;
+        self.asked = self.asked.wrapping_add(1);
         self.waiting.insert(self.asked, to);
         Question { from: me, number: self.asked, lease, renew }
     }
@@ -194,5 +200,26 @@ impl Leases {
         };
         let ids = lessor.tick(now, AT_ONCE);
         (!ids.is_empty()).then_some(Command::Expire { ids, term })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::oneshot::channel;
+
+    use super::*;
+
+    /// A member asks about lease 1 and restarts. Then it asks about lease 2, and the leader's
+    /// answer to the first question arrives. It was once given to the second client.
+    #[test]
+    fn an_answer_does_not_cross_a_restart() {
+        let me = Process(1);
+        let before = Leases::numbered_from(5 << 32).asks(me, (1, true), channel().0);
+        let (mut leases, (to, mut answer)) = (Leases::numbered_from(9 << 32), channel());
+        let now = leases.asks(me, (2, true), to);
+        leases.hears([before.number, 60, 1_000].map(u64::to_le_bytes).as_flattened());
+        assert!(answer.try_recv().is_err());
+        leases.hears([now.number, 5, 1_000].map(u64::to_le_bytes).as_flattened());
+        assert_eq!(answer.try_recv().map(|time| time.map(|time| time.granted)), Ok(Some(5)));
     }
 }

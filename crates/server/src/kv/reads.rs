@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use quorate_log::{Item, Log};
 use quorate_problems::Call;
+use quorate_runtime::Backlog;
 use quorate_service::{LeaseTime, Unavailable};
-use quorate_store::{Command, Member, MemberChange};
+use quorate_store::{Command, Member, MemberChange, Quota};
 use tokio::sync::oneshot::Sender;
 
+use super::sealed::PARTS;
 use super::waiting::{Held, Reader, Waiting};
 use super::{Founders, Kv};
 
@@ -86,10 +88,18 @@ impl<L: Log> Kv<L> {
     /// The leader counts the time of leases, and says so to everybody before; then it ends those
     /// whose time is over. It also sees to it that its quota is that of the store.
     pub(super) fn tick(&mut self, now: Duration) -> Option<Call<Item>> {
+        self.shared.has_ticked();
+        // Renewals may wait behind a long command.
+        if self.queue.backlog() == Backlog::Blocked || self.queue.is_congested() {
+            return None;
+        }
         let leads = (self.leader == Some(self.me)).then_some(self.led);
         let command = self.leases.tick(now, leads).or_else(|| {
-            let other = self.shared.store().quota().bytes != self.quota.bytes;
-            (leads.is_some() && other).then_some(Command::Quota(self.quota))
+            // Programs of older versions take a larger quota as the default one.
+            let store = self.shared.store();
+            let most = if store.version() < PARTS { Quota::BYTES_DEFAULT } else { u64::MAX };
+            let quota = Quota { bytes: self.quota.bytes.min(most), ..self.quota };
+            (leads.is_some() && store.quota().bytes != quota.bytes).then_some(Command::Quota(quota))
         });
         let command = command.or_else(|| self.tell_member().map(Command::Members));
         let Some(command) = command else {

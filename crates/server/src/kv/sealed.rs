@@ -1,13 +1,17 @@
 //! A store as it is kept and sent.
 
+use quorate_kernel::Process;
 use quorate_log::Log;
-use quorate_runtime::Sealed;
-use quorate_store::{Saving, Store};
+use quorate_runtime::{Application, Sealed};
+use quorate_store::{Loading, Saving, Store};
 
 use super::Kv;
 
 /// The version of the group from which on a state is written while the log goes on.
 pub(super) const CHECKPOINTS: u16 = 2;
+/// The version from which on a state is sent and stored in parts, and the size of a part in bytes.
+pub(super) const PARTS: u16 = 3;
+pub(crate) const PART_BYTES: usize = 256 << 10;
 /// The size of the head of a store that is kept: the index through which the log was dropped, and
 /// how many commands that was.
 const PREFACE_BYTES: usize = 16;
@@ -45,14 +49,35 @@ impl Sealed for Kept {
     }
 }
 
+/// A store that was kept, of which some parts have come.
+#[derive(Debug)]
+pub(super) struct Incoming {
+    preface: Vec<u8>,
+    store: Loading,
+}
+
+impl Incoming {
+    /// One that will have the archive of this store.
+    pub(super) fn new(like: &Store) -> Self {
+        Self { preface: Vec::new(), store: like.loading() }
+    }
+
+    /// Takes the next part; false if it is none.
+    pub(super) fn push(&mut self, part: &[u8]) -> bool {
+        let (preface, rest) = part.split_at(part.len().min(PREFACE_BYTES - self.preface.len()));
+        self.preface.extend(preface);
+        self.store.push(rest).is_ok()
+    }
+}
+
 impl<L: Log> Kv<L> {
-    /// A state that was kept: the index that it is named by, how many commands are in it, and the
-    /// store.
-    pub(super) fn read(&self, state: &[u8]) -> Option<(u64, u64, Store)> {
-        let (preface, rest) = state.split_at_checked(PREFACE_BYTES)?;
-        let (index, applied) = pair(preface)?;
-        let empty = self.shared.store().emptied();
-        Some((index, applied, empty.load_like(rest).ok()?))
+    /// A state whose last part has come from a process: the index that it is named by, how many
+    /// commands are in it, and the store.
+    pub(super) fn read(&mut self, from: Process, last: &[u8]) -> Option<(u64, u64, Store)> {
+        let is_taken = self.load(from, last);
+        let Incoming { preface, store } = self.incoming.remove(&from).filter(|_| is_taken)?;
+        let (index, applied) = pair(&preface)?;
+        Some((index, applied, store.finish().ok()?))
     }
 
     /// One more is applied: the state may be kept.
@@ -69,7 +94,7 @@ impl<L: Log> Kv<L> {
 
     pub(super) fn begin_with(&mut self, applied: u64, store: Store) {
         self.revision = store.revision();
-        *self.shared.store_mut() = store;
+        self.shared.replace(store);
         self.applied = applied;
         self.leases.stop();
     }

@@ -22,7 +22,7 @@ pub(crate) struct Failing<D> {
 impl<D> Failing<D> {
     fn refuse(&self) -> io::Result<()> {
         match &self.marker {
-            Some(marker) if marker.exists() => {
+            Some(marker) if cfg!(debug_assertions) && marker.exists() => {
                 Err(io::Error::other(format!("{} is there", marker.display())))
             }
             _ => Ok(()),
@@ -58,7 +58,9 @@ impl<D: Disk> Disk for Failing<D> {
     fn sync(&mut self, name: &str) -> io::Result<()> {
         self.refuse()?;
         let began = Instant::now();
+        self.shared.stalls.begins_sync();
         self.disk.sync(name)?;
+        self.shared.stalls.has_synced(began.elapsed(), Instant::now());
         self.shared.syncs.observe(began.elapsed());
         Ok(())
     }
@@ -108,6 +110,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(debug_assertions), ignore = "needs a build with debug assertions")]
     fn a_sync_fails_only_if_the_file_is_there() {
         let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
         assert!(commit(None).is_ok());

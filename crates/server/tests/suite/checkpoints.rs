@@ -1,4 +1,4 @@
-//! A state that is written while the log goes on.
+//! Work that is done in parts while the log goes on: states, backlogs and long commands.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,10 +6,10 @@ use std::time::Duration;
 use quorate_kernel::{Group, Process};
 use quorate_log::{Item, Log, Pulse};
 use quorate_protocols::log::raft::Raft;
-use quorate_runtime::{Fate, Node, Owner, ProcessSetup, Storage};
+use quorate_runtime::{Backlog, Fate, Node, Owner, ProcessSetup, Storage};
 use quorate_server::{Ask, Kv, Shared};
 use quorate_service::{Outcome, Unavailable};
-use quorate_store::{Command, Put};
+use quorate_store::{Command, Delete, Done, Put, Wanted};
 use quorate_wal::memory::{Fault, Memory};
 use tokio::sync::oneshot::{Receiver, channel};
 
@@ -37,12 +37,18 @@ struct Machine {
 impl Machine {
     /// Starts on what a disk has, and waits until it leads.
     fn start(disk: &Memory, life: u64) -> Self {
+        Self::start_keeping(disk, life, 0)
+    }
+
+    /// The same, which writes no state before its log has so many bytes.
+    fn start_keeping(disk: &Memory, life: u64, log_bytes: usize) -> Self {
         let pulse = Pulse { beat: Duration::from_millis(1), election: Duration::from_millis(4) };
         let set = [("snapshot".to_string(), ENTRIES.to_string())];
         let config = Alone::configure("", GROUP, pulse, &set).expect("these fit");
         let owner = Owner { cluster: 7, process: ME, log: 1 };
         let found = Storage::open::<Alone>(disk.clone(), Default::default(), owner, (&config, 1));
-        let (found, shared) = (found.expect("the disk is whole"), Arc::new(Shared::default()));
+        let (mut found, shared) = (found.expect("the disk is whole"), Arc::new(Shared::default()));
+        found.storage.keep_records(log_bytes);
         let kv = Kv::new(ME, 1, shared.clone(), life << 32);
         let node = Node::new(
             ProcessSetup { me: ME, group: GROUP, config },
@@ -95,7 +101,7 @@ impl Machine {
 /// A group in which states are written beside the log, just before one is due.
 fn ready(seed: u64) -> Machine {
     let mut machine = Machine::start(&Memory::new(seed), 1);
-    machine.give(&Command::Version(2));
+    machine.give(&Command::Version(3));
     while !machine.node.is_saving() {
         assert!(machine.put(), "the disk works");
     }
@@ -154,4 +160,82 @@ fn a_state_is_written_once_the_log_is_as_large() {
     drop(machine);
     disk.crash();
     assert!(Machine::start(&disk, 2).shared.store().len() as u64 + 1 >= answered);
+}
+
+impl Machine {
+    fn put_small(&mut self, keys: std::ops::Range<u32>) {
+        for key in keys {
+            self.give(&Command::Put(Put { key: format!("s{key}").into(), ..Put::default() }));
+        }
+    }
+
+    /// Goes on until everything is answered and nothing is left to do.
+    fn settle(&mut self) {
+        while !self.waiting.is_empty() || self.node.backlog() != Backlog::Empty {
+            assert!(self.turn(), "the disk works");
+        }
+    }
+}
+
+/// The deletion of 5,000 keys is applied by another thread. The put after it waits for it, and a
+/// reader keeps the store as it was.
+#[test]
+fn a_long_command_keeps_its_place_among_the_others() {
+    let mut machine = Machine::start(&Memory::new(1), 1);
+    machine.put_small(0..5_000);
+    machine.settle();
+    let (before, (to, mut deleted)) = (machine.shared.store(), channel());
+    let delete = Command::Delete(Delete { wanted: Wanted::all(), previous: false });
+    machine.node.ask(Ask::Propose(delete.encode(), to), machine.now);
+    machine.put_small(7..8);
+    machine.settle();
+    let answer = deleted.try_recv().expect("it came first").expect("it was done").answer;
+    assert!(matches!(answer, Ok(Done::Delete(done)) if done.deleted == 5_000));
+    assert_eq!((before.len(), machine.shared.store().len()), (5_000, 1));
+    machine.give(&Command::Compact(machine.shared.store().revision()));
+    machine.settle();
+    assert!(!machine.shared.store().has_garbage());
+}
+
+/// After a restart the whole log is committed in one step. It was once applied in that step too,
+/// and the leader missed its heartbeats meanwhile.
+#[test]
+fn a_long_log_is_applied_in_many_turns_after_a_restart() {
+    let disk = Memory::new(1);
+    let mut machine = Machine::start_keeping(&disk, 1, usize::MAX);
+    machine.give(&Command::Version(3));
+    machine.settle();
+    machine.put_small(0..40_000);
+    machine.settle();
+    drop(machine);
+    let mut machine = Machine::start_keeping(&disk, 2, usize::MAX);
+    let mut most = 0;
+    while machine.shared.store().len() < 40_000 {
+        let before = machine.shared.store().len();
+        assert!(machine.turn(), "the disk works");
+        most = most.max(machine.shared.store().len() - before);
+    }
+    assert!((1..10_000).contains(&most), "one turn has applied {most} commands");
+}
+
+/// Counted in commands alone, the log held 8,192 values of any size in memory.
+#[test]
+fn a_log_of_large_commands_is_dropped_by_its_bytes() {
+    let mut machine = Machine::start(&Memory::new(1), 1);
+    for _ in 0..40 {
+        let value = vec![1; 1 << 20].into();
+        machine.give(&Command::Put(Put { key: b"large".into(), value, ..Put::default() }));
+        machine.settle();
+    }
+    assert!(machine.node.stable().log.len() < 32);
+}
+
+#[test]
+#[should_panic(expected = "of the log cannot be decoded")]
+fn a_committed_command_that_cannot_be_decoded_stops_the_member() {
+    let mut machine = Machine::start(&Memory::new(1), 1);
+    let (to, answer) = channel();
+    machine.node.ask(Ask::Propose(vec![1, 200], to), machine.now);
+    machine.waiting.push(answer);
+    machine.settle();
 }

@@ -111,7 +111,7 @@ async fn a_snapshot_of_etcd_is_read() {
     assert_eq!(store.revision().to_string(), *revision);
     assert_eq!(store.hash(0).expect("it can be read").to_string(), *hash);
     assert_eq!(store.compacted().expect("it was").to_string(), *compacted);
-    assert_eq!((store.leases().len(), store.users().is_enabled()), (1, false));
+    assert_eq!((store.leases().count(), store.users().is_enabled()), (1, false));
     let ann = store.users().user("ann").expect("she is there");
     assert!(ann.roles.contains("orders") && ann.password.0.starts_with(b"$2a$"));
     assert_eq!(store.users().role("orders").map(std::collections::BTreeMap::len), Some(1));
@@ -139,6 +139,6 @@ async fn the_folder_of_a_killed_etcd_is_read() {
         assert_eq!((checksum, store.compacted()), (Checksum::Missing, Some(15)));
         assert_eq!(store.revision().to_string(), *revision);
         assert_eq!(store.hash(0).expect("it can be read").to_string(), *hash);
-        assert!(store.leases().len() == 1 && store.users().user("ann").is_some());
+        assert!(store.leases().count() == 1 && store.users().user("ann").is_some());
     }
 }

@@ -68,6 +68,7 @@ fn nested(depth: usize) -> Command {
 fn transactions_are_in_transactions_so_deep_and_no_deeper() {
     let deep = nested(DEPTH_MAX);
     assert_eq!(Command::decode(&deep.encode()), Ok(deep));
+    assert_eq!([0, 1].map(|more| nested(DEPTH_MAX + more).check().is_ok()), [true, false]);
     let bytes = nested(DEPTH_MAX + 1).encode();
     assert!(matches!(Command::decode(&bytes), Err(Damaged::Byte(_))));
     // No stack is deep enough for a million of them.

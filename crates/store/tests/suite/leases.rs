@@ -98,7 +98,7 @@ fn a_lease_has_the_keys_that_name_it() {
         }
         for (id, lease) in store.leases() {
             met += lease.keys.len();
-            assert_eq!(lease.keys, named.remove(&id).unwrap_or_default(), "seed {seed}");
+            assert!(lease.keys.iter().eq(&named.remove(&id).unwrap_or_default()), "seed {seed}");
         }
         assert!(named.keys().all(|id| *id == 0), "seed {seed}: a key outlives its lease");
         assert_eq!(Store::load(&store.save()).as_ref(), Ok(&store), "seed {seed}");

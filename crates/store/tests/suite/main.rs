@@ -6,6 +6,7 @@ mod archived;
 mod damage;
 mod draw;
 mod events;
+mod garbage;
 mod kept;
 mod leases;
 mod members;

@@ -66,10 +66,14 @@ fn the_size_is_that_of_what_is_kept() {
     for _ in 0..2_000 {
         let _ = store.apply(&draw.command());
         (draw.revision, draw.compacted) = (store.revision(), store.compacted().unwrap_or(0));
-        let size = |one: quorate_store::Kept| {
-            64 + one.key.len() + one.value.map_or(0, |there| there.value.len())
-        };
-        let kept: usize = store.kept_after(None, usize::MAX).into_iter().map(size).sum();
-        assert_eq!(store.bytes(), (kept + 64 * store.leases().len()) as u64);
+        let mut bytes = 64 * store.leases().count();
+        let Ok(()) = store.each_kept(|one| {
+            // The tombstones of the compacted revision are kept for watchers, and do not count.
+            if one.value.is_some() || Some(one.at.main) > store.compacted() {
+                bytes += 64 + one.key.len() + one.value.map_or(0, |there| there.value.len());
+            }
+            Ok::<(), std::convert::Infallible>(())
+        });
+        assert_eq!(store.bytes(), bytes as u64);
     }
 }

@@ -91,7 +91,7 @@ fn a_folder_is_for_one_and_keeps_what_it_was_given() {
         batch.iter().for_each(|record| wal.append(record).expect("it is short"));
         wal.commit().expect("there is room");
     }
-    assert!(wal.disk_bytes().expect("it can be measured") > 3 * 4096);
+    assert!(wal.disk_bytes() > 3 * 4096);
     drop(wal);
     let opened = open().expect("it is whole");
     assert_eq!(opened.records, records);
@@ -99,7 +99,7 @@ fn a_folder_is_for_one_and_keeps_what_it_was_given() {
     wal.begin_anew(&[&[b"all ", b"of it"]]).expect("there is room");
     wal.append(b"and more").expect("it is short");
     wal.commit().expect("there is room");
-    assert_eq!(wal.disk_bytes().expect("it can be measured"), 4096);
+    assert_eq!(wal.disk_bytes(), 4096);
     drop(wal);
     assert_eq!(open().expect("it is whole").records, [&b"all of it"[..], b"and more"]);
 }
@@ -115,8 +115,9 @@ fn the_first_record_is_read_back_or_refused() {
     wal.begin_anew(&[&[b"all", &state], &[b"more"]]).expect("there is room");
     drop(wal);
     let read = || Wal::read(Folder::open(at.path()).expect("nobody has it"));
-    let records = read().expect("it is whole").take_records();
-    assert!(records == [[b"all", &state[..]].concat(), b"more".into()]);
+    assert!(
+        read().expect("it is whole").records() == [[b"all", &state[..]].concat(), b"more".into()]
+    );
     let name = at.path().join("0000000000000001.log");
     let mut bytes = std::fs::read(&name).expect("it is there");
     bytes[2_000_000] ^= 4;

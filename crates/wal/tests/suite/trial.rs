@@ -26,9 +26,9 @@ struct Subject {
     sure: Records,
     /// What waits.
     waiting: Records,
-    /// A checkpoint that is being written: its record, how much of it is, and how many of the
-    /// records that are sure it stands for.
-    checkpoint: Option<(Vec<u8>, usize, usize)>,
+    /// A checkpoint that is being written: its records so far, and how many of the records that are
+    /// sure it stands for.
+    checkpoint: Option<(Records, usize)>,
 }
 
 /// How an operation that failed may have left things.
@@ -87,23 +87,20 @@ impl Subject {
         tally: &mut Tally,
     ) -> (Result<(), Error>, Outcomes) {
         let before = self.sure.clone();
-        let Some((record, written, stands_for)) = &mut self.checkpoint else {
+        let Some((written, stands_for)) = &mut self.checkpoint else {
             if !self.waiting.is_empty() {
                 return (Ok(()), vec![before]);
             }
-            let record = vec![draw(256) as u8; draw(6_000) as usize];
-            let begun = self.wal.plan_checkpoint();
-            let begun = begun.and_then(|()| self.wal.begin_checkpoint(record.len(), b"then"));
-            self.checkpoint = Some((record, 0, before.len()));
-            return (begun, vec![before]);
+            self.checkpoint = Some((Vec::new(), before.len()));
+            return (self.wal.plan_checkpoint(), vec![before]);
         };
-        if *written < record.len() {
-            let part = (1 + draw(6_000) as usize).min(record.len() - *written);
-            let done = self.wal.write_checkpoint(&record[*written..*written + part]);
-            *written += part;
+        if written.is_empty() || draw(2) == 0 {
+            let record = vec![draw(256) as u8; draw(4_000) as usize];
+            let done = self.wal.write_checkpoint(&[&[&record], &[b"th", b"en"]]);
+            written.extend([record, b"then".to_vec()]);
             return (done, vec![before]);
         }
-        let after = [&[record.clone(), b"then".to_vec()], &before[*stands_for..]].concat();
+        let after = [&written[..], &before[*stands_for..]].concat();
         self.checkpoint = None;
         let done = self.wal.end_checkpoint();
         if let Ok(there) = done {

@@ -224,7 +224,11 @@ impl<L: Stormy> Seat<L> {
         truth.borrow_mut().tally.torn += u64::from(found.torn);
         self.shared = Arc::default();
         let store = Kv::<L>::new(me, n, self.shared.clone(), self.life << 32);
-        let store = store.founded_by(self.founders.clone());
+        let mut store = store.founded_by(self.founders.clone());
+        // In these lives it applies one command between two commits, so that the others wait.
+        if (self.life + u64::from(me.0)) % 3 == 1 {
+            store = store.with_turns_of(1);
+        }
         let watched = Watched::new(me, store, truth.clone());
         let node = Node::new(place, found, fate, watched);
         let mut node = node.map_err(|damage| format!("{me}: {damage}"))?;

@@ -23,7 +23,7 @@ const LOOK: u64 = 50 * MS;
 const PATIENCE: u64 = 400 * MS;
 
 /// The version in which a state is written while the log goes on.
-const VERSION: u16 = 2;
+const VERSION: u16 = 3;
 
 /// What a client waits for.
 enum Waits {
@@ -141,6 +141,6 @@ impl<L: Stormy> World<L> {
     pub(crate) fn have_all_ended(&self) -> bool {
         let lasting = self.lasting();
         let mut there = self.seats.iter().filter(|seat| lasting.contains(&seat.me));
-        there.all(|seat| seat.shared.store().leases().len() == 0)
+        there.all(|seat| seat.shared.store().leases().count() == 0)
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_history::{Limits, Verdict, judge};
 use quorate_kernel::Process;
+use quorate_runtime::{Application, Backlog};
 use quorate_store::{Range, Store, Wanted};
 
 use super::world::{Event, World};
@@ -18,7 +19,7 @@ impl<L: Stormy> World<L> {
         let seat = &mut self.seats[p.index()];
         let Some(node) = &mut seat.node else { return Ok(()) };
         let slot = node.application().slot();
-        if slot != seat.compared {
+        if slot != seat.compared && node.application().backlog() == Backlog::Empty {
             seat.compared = slot;
             let store = seat.shared.store();
             let hash = store.hash(0).map_err(|error| error.to_string())?;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use quorate_kernel::{InputOf, OutputOf, Process, RecordOf};
 use quorate_log::Item;
 use quorate_problems::Applied;
-use quorate_runtime::{Application, Sealed};
+use quorate_runtime::{Application, Backlog, Sealed};
 use quorate_server::{Ask, Kv};
 use quorate_store::Command;
 
@@ -139,10 +139,43 @@ impl<L: Stormy> Application<L> for Watched<L> {
         };
         let shared = self.inner.shared().clone();
         let there = |id: &i64| shared.store().lease(*id).is_some();
-        let before: Vec<i64> = expires.into_iter().flatten().filter(there).collect();
+        let (is_expiry, ids) = (expires.is_some(), expires.into_iter().flatten());
+        if is_expiry {
+            self.inner.flush();
+        }
+        let before: Vec<i64> = ids.filter(there).collect();
         self.inner.apply(output, state, stable);
+        if is_expiry {
+            self.inner.flush();
+        }
         let ended = before.into_iter().filter(|id| !there(id));
         self.truth.borrow_mut().ended.extend(ended);
+    }
+
+    fn work(&mut self) {
+        self.inner.work();
+    }
+
+    fn backlog(&self) -> Backlog {
+        self.inner.backlog()
+    }
+
+    fn flush(&mut self) {
+        self.inner.flush();
+    }
+
+    /// A state has a few kilobytes here, so any size but the largest makes it go in parts.
+    fn part_bytes(&self) -> usize {
+        let has_parts = self.inner.part_bytes() < usize::MAX && self.me.0.is_multiple_of(2);
+        if has_parts { 1 } else { self.inner.part_bytes() }
+    }
+
+    fn load(&mut self, from: Process, part: &[u8]) -> bool {
+        self.inner.load(from, part)
+    }
+
+    fn abandon(&mut self, from: Process) {
+        self.inner.abandon(from);
     }
 
     fn on_durable(&mut self, state: &L, stable: &L::Stable) {
@@ -160,8 +193,8 @@ impl<L: Stormy> Application<L> for Watched<L> {
         self.inner.poll_message()
     }
 
-    fn restore(&mut self, state: &[u8]) -> bool {
-        self.inner.restore(state)
+    fn restore(&mut self, state: &[u8], stable: &L::Stable) -> bool {
+        self.inner.restore(state, stable)
     }
 
     fn drops(&self, record: &RecordOf<L>) -> bool {
@@ -185,8 +218,8 @@ impl<L: Stormy> Application<L> for Watched<L> {
         self.inner.needs_snapshot(message)
     }
 
-    fn open(&mut self, message: &L::Message, state: Bytes) -> bool {
+    fn open(&mut self, from: Process, message: &L::Message, state: Bytes) -> bool {
         self.installs = L::is_install(message);
-        self.inner.open(message, state)
+        self.inner.open(from, message, state)
     }
 }

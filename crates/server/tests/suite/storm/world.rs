@@ -287,7 +287,9 @@ impl<L: Stormy> World<L> {
             }
             Err(other) => return Err(format!("{p} said {} things and then: {other}", sent.len())),
         }
-        let (pending, wakes) = (node.is_pending(), node.wakes_at());
+        let goes_on = node.backlog() != quorate_runtime::Backlog::Empty;
+        let (pending, wakes) =
+            (node.is_pending(), if goes_on { Some(now) } else { node.wakes_at() });
         sent.iter().for_each(|(to, bytes)| self.send(p, *to, bytes));
         self.poll(p)?;
         self.compare(p)?;
