@@ -9,6 +9,7 @@ With `histories` as the first argument, the faults go into the history checker.
 
 import collections
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -131,7 +132,7 @@ def build(suite, copy):
         text = (copy / name).read_text()
         if text.count(right) != 1:
             sys.exit(f"fault {number} ({what}): {name} has changed; update this script")
-        (copy / name).write_text(text.replace(right, wrong.replace("ON", f"crate::is_planted({number})")))
+        (copy / name).write_text(text.replace(right, re.sub(r"\bON\b", f"crate::is_planted({number})", wrong)))
     for crate in suite.crates:
         with open(copy / f"crates/{crate}/src/lib.rs", "a") as lib:
             lib.write(SWITCH)
