@@ -1,6 +1,8 @@
 //! The protocols of the catalogue that can drive a store: those that replicate a log.
 
 mod item;
+#[cfg(test)]
+mod large_commands;
 mod stores;
 mod text;
 

@@ -7,11 +7,13 @@ use core::fmt::{self, Debug};
 use quorate_kernel::{Process, ProcessSet, Value, inspect};
 use quorate_problems::Payload;
 
+use super::learning::REPROPOSED_WEIGHT_MAX;
 use super::{
     ADOPT, Cx, DISKLESS, Entry, FILL, FORGETS, GAP, LOWEST, LeaderState, Message, MultiPaxos,
     PREPARE, PROMISE, REFUSE, Record, Role, Snapshot, Timer, Vote, tell_others,
 };
 use crate::ballot::Ballot;
+use crate::log::batch::Batch;
 
 /// A ballot that waits for promises.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -73,6 +75,10 @@ impl<C: Payload> MultiPaxos<C> {
         if ballot < promised {
             return self.refuse(from, ballot, cx);
         }
+        if ballot > promised && self.is_far_ahead(first, cx) {
+            self.seen = self.seen.max(ballot.round);
+            return self.campaign(cx);
+        }
         cx.cite(PROMISE);
         if ballot > promised {
             cx.persist(Record::Promised(ballot));
@@ -84,6 +90,14 @@ impl<C: Payload> MultiPaxos<C> {
         let votes =
             stable.log.range(first, u64::MAX).map(|(slot, vote)| (slot, vote.clone())).collect();
         cx.send(from, Message::Promise(ballot, state, votes));
+    }
+
+    /// True if a candidate that asks from slot `first` on misses many large commands that are
+    /// chosen. They would not fit into a promise, so this process had better lead itself.
+    fn is_far_ahead(&self, first: u64, cx: &Cx<'_, C>) -> bool {
+        let missed = cx.stable().log.range(first, self.commit);
+        let large = missed.filter_map(|(_, (_, entry))| entry.as_ref().filter(|it| it.is_heavy()));
+        large.map(Batch::weight).sum::<usize>() > REPROPOSED_WEIGHT_MAX
     }
 
     pub(super) fn refuse(&mut self, from: Process, ballot: Ballot, cx: &mut Cx<'_, C>) {

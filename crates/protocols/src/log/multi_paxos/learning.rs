@@ -10,15 +10,42 @@ use super::{
     Snapshot, TEACH, TWICE, Timer,
 };
 use crate::ballot::Ballot;
-use crate::log::batch::hand_out;
-use crate::log::batch::{Batch, LOG_WEIGHT_MAX, weight};
+use crate::log::batch::{BATCH, Batch, LOG_WEIGHT_MAX, hand_out, weight};
+
+/// The ballot of a vote that records the commit index: this slot and all before it are chosen. It
+/// is larger than every ballot in use, so a new leader that is told of it adopts the chosen value.
+const COMMITTED: Ballot = Ballot { round: u32::MAX, proposer: Process(0) };
+/// The weight of chosen slots with large commands that a new leader may have to propose again.
+pub(super) const REPROPOSED_WEIGHT_MAX: usize = 4 * BATCH;
 
 impl<C: Payload> MultiPaxos<C> {
-    /// Begins a life with the state that was stored.
+    /// Starts from the stored snapshot, and applies the slots that are recorded as chosen.
     pub(super) fn resume(&mut self, cx: &mut Cx<'_, C>) {
         if cx.stable().snapshot.through > 0 {
             let state = cx.stable().snapshot.clone();
             self.enter(state, cx);
+        }
+        let recorded = cx.stable().log.range(0, u64::MAX).filter(|(_, vote)| vote.0 == COMMITTED);
+        let commit = recorded.last().map_or(0, |(slot, _)| slot);
+        while self.commit < commit && self.apply_next(None, cx) {}
+    }
+
+    /// Records the commit index once many large commands are applied since it was last recorded.
+    /// Otherwise, after a restart, a leader would propose the whole log again in one message.
+    fn record_commit(&self, cx: &mut Cx<'_, C>) {
+        let log = &cx.stable().log;
+        let mut unrecorded = 0;
+        for (slot, (ballot, entry)) in log.range(0, u64::MAX) {
+            if *ballot == COMMITTED {
+                unrecorded = 0;
+            } else if slot <= self.commit {
+                unrecorded += weight(entry);
+            }
+        }
+        if let Some((_, entry)) = log.get(self.commit)
+            && unrecorded >= REPROPOSED_WEIGHT_MAX
+        {
+            cx.persist(Record::Learned(COMMITTED, self.commit, [entry.clone()].into()));
         }
     }
 
@@ -52,6 +79,8 @@ impl<C: Payload> MultiPaxos<C> {
             cx.cite(SNAPSHOT);
             let state = Snapshot { through: slot, length: self.length, done: self.done.clone() };
             cx.persist(Record::Snapshot(state, self.applied(cx)));
+        } else if is_heavy {
+            self.record_commit(cx);
         }
         true
     }
