@@ -14,6 +14,8 @@ pub enum Error {
     InUse,
     /// It is a folder without a database of etcd.
     NoDatabase,
+    /// It has a lease with this ID. etcd grants negative IDs, and this store does not.
+    NegativeLease(i64),
     /// Something in it is not as it should be.
     Damaged(&'static str),
     /// The system says no.
@@ -42,6 +44,11 @@ impl fmt::Display for Error {
             ),
             Self::NoDatabase => out.write_str(
                 "it is a folder without member/snap/db: name a backup, or the data folder of etcd",
+            ),
+            Self::NegativeLease(id) => write!(
+                out,
+                "it has the lease {id}, and lease IDs must be positive here: in etcd, revoke that \
+                 lease and compact the history, then save another backup"
             ),
             Self::Damaged(what) => write!(out, "{what}: use another backup"),
             Self::System(error) => error.fmt(out),

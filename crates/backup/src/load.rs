@@ -73,6 +73,9 @@ fn read(from: impl Read + Seek, bytes: u64) -> Result<Store, Error> {
             (KEY, _) => read_change(key, value).and_then(|kept| builder.change(kept)),
             (LEASE, _) => {
                 let lease = LeaseRow::decode(value).ok();
+                if let Some(lease) = lease.as_ref().filter(|lease| lease.id < 0) {
+                    return Err(Error::NegativeLease(lease.id));
+                }
                 lease.and_then(|lease| builder.lease(lease.id, lease.ttl))
             }
             (META, COMPACTED) => revision(value).map(|main| compacted = Some(main)),

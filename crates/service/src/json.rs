@@ -44,15 +44,19 @@ async fn asked<R: Replica>(
     Path(path): Path<String>,
     request: Request<Body>,
 ) -> Response {
-    let Some(call) = call(&path) else {
-        return refused(&Status::not_found("Not Found"));
+    let refusal = match (call(&path), request.method()) {
+        (Some(call), &Method::POST) => {
+            let answered = answer(&services, call, request).await;
+            return allowed(answered.unwrap_or_else(|status| refused(&status)));
+        }
+        (Some(_), &Method::OPTIONS) => allowed(StatusCode::OK.into_response()),
+        (Some(_), _) => (StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n").into_response(),
+        (None, _) => refused(&Status::not_found("Not Found")),
     };
-    match *request.method() {
-        Method::POST => {}
-        Method::OPTIONS => return allowed(StatusCode::OK.into_response()),
-        _ => return (StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n").into_response(),
-    }
-    allowed(answer(&services, call, request).await.unwrap_or_else(|status| refused(&status)))
+    // A body that is left unread ends the connection, on which the client may send more.
+    let _ =
+        axum::body::to_bytes(request.into_body(), services.gate.options.max_request_bytes).await;
+    refusal
 }
 
 /// Lets pages of other sites ask too, as etcd does. A browser sends no certificate for them, and a

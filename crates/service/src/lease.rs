@@ -31,13 +31,17 @@ impl<R: Replica> Gate<R> {
     /// Grants a lease, whose number is drawn if it is 0: the number, and for how many seconds.
     ///
     /// # Errors
-    /// If the number is taken, the time too long, or nobody can say.
+    /// If the number is negative or taken, the time is too long, or the group does not answer.
     pub(crate) async fn grant(
         &self,
         caller: &Caller,
         id: i64,
         ttl: i64,
     ) -> Result<(i64, i64, Option<pb::ResponseHeader>), Status> {
+        if id < 0 {
+            let advice = "quorate: a lease ID must be positive: pass 0 to have one chosen";
+            return Err(Status::invalid_argument(advice));
+        }
         let id = if id == 0 { drawn() } else { id };
         let ttl = ttl.max(self.replica.lease_seconds_min());
         match self.done(caller, &Command::Grant { id, ttl }).await? {

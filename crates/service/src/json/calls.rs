@@ -32,6 +32,7 @@ const PATHS: &[(&str, &str, &str)] = &[
     ("maintenance/status", "etcdserverpb.Maintenance", "Status"),
     ("maintenance/defragment", "etcdserverpb.Maintenance", "Defragment"),
     ("maintenance/hash", "etcdserverpb.Maintenance", "Hash"),
+    ("maintenance/hashkv", "etcdserverpb.Maintenance", "HashKV"),
     ("maintenance/snapshot", "etcdserverpb.Maintenance", "Snapshot"),
     ("maintenance/transfer-leadership", "etcdserverpb.Maintenance", "MoveLeader"),
     ("maintenance/downgrade", "etcdserverpb.Maintenance", "Downgrade"),

@@ -72,6 +72,8 @@ async fn what_cannot_be_granted_is_refused_in_etcds_words() {
         let refused = refused.expect_err("it is refused");
         assert_eq!((refused.code(), refused.message()), (code, text));
     }
+    let negative = leases.lease_grant(LeaseGrantRequest { ttl: 9, id: -1 }).await;
+    assert!(negative.expect_err("it is refused").message().contains("must be positive"));
     let drawn = leases.lease_grant(LeaseGrantRequest { ttl: 9, id: 0 }).await;
     assert!(drawn.expect("it is granted").into_inner().id > 0);
     running.stop().await;
