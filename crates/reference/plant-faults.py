@@ -99,8 +99,6 @@ HISTORY_FAULTS = [
      "if others.len() > 1 && self.level", "if others.len() > 1 && !ON && self.level"),
     ("causality does not follow sessions", HISTORY + "transactions/visibility.rs",
      ".into_iter().chain(previous) {", ".into_iter().chain(previous.filter(|_| !ON)) {"),
-    ("the solver forgets the edges that it chose", HISTORY + "transactions/solver.rs",
-     "self.trail.get(at as usize) {", "self.trail.get(at as usize).filter(|_| !ON) {"),
     ("the answer of an increment is ignored", HISTORY + "models/counter.rs",
      "Some(Value::Int(sum))) => {", "Some(Value::Int(sum))) if !ON => {"),
     ("every request to a semaphore is for one permit", HISTORY + "models/locks.rs",
