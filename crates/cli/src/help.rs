@@ -93,7 +93,7 @@ pub(crate) const EXAMPLES: &[(&str, [(&str, &str); 2])] = &[
         "judge",
         [
             ("Is a history linearizable?", "quorate judge history.edn --model register"),
-            ("Did a cluster follow the rules of Raft?", "quorate judge t.p0.jsonl t.p1.jsonl"),
+            ("Did real processes follow their protocol?", "quorate judge run/p*.jsonl"),
         ],
     ),
     (

@@ -2,11 +2,8 @@
 //! own code allows them, and whether what is required holds in them.
 
 pub(crate) mod args;
-mod calls;
-mod clients;
 pub(crate) mod histories;
 mod recordings;
-pub(crate) mod stores;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -19,13 +16,11 @@ use quorate_trace::{Event, Header, Time, Trace, What};
 use serde_json::{Value as Json, json};
 
 use self::args::JudgeArgs;
-use self::clients::Clients;
-use self::histories::limits;
 use crate::engine::network::NetworkRunner;
 use crate::engine::place::Recorded;
 use crate::failure::Failure;
 use crate::input::args::OutputArgs;
-use crate::report::files::{Part, is_of_store, is_part, read_part, read_trace};
+use crate::report::files::{read_part, read_trace};
 use crate::report::{Judgment, ProcessLine, Report, Verdict, When};
 use crate::run::replay::in_time;
 use crate::text::{ms_text, quoted};
@@ -35,8 +30,6 @@ pub(crate) struct Judged {
     pub(crate) report: Report,
     /// The first step that is not allowed.
     step: Option<Step>,
-    /// What its clients saw, if it has any.
-    clients: Option<Clients>,
     /// The trace, put together of all parts.
     pub(crate) trace: Trace,
 }
@@ -64,16 +57,7 @@ impl Judged {
     }
 
     pub(crate) fn text(&self, quiet: bool, colour: bool) -> String {
-        let text = self.report.text(&OutputArgs { quiet, ..OutputArgs::default() }, colour);
-        match &self.clients {
-            Some(clients) if !quiet => text + &clients.text(),
-            _ => text,
-        }
-    }
-
-    /// What clients saw as a picture, if no order explains it.
-    pub(crate) fn svg(&self) -> Option<String> {
-        self.clients.as_ref().and_then(Clients::svg)
+        self.report.text(&OutputArgs { quiet, ..OutputArgs::default() }, colour)
     }
 }
 
@@ -83,10 +67,8 @@ pub(crate) fn judge(catalogue: &Catalogue, args: &JudgeArgs) -> Result<Judged, F
     let shown: Vec<String> = args.files.iter().map(|file| file.display().to_string()).collect();
     let shown = shown.join(" ");
     let misfit = |failure: Failure| Failure::file(format!("{shown}: {}", failure.text));
-    let Merged { trace, origin, stopped } = match &args.files[..] {
-        [one] if !is_of_store(one) => {
-            Merged { trace: read_trace(one)?, origin: Vec::new(), stopped: Vec::new() }
-        }
+    let Merged { trace, origin } = match &args.files[..] {
+        [one] => Merged { trace: read_trace(one)?, origin: Vec::new() },
         many => merged(many)?,
     };
     let Some(time) = &trace.header.time else {
@@ -104,15 +86,8 @@ pub(crate) fn judge(catalogue: &Catalogue, args: &JudgeArgs) -> Result<Judged, F
     fits(&trace.header).map_err(misfit)?;
     let without = Time { plan: quorate_trace::Plan::default(), ..time.clone() };
     let experiment = in_time(catalogue, &trace, &without).map_err(misfit)?;
-    let mut stage = NetworkRunner::new(&experiment).map_err(misfit)?;
-    if is_part(&trace.header) {
-        // It may be told to end at any time: nothing is owed by then.
-        stage.demands.retain(|demand| !demand.class.is_liveness());
-    }
-    let accepted = match self::stores::accepted(&stage, &trace, time) {
-        Some(store) => store.map_err(misfit)?,
-        None => stage.place.accepted(&trace, time, stage.recorder()),
-    };
+    let stage = NetworkRunner::new(&experiment).map_err(misfit)?;
+    let accepted = stage.place.accepted(&trace, time, stage.recorder());
     let files = args.files.iter().map(|file| quoted(&file.display().to_string()));
     let reproduce = format!("quorate judge {}", files.collect::<Vec<_>>().join(" "));
     let mut report = stage.blank("judge", Verdict::Violated);
@@ -125,12 +100,7 @@ pub(crate) fn judge(catalogue: &Catalogue, args: &JudgeArgs) -> Result<Judged, F
         Err(refused) => Some(Step::of(refused, &trace, &origin)),
     };
     report.requirements.push(allowed(step.as_ref()));
-    let mut clients = None;
     if let Ok(recorded) = &accepted {
-        let limits = limits(args, started)?;
-        if !is_part(&trace.header) {
-            clients = Clients::of(&trace, limits);
-        }
         report.requirements.extend(stage.judgments(&recorded.judged));
         report.cost = Some(quorate_world::Cost {
             rounds: recorded.judged.outcome.rounds.unwrap_or(0).min(u16::MAX.into()) as u16,
@@ -140,32 +110,8 @@ pub(crate) fn judge(catalogue: &Catalogue, args: &JudgeArgs) -> Result<Judged, F
         });
     }
     report.notes = notes(&trace, report.verdict, step.is_some());
-    report.notes.extend(stopped.iter().map(Stopped::note));
     (report.reproduce, report.seconds) = (reproduce, started.elapsed().as_secs_f64());
-    if let Some(clients) = &clients {
-        count(&mut report, clients.judgment());
-    } else if step.is_none() && is_part(&trace.header) {
-        calls::judgment(&trace).into_iter().for_each(|seen| count(&mut report, seen));
-    }
-    Ok(Judged { report, step, clients, trace })
-}
-
-/// Enters what was found of clients: where what they see is promised, it decides the verdict.
-fn count(report: &mut Report, mut judgment: Judgment) {
-    let log = report.requirements.iter().find(|one| one.name == "linearizability");
-    if let Some(log) = log {
-        judgment.promised = log.promised;
-    } else {
-        let is = if judgment.verdict == Verdict::Holds { "is" } else { "was not found to be" };
-        let text = format!("Not promised: what clients saw {is} linearizable.");
-        return report.notes.push(text);
-    }
-    report.verdict = match (report.verdict, judgment.verdict) {
-        (Verdict::Violated, _) | (_, Verdict::Violated) => Verdict::Violated,
-        (Verdict::Holds, Verdict::Inconclusive) => Verdict::Inconclusive,
-        (verdict, _) => verdict,
-    };
-    report.requirements.push(judgment);
+    Ok(Judged { report, step, trace })
 }
 
 impl Step {
@@ -281,54 +227,16 @@ struct Merged {
     trace: Trace,
     /// The index that each event has in its file.
     origin: Vec<u32>,
-    stopped: Vec<Stopped>,
-}
-
-/// A process whose part has no end, or goes on with what another did that is not in its part.
-struct Stopped {
-    process: u16,
-    at: u64,
-    ahead: bool,
-}
-
-impl Stopped {
-    fn note(&self) -> String {
-        let Self { process, at, ahead } = self;
-        let at = ms_text(*at);
-        if *ahead {
-            return format!(
-                "p{process} is judged until {at}. Then it hears messages that another process \
-                 sent after the end of its part of the trace."
-            );
-        }
-        format!(
-            "The trace of p{process} has no end: the process was killed after {at}, or still \
-             runs. What it did after that is not judged."
-        )
-    }
 }
 
 /// Puts the files together. An event comes after whatever sent what it is about, else in the order
-/// of time. A process that has no end stops where its part does.
+/// of time.
 fn merged<F: AsRef<Path>>(files: &[F]) -> Result<Merged, Failure> {
     let mut parts = Vec::new();
-    let mut stopped = Vec::new();
     let mut known: BTreeMap<u32, usize> = BTreeMap::new();
-    let mut read =
-        files.iter().map(|file| read_part(file.as_ref())).collect::<Result<Vec<_>, _>>()?;
-    let ahead = cut(&mut read);
-    for (number, (file, mut part)) in files.iter().zip(read).enumerate() {
-        if part.stopped {
-            let last = part.trace.events.last().cloned();
-            let last = last.ok_or_else(|| unbegun(file.as_ref()))?;
-            let Event { process, at, .. } = last;
-            let ahead = ahead.contains(&number);
-            stopped.push(Stopped { process, at: at.unwrap_or(0), ahead });
-            let crash = What::Crash { reached: Vec::new(), within: None, forgotten: 0 };
-            let i = last.i.saturating_add(part.trace.header.n.into());
-            part.trace.events.push(Event { i, what: crash, rules: Vec::new(), ..last });
-        }
-        for event in &part.trace.events {
+    for (number, file) in files.iter().enumerate() {
+        let part = read_part(file.as_ref())?;
+        for event in &part.events {
             if let Some(other) = known.insert(event.i, number) {
                 let (a, b) = (files[other].as_ref().display(), file.as_ref().display());
                 return Err(Failure::file(format!(
@@ -338,7 +246,7 @@ fn merged<F: AsRef<Path>>(files: &[F]) -> Result<Merged, Failure> {
                 )));
             }
         }
-        parts.push(part.trace);
+        parts.push(part);
     }
     let mut header = parts[0].header.clone();
     for (part, file) in parts.iter().zip(files).skip(1) {
@@ -350,46 +258,7 @@ fn merged<F: AsRef<Path>>(files: &[F]) -> Result<Merged, Failure> {
     let closing = parts[0].closing.clone();
     let lines: Vec<Vec<Event>> = parts.into_iter().map(|part| part.events).collect();
     let (events, origin) = in_order(&lines, &known);
-    Ok(Merged { trace: Trace { header, events, closing }, origin, stopped })
-}
-
-/// Cuts off what follows from events that are in no part, where parts have no end: those of
-/// processes that still run are read one after the other. What is left is what happened until some
-/// moment, as far as processes can know (Chandy and Lamport 1985). Says which parts were cut.
-fn cut(parts: &mut [Part]) -> BTreeSet<usize> {
-    let mut cut = BTreeSet::new();
-    loop {
-        let ends = parts.iter().filter(|part| part.stopped).filter_map(|part| {
-            let last = part.trace.events.last()?;
-            Some((u32::from(last.process), last.i))
-        });
-        let ends: BTreeMap<u32, u32> = ends.collect();
-        let mut more = false;
-        for (number, part) in parts.iter_mut().enumerate() {
-            let n = u32::from(part.trace.header.n.max(1));
-            let is_later = |event: &Event| {
-                sent(&event.what)
-                    .is_some_and(|sent| ends.get(&(sent % n)).is_some_and(|end| sent > *end))
-            };
-            if let Some(first) = part.trace.events.iter().position(is_later) {
-                part.trace.events.truncate(first);
-                part.stopped = true;
-                cut.insert(number);
-                more = true;
-            }
-        }
-        if !more {
-            return cut;
-        }
-    }
-}
-
-fn unbegun(file: &Path) -> Failure {
-    Failure::file(format!(
-        "{}: its process was killed before it did anything: start it again with quorate serve, so \
-         that it goes on with this file",
-        file.display()
-    ))
+    Ok(Merged { trace: Trace { header, events, closing }, origin })
 }
 
 /// Joins what two nodes say of their run.
@@ -411,7 +280,7 @@ fn joined(header: &mut Header, other: &Header) -> Result<(), &'static str> {
 }
 
 /// What the parts of one run have in common, and these do not.
-pub(crate) fn differ(header: &Header, other: &Header) -> Option<&'static str> {
+fn differ(header: &Header, other: &Header) -> Option<&'static str> {
     let all = [
         ("the protocol", header.protocol == other.protocol),
         ("n or f", (header.n, header.f) == (other.n, other.f)),

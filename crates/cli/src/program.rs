@@ -167,10 +167,9 @@ fn judge_files(catalogue: &Catalogue, args: &JudgeArgs) -> Result<u8, Failure> {
     if histories::are(args)? {
         return judge_histories(args);
     }
-    check_picture(args)?;
     let judged = judge::judge(catalogue, args)?;
     let text = judged.text(args.quiet, colour());
-    present_judged(args, text, &judged.json(), judged.svg())?;
+    present_judged(args, text, &judged.json(), None)?;
     Ok(judged.report.exit_code(None))
 }
 

@@ -183,9 +183,7 @@ fn links(what: &What) -> bool {
 fn befalls(what: &What) -> bool {
     matches!(
         what,
-        What::Call { .. }
-            | What::Return { .. }
-            | What::Lost { .. }
+        What::Lost { .. }
             | What::Missed { .. }
             | What::Cut { .. }
             | What::Heal { .. }

@@ -124,7 +124,6 @@ impl Group {
                 election: format!("{ELECTION_MS}ms"),
                 quota: None,
                 certificates: Some("certificates".into()),
-                trace: None,
                 // A state takes the place of the log at once then, so that a disk that is full is
                 // noticed soon.
                 version: (self.made.disks == Disks::Small).then_some(1),

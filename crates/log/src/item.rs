@@ -16,7 +16,6 @@ const WEIGHT_BYTES: usize = 4 << 10;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Item(pub Arc<[u8]>);
 
-/// In traces it is what [`Item::of_text`] reads back.
 impl fmt::Debug for Item {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str("0x")?;
@@ -25,19 +24,6 @@ impl fmt::Debug for Item {
 }
 
 impl Item {
-    /// The item that is written so: 0x, and two small hexadecimal digits for each byte.
-    pub fn of_text(text: &str) -> Option<Self> {
-        let (pairs, rest) = text.strip_prefix("0x")?.as_bytes().as_chunks::<2>();
-        let digit = |digit: u8| match digit {
-            b'0'..=b'9' => Some(digit - b'0'),
-            b'a'..=b'f' => Some(digit - b'a' + 10),
-            _ => None,
-        };
-        let byte = |[high, low]: &[u8; 2]| Some(digit(*high)? << 4 | digit(*low)?);
-        let bytes = pairs.iter().map(byte).collect::<Option<Vec<u8>>>()?;
-        rest.is_empty().then(|| Self(bytes.into()))
-    }
-
     /// A command of a client of a process, under a name that no other command of that process has.
     pub fn titled(origin: Process, token: u64, command: &[u8]) -> Self {
         Self([&origin.0.to_le_bytes()[..], &token.to_le_bytes(), command].concat().into())

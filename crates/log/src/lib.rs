@@ -4,7 +4,6 @@ mod item;
 #[cfg(test)]
 mod large_commands;
 mod stores;
-mod text;
 
 use std::time::Duration;
 
@@ -16,7 +15,6 @@ use quorate_protocols::{Formed, Hosted, Listed, Setup};
 
 pub use self::item::Item;
 pub use self::stores::{STORES, StoreVisitor, visit_store};
-pub use self::text::text_of;
 
 /// How long a tick of the protocols' time is.
 pub const TICK: Duration = Duration::from_micros(1);

@@ -7,16 +7,14 @@
 
 mod application;
 mod fate;
-mod left;
 mod logs;
 mod node;
 mod owner;
 mod recording;
 mod storage;
 
-pub use application::{Application, Backlog, Note, Plain, Sealed};
+pub use application::{Application, Backlog, Plain, Sealed};
 pub use fate::Fate;
-pub use left::{Left, Unfit};
 pub use logs::{LogState, Logs, Misfit, Owner};
 pub use node::{Node, ProcessSetup};
 pub use owner::{Clock, Event, Links, Stopped, run};

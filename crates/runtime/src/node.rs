@@ -166,21 +166,12 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
 
     /// Boots, for the first time or after a crash.
     pub fn boot(&mut self, now: u64) {
-        if let Some(recording) = &mut self.recording {
-            recording.boots(now);
-        }
         self.step(Occurrence::Boot, now);
     }
 
     /// The application is asked for something.
     pub fn ask(&mut self, ask: A::Ask, now: u64) {
-        let input = self.application.ask(ask, &self.stable);
-        if let Some(recording) = &mut self.recording {
-            while let Some(note) = self.application.note() {
-                recording.note(now, note.told());
-            }
-        }
-        if let Some(input) = input {
+        if let Some(input) = self.application.ask(ask, &self.stable) {
             self.give(input, now);
         }
     }

@@ -7,8 +7,6 @@ use quorate_kernel::{InputOf, Message, OutputOf, Process, Protocol, RecordOf};
 use quorate_simulator::{Lie, Recorder};
 use quorate_trace::{Event, What};
 
-use crate::left::{Left, index};
-
 /// Writes down what a node does. Of `n` nodes the k-th uses the indices k, k + n, k + 2n and so on,
 /// so that the parts can be put together; where it was sent a message, it names the event of the
 /// sender.
@@ -21,10 +19,6 @@ pub struct Recording {
     waiting: u32,
     /// The number of requests that there were.
     requests: u32,
-    /// What an earlier life of the process has left.
-    before: Left,
-    /// True if the last batch has its end.
-    ended: bool,
     to: Box<dyn Write + Send>,
     failed: Option<io::Error>,
 }
@@ -38,45 +32,13 @@ impl fmt::Debug for Recording {
 impl Recording {
     /// The part of a process among `n`, which goes line by line to a file that has the header.
     pub fn new(me: Process, n: u16, recorder: Recorder, to: Box<dyn Write + Send>) -> Self {
-        let before = Left::default();
-        let (written, waiting, requests) = (0, 0, 0);
-        let (ended, failed) = (true, None);
-        Self { me, n, recorder, written, waiting, requests, before, ended, to, failed }
-    }
-
-    /// The same, which goes on after what an earlier life of the process has left.
-    #[must_use]
-    pub fn after(self, left: Left) -> Self {
-        Self { written: left.events, requests: left.requests, before: left, ..self }
-    }
-
-    /// The time of the last event of an earlier life, in ticks; 0 if there was none.
-    pub fn went_on_until(&self) -> u64 {
-        self.before.at
-    }
-
-    /// The process boots; after a crash, if it has run before. When that was nobody has seen: it
-    /// did nothing more after the last event.
-    pub(crate) fn boots(&mut self, at: u64) {
-        let Left { events, records, at: last, .. } = self.before;
-        if events == 0 {
-            return;
-        }
-        let crash = What::Crash { reached: Vec::new(), within: None, forgotten: 0 };
-        self.recorder.note(last, self.me, crash);
-        self.recorder.note(at.max(last), self.me, What::Restart { records });
-        self.settle();
+        Self { me, n, recorder, written: 0, waiting: 0, requests: 0, to, failed: None }
     }
 
     /// The index that the next event will have.
     fn next(&self) -> u32 {
-        index(self.written.saturating_add(self.waiting), (self.me, self.n))
-    }
-
-    /// Something that is no part of any step.
-    pub(crate) fn note(&mut self, at: u64, what: What) {
-        self.recorder.note(at, self.me, what);
-        self.settle();
+        let events = self.written.saturating_add(self.waiting);
+        events.saturating_mul(self.n.into()).saturating_add(self.me.0.into())
     }
 
     pub(crate) fn received(&mut self, at: u64, from: Process, sent: u32) {
@@ -146,7 +108,6 @@ impl Recording {
         self.waiting = 0;
         for event in self.recorder.take_events() {
             let event = Event { i: self.next(), ..event };
-            self.ended = false;
             self.written = self.written.saturating_add(1);
             let line = serde_json::to_string(&event).map_err(io::Error::other);
             let written = line.and_then(|line| writeln!(self.to, "{line}"));
@@ -156,15 +117,10 @@ impl Recording {
         }
     }
 
-    /// Brings everything so far to the file, with an empty line after it: what has none after it
-    /// was told to nobody. How many events that makes.
-    pub(crate) fn flush(&mut self) -> u64 {
-        if !self.ended {
-            let flushed = writeln!(self.to).and_then(|()| self.to.flush());
-            self.failed = self.failed.take().or(flushed.err());
-            self.ended = true;
-        }
-        self.written.into()
+    /// Writes the buffered events to the file.
+    pub(crate) fn flush(&mut self) {
+        let flushed = self.to.flush();
+        self.failed = self.failed.take().or(flushed.err());
     }
 
     /// True if something could not be written: then the trace is not whole.

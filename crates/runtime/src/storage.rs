@@ -14,11 +14,11 @@ use crate::logs::{Logs, Owner};
 use checkpoint::Planned;
 pub(crate) use checkpoint::Progress;
 
-/// The first byte of a record with what some steps stored. In the same batch may follow, each with
-/// a first byte of its own, the others' logs as far as they are known, and the number of events in
-/// the process's part of a trace by then.
+/// The first byte of a record with what some steps stored.
 const STEPS: u8 = 1;
-const TOLD: u8 = 2;
+/// The first byte of a record that only earlier builds wrote. It is skipped.
+const OBSOLETE: u8 = 2;
+/// The first byte of a record with the others' logs, as far as they are known.
 const LOGS: u8 = 4;
 /// The first byte of a part of the application's state. All parts but the last come before the
 /// record that has everything else.
@@ -190,7 +190,6 @@ impl<D: Disk> Storage<D> {
         let mut whole = head(owner, 0);
         encode(blank, &mut whole, None);
         wal.append(&whole)?;
-        wal.append(&mark(0))?;
         wal.commit()?;
         self.logs.set_own(wal.batches());
         Ok(())
@@ -203,7 +202,7 @@ impl<D: Disk> Storage<D> {
 
     /// Writes the records of some steps, and returns once they are safe. They are taken only then:
     /// after an error for want of room the same call can be made again.
-    pub(crate) fn append(&mut self, records: &mut Vec<u8>, told: Option<u64>) -> Result<(), Error> {
+    pub(crate) fn append(&mut self, records: &mut Vec<u8>) -> Result<(), Error> {
         let (wal, _) = self.log.as_mut().ok_or(Error::Broken)?;
         if wal.waiting_bytes() == 0 {
             wal.append(records)?;
@@ -211,7 +210,6 @@ impl<D: Disk> Storage<D> {
             if !news.is_empty() {
                 wal.append(&[&[LOGS], &news[..]].concat())?;
             }
-            told.map_or(Ok(()), |events| wal.append(&mark(events)))?;
         }
         wal.commit()?;
         self.logs.set_own(wal.batches());
@@ -221,12 +219,7 @@ impl<D: Disk> Storage<D> {
     }
 
     /// Puts what survives, with an application's state in one piece, in the place of all records.
-    fn begin_anew<P: Protocol>(
-        &mut self,
-        stable: &P::Stable,
-        state: &[u8],
-        told: Option<u64>,
-    ) -> Result<(), Error> {
+    fn begin_anew<P: Protocol>(&mut self, stable: &P::Stable, state: &[u8]) -> Result<(), Error> {
         let (wal, owner) = self.log.as_mut().ok_or(Error::Broken)?;
         self.planned = None;
         let mut protocol = Vec::new();
@@ -234,11 +227,7 @@ impl<D: Disk> Storage<D> {
         let head = head(owner, state.len());
         let whole: [&[u8]; 3] = [&head, state, &protocol];
         let news = self.logs.news(true);
-        let (news, mark): ([&[u8]; 2], _) = ([&[LOGS], &news], told.map(mark));
-        let mark = mark.as_ref().map(|mark| [&mark[..]]);
-        let mut all: Vec<&[&[u8]]> = vec![&whole, &news];
-        all.extend(mark.as_ref().map(|mark| &mark[..]));
-        wal.begin_anew(&all)?;
+        wal.begin_anew(&[&whole, &[&[LOGS], &news]])?;
         (self.grown, self.state_bytes) = (0, state.len());
         self.logs.set_own(wal.batches());
         Ok(())
@@ -274,12 +263,6 @@ impl<P: Protocol, D: Disk> Unopened<P, D> {
         &self.logs
     }
 
-    /// The number of events in the part of a trace when the last record was written; `None` if the
-    /// process wrote none then.
-    pub fn told(&self) -> Option<u64> {
-        self.survived.told
-    }
-
     /// Opens the log, or begins one with its owner in the first record.
     ///
     /// # Errors
@@ -293,8 +276,8 @@ impl<P: Protocol, D: Disk> Unopened<P, D> {
         if is_new {
             storage.begin(&survived.stable).map_err(Damage::Log)?;
         }
-        let Survived { stable, state, told } = survived;
-        Ok(Found { storage, stable, state, torn: opened.torn, told })
+        let Survived { stable, state } = survived;
+        Ok(Found { storage, stable, state, torn: opened.torn })
     }
 }
 
@@ -310,9 +293,6 @@ pub struct Found<P: Protocol, D> {
     pub state: Vec<u8>,
     /// True if the end was torn, and cut off.
     pub torn: bool,
-    /// The number of events that the part of a trace had when the last of it was written; `None` if
-    /// the process wrote none then.
-    pub told: Option<u64>,
 }
 
 impl<P: Protocol, D: Disk> Found<P, D> {
@@ -328,7 +308,7 @@ impl<P: Protocol, D: Disk> Found<P, D> {
         part_bytes: usize,
     ) -> Result<(), Error> {
         self.stable.apply(record);
-        self.storage.replace_log::<P>(&self.stable, (Some(state), part_bytes), Some(0))
+        self.storage.replace_log::<P>(&self.stable, (Some(state), part_bytes))
     }
 }
 
@@ -337,8 +317,8 @@ impl<P: Protocol, D> Found<P, D> {
     pub fn nothing(config: &P::Config, me: Process, n: u16) -> Self {
         let logs = Arc::new(Logs::new(me, n, 0));
         let storage = Storage::new(None, logs);
-        let Survived { stable, state, told } = Survived::<P>::blank(config);
-        Self { storage, stable, state, torn: false, told }
+        let Survived { stable, state } = Survived::<P>::blank(config);
+        Self { storage, stable, state, torn: false }
     }
 }
 
@@ -347,13 +327,12 @@ impl<P: Protocol, D> Found<P, D> {
 struct Survived<P: Protocol> {
     stable: P::Stable,
     state: Vec<u8>,
-    told: Option<u64>,
 }
 
 impl<P: Protocol> Survived<P> {
     /// What there is before the first record.
     fn blank(config: &P::Config) -> Self {
-        Self { stable: P::blank(config), state: Vec::new(), told: Some(0) }
+        Self { stable: P::blank(config), state: Vec::new() }
     }
 
     /// Takes a record of the log.
@@ -363,7 +342,6 @@ impl<P: Protocol> Survived<P> {
         (config, n): (&P::Config, u16),
         logs: &Logs,
     ) -> Option<()> {
-        self.told = None;
         match &record[..] {
             [WHOLE, ..] => {
                 let stable = &record[WHOLE_BYTES + whole_state(&record)?.len()..];
@@ -382,9 +360,7 @@ impl<P: Protocol> Survived<P> {
                 }
             }
             [LOGS, known @ ..] => logs.restore(known)?,
-            [TOLD, events @ ..] => {
-                self.told = Some(u64::from_le_bytes(events.try_into().ok()?));
-            }
+            [OBSOLETE, ..] => {}
             _ => return None,
         }
         Some(())
@@ -412,13 +388,6 @@ fn owner_of(record: &[u8]) -> Option<Owner> {
         process: Process(u16::from_le_bytes(*process)),
         log: u64::from_le_bytes(*log),
     })
-}
-
-/// The record that says how many events there were.
-fn mark(events: u64) -> [u8; 9] {
-    let mut mark = [TOLD; 9];
-    mark[1..].copy_from_slice(&events.to_le_bytes());
-    mark
 }
 
 /// Puts a record after those of the same batch.

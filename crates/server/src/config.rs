@@ -59,9 +59,6 @@ pub struct Config {
     /// From the processes that this file names, nothing arrives: to see what a broken link does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cut: Option<PathBuf>,
-    /// The file for its part of a trace; all processes of a group have one, or none has.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub trace: Option<PathBuf>,
     /// The protocol's own parameters, as `--set` has them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub set: BTreeMap<String, String>,
@@ -229,7 +226,6 @@ impl Config {
             fail_sync: self.fail_sync.as_ref().map(|at| folder.join(at)),
             spoil: self.spoil.as_ref().map(|at| folder.join(at)),
             cut: self.cut.as_ref().map(|at| folder.join(at)),
-            trace: self.trace.as_ref().map(|at| folder.join(at)),
             quota_bytes: self.quota.map_or(0, |quota| quota.as_u64()),
             protocol: self.protocol.clone(),
             parameters: self.set.clone().into_iter().collect(),

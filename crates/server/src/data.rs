@@ -107,33 +107,6 @@ impl StoreVisitor for Begin<'_> {
     }
 }
 
-/// The number of events in a process's part of a trace when its log was written last; 0 if
-/// it never ran, and `None` if it ran without a trace.
-///
-/// # Errors
-/// If the log is damaged or another's, or another process has it.
-pub fn traced_events(settings: &Settings) -> Result<Option<u64>, Failure> {
-    match has_log(settings) {
-        true => visit_store(&settings.protocol, Traced(settings)).unwrap_or(Ok(Some(0))),
-        false => Ok(Some(0)),
-    }
-}
-
-struct Traced<'s>(&'s Settings);
-
-impl StoreVisitor for Traced<'_> {
-    type Out = Result<Option<u64>, Failure>;
-
-    fn visit<L: Log>(self) -> Self::Out {
-        let Self(settings) = self;
-        let (disk, owner, config) = (open(settings)?, owner(settings)?, config::<L>(settings)?);
-        let read =
-            Storage::read_loading::<L>(disk, owner, (&config, settings.group.n), &mut |_| true);
-        let read = read.map_err(|damage| Failure::Damage(log_folder(settings), damage))?;
-        Ok(read.told())
-    }
-}
-
 /// The process of the system that runs as this one, if one does.
 pub fn runs_as(settings: &Settings) -> Option<u32> {
     quorate_wal::holder(&log_folder(settings))

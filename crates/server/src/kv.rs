@@ -8,7 +8,6 @@ mod others;
 mod reads;
 pub(crate) mod roster;
 pub(crate) mod sealed;
-pub(crate) mod seen;
 mod waiting;
 mod writes;
 
@@ -21,7 +20,7 @@ use bytes::Bytes;
 use quorate_kernel::{Process, RecordOf};
 use quorate_log::{Item, Log};
 use quorate_problems::{Applied, Call};
-use quorate_runtime::{Application, Backlog, Note, Sealed};
+use quorate_runtime::{Application, Backlog, Sealed};
 use quorate_service::{LeaseTime, Outcome, Unavailable};
 use quorate_store::{Quota, Store};
 use tokio::sync::oneshot::Sender;
@@ -33,7 +32,6 @@ use self::leases::Leases;
 pub use self::others::Founders;
 use self::roster::Roster;
 use self::sealed::{CHECKPOINTS, Incoming, Kept, PART_BYTES, PARTS};
-use self::seen::called;
 use self::waiting::{Held, Reader, Write};
 use crate::shared::Shared;
 use crate::shared::leadership::Leadership;
@@ -53,10 +51,6 @@ const CLAIM: u8 = 7;
 pub enum Ask {
     /// To replicate a command, and say what came of it.
     Propose(Vec<u8>, Sender<Result<Outcome, Unavailable>>),
-    /// The same, for the call of this number, which a trace is to tell.
-    Call(u64, Vec<u8>, Sender<Result<Outcome, Unavailable>>),
-    /// To have a trace tell something.
-    Note(Note),
     /// To say when it has everything that was done before.
     Barrier(Sender<Result<(), Unavailable>>),
     /// How long a lease lives; with `true` it is renewed first.
@@ -111,7 +105,6 @@ pub struct Kv<L> {
     removed: bool,
     held: Vec<Held>,
     words: VecDeque<(Process, Bytes)>,
-    notes: VecDeque<Note>,
     /// When how many are applied the state is to be kept, with the index that it is named by.
     keep: Option<(u64, u64)>,
     /// That state until it is taken, and whether one came from another process since.
@@ -159,7 +152,6 @@ impl<L: Log> Kv<L> {
             removed: false,
             held: Vec::new(),
             words: VecDeque::new(),
-            notes: VecDeque::new(),
             keep: None,
             kept: None,
             taken_over: false,
@@ -232,19 +224,6 @@ impl<L: Log> Application<L> for Kv<L> {
     fn ask(&mut self, ask: Ask, _: &L::Stable) -> Option<Call<Item>> {
         match ask {
             Ask::Propose(command, to) => self.propose(&command, to),
-            Ask::Call(number, command, to) => {
-                let token = self.token;
-                let input = self.propose(&command, to);
-                // What is refused at once has no name.
-                let taken = self.token != token;
-                let item = taken.then(|| Item::titled(self.me, token, &command));
-                self.notes.push_back(called(number, &command, item));
-                input
-            }
-            Ask::Note(note) => {
-                self.notes.push_back(note);
-                None
-            }
             Ask::Barrier(to) => self.barrier(Reader::Client(to)),
             Ask::Lease(id, renew, to) => self.ask_lease((id, renew), to),
             Ask::Tick(now) => self.tick(now),
@@ -264,10 +243,6 @@ impl<L: Log> Application<L> for Kv<L> {
                 None
             }
         }
-    }
-
-    fn note(&mut self) -> Option<Note> {
-        self.notes.pop_front()
     }
 
     fn apply(&mut self, output: Applied<Item>, state: Option<&L>, _: &L::Stable) {

@@ -21,9 +21,7 @@ mod shared;
 
 pub use certs::{make_certificates, make_client_certificates};
 pub use config::{Clients, Config, Member, SEATS_MAX};
-pub use data::{
-    begin_log, begin_log_with, clear_unused, has_log, known_logs, runs_as, traced_events,
-};
+pub use data::{begin_log, begin_log_with, clear_unused, has_log, known_logs, runs_as};
 pub use gatekeeper::VERSIONS;
 pub use kv::{Ask, Founders, Kv};
 pub use quorate_wire::certs::clients::{ClientFiles, TrustFiles};

@@ -8,14 +8,13 @@ mod failing;
 use std::sync::Arc;
 use std::sync::mpsc::sync_channel;
 use std::thread::JoinHandle;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_kernel::{Oracle, Process};
 use quorate_log::{Log, TICK};
 use quorate_runtime::{
-    Application, Clock, Damage, Event, Fate, Links, Logs, Node, ProcessSetup, Recording, Stopped,
-    Storage, run,
+    Application, Clock, Damage, Event, Fate, Links, Logs, Node, ProcessSetup, Stopped, Storage, run,
 };
 use quorate_store::Quota;
 use quorate_wal::Folder;
@@ -65,7 +64,7 @@ pub(crate) struct Owner {
 pub(crate) fn own<L: Log>(
     settings: &Settings,
     place: ProcessSetup<L>,
-    (recording, shared): (Option<Recording>, Arc<Shared>),
+    shared: Arc<Shared>,
     (mut heard, ends): (mpsc::Receiver<Event<Ask>>, oneshot::Sender<()>),
 ) -> Result<(Owner, Arc<Logs>), Failure> {
     let settings = settings.clone();
@@ -110,17 +109,14 @@ pub(crate) fn own<L: Log>(
         let kv = kv.limited(Quota { bytes: settings.quota_bytes, member });
         let kv = kv.founded_by(founders(&settings));
         let fate = Fate::drawn(settings.cluster).map_err(Failure::System)?;
-        let mut node = Node::new(place, found, fate, kv).map_err(failed)?.recorded(recording);
+        let mut node = Node::new(place, found, fate, kv).map_err(failed)?;
         let ended = runtime.block_on(async {
-            let (clock, wire) = (clock(node.recording()), &mut Wire(links));
+            let (clock, wire) = (Clock::new(TICK), &mut Wire(links));
             let ended = run(&mut node, &mut heard, wire, clock, |node, _| observe(node, &shared));
             let ended = ended.await;
             let _ = timeout(FLUSH, wire.0.flushed()).await;
             ended
         });
-        if let Some(error) = node.recording().and_then(Recording::failed) {
-            tracing::error!(%error, "the trace is not whole");
-        }
         Ok(ended)
     };
     let thread = std::thread::Builder::new().name(OWNER_THREAD.into()).spawn(body);
@@ -155,13 +151,6 @@ fn founders(settings: &Settings) -> Option<Founders> {
 fn token(settings: &Settings) -> Result<u64, Failure> {
     let mut lots = Fate::drawn(settings.cluster).map_err(Failure::System)?;
     Ok((0..2).fold(0, |all, _| all << 32 | u64::from(lots.choose(u32::MAX))))
-}
-
-/// Traces of several processes are put together by the time of day; one goes on from where it was.
-fn clock(recording: Option<&Recording>) -> Clock {
-    let Some(recording) = recording else { return Clock::new(TICK) };
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    Clock::at_time(TICK, now.max(Duration::from_micros(recording.went_on_until())))
 }
 
 fn observe<L: Log>(node: &mut Node<L, Kv<L>, Failing<Folder>>, told: &Shared) {

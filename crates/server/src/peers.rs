@@ -85,11 +85,10 @@ pub(crate) async fn follow(
     }
 }
 
-/// The leader raises the group's version if all members can take part in a newer one. A trace has
-/// nothing but what clients do, so there it stays.
+/// The leader raises the group's version if all members can take part in a newer one.
 async fn raise_version(handle: &Handle, gate: &Gatekeeper) {
     let known = handle.shared.known();
-    if known.leader != Some(handle.me) || handle.calls.is_some() {
+    if known.leader != Some(handle.me) {
         return;
     }
     let members = (known.voters | known.learners) & !bit(Process(handle.me));

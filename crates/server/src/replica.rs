@@ -1,25 +1,22 @@
 //! A node, as those who answer clients see it.
 
-use quorate_log::{Item, text_of};
-use std::fmt::Debug;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use quorate_kernel::Process;
-use quorate_runtime::{Event, Note};
+use quorate_runtime::Event;
 use quorate_service::{
-    ChangeRefused, ClusterChange, LeaseTime, Member, Options, Outcome, Read, Replica, Status,
+    ChangeRefused, ClusterChange, LeaseTime, Member, Options, Outcome, Replica, Status,
     Unavailable, VERSION,
 };
-use quorate_store::{Command, Operation, Store, Txn};
+use quorate_store::Store;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::kv::Ask;
-use crate::kv::seen::returned;
 use crate::settings::member_id;
 use crate::shared::Shared;
 
@@ -58,8 +55,6 @@ pub struct Handle {
     pub(crate) metrics: Arc<dyn Metrics>,
     /// The folder of the process, for files that are there for a moment.
     pub(crate) folder: PathBuf,
-    /// The number of calls of clients there were, if a trace is to tell of them.
-    pub(crate) calls: Option<Arc<AtomicU64>>,
 }
 
 /// What else there is to count.
@@ -89,16 +84,6 @@ impl Handle {
             let passed = self.ask(Ask::Barrier).await;
             waiting.drain(..).for_each(|reader| _ = reader.send(passed));
         }
-    }
-
-    /// The number of the next call, if a trace is to tell of it.
-    fn number(&self) -> Option<u64> {
-        self.calls.as_ref().map(|calls| calls.fetch_add(1, Ordering::Relaxed) + 1)
-    }
-
-    /// Has a trace tell something, before whatever this task asks for next.
-    async fn note(&self, note: Note) {
-        let _ = self.events.send(Event::Ask(Ask::Note(note))).await;
     }
 
     fn why_not(&self) -> Unavailable {
@@ -146,41 +131,11 @@ impl Replica for Handle {
                 Some(timeout(self.patience, room).await.map_err(|_| Unavailable::TooManyRequests)?)
             }
         };
-        let outcome = match self.number() {
-            None => self.ask(|to| Ask::Propose(command, to)).await,
-            Some(number) => {
-                let outcome = self.ask(|to| Ask::Call(number, command, to)).await;
-                self.note(returned(number, &outcome)).await;
-                outcome
-            }
-        };
+        let outcome = self.ask(|to| Ask::Propose(command, to)).await;
         if outcome.is_err() {
             self.shared.failed.fetch_add(1, Ordering::Relaxed);
         }
         outcome
-    }
-
-    async fn reads(&self, what: impl FnOnce() -> Read + Send, local: bool) -> Option<u64> {
-        let number = self.number()?;
-        let (call, asks, txn) = match what() {
-            Read::Range(range) => {
-                let asks = text_of(&range);
-                let success = vec![Operation::Range(range)];
-                ("range", asks, Txn { success, ..Txn::default() })
-            }
-            Read::Txn(txn) => ("read-txn", text_of(&txn), txn),
-        };
-        let item = Item(Command::Txn(txn).encode().into());
-        self.note(Note::Call { number, call, asks, bytes: format!("{item:?}"), local }).await;
-        Some(number)
-    }
-
-    async fn has_read<T: Debug + Sync>(&self, number: u64, read: Result<&T, &str>) {
-        let (outcome, answer) = match read {
-            Ok(answer) => ("answered", text_of(answer)),
-            Err(why) => ("refused", why.to_string()),
-        };
-        self.note(Note::Return { number, outcome, answer }).await;
     }
 
     async fn barrier(&self) -> Result<(), Unavailable> {

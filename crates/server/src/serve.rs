@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use quorate_kernel::Process;
 use quorate_log::{Log, Pulse, STORES, StoreVisitor, visit_store};
-use quorate_runtime::{Event, ProcessSetup, Recording, Stopped};
+use quorate_runtime::{Event, ProcessSetup, Stopped};
 use quorate_service::{Listener, Member, Replica};
 use quorate_store::{RECENT_BYTES, Store};
 use quorate_wire::protocol::hello::Refusal;
@@ -116,7 +116,6 @@ impl Keeper {
 /// What a process is started with.
 struct Start<'s> {
     settings: &'s Settings,
-    recording: Option<Recording>,
     peers: TcpListener,
     clients: TcpListener,
 }
@@ -125,22 +124,20 @@ impl StoreVisitor for Start<'_> {
     type Out = Result<Keeper, Failure>;
 
     fn visit<L: Log>(self) -> Self::Out {
-        serve_store::<L>(self.settings, self.recording, self.peers, self.clients)
+        serve_store::<L>(self.settings, self.peers, self.clients)
     }
 }
 
-/// Starts a process of a group that keeps the store, with the protocol that it is told; it may
-/// write down what it does.
+/// Starts a process of a group that keeps the store, with the protocol that it is told.
 ///
 /// # Errors
 /// As [`serve_store`], and if the protocol has no log that could drive it.
 pub fn keep_store(
     settings: &Settings,
-    recording: Option<Recording>,
     peers: TcpListener,
     clients: TcpListener,
 ) -> Result<Keeper, Failure> {
-    let start = Start { settings, recording, peers, clients };
+    let start = Start { settings, peers, clients };
     visit_store(&settings.protocol, start).unwrap_or_else(|| {
         Err(Failure::Settings(format!(
             "the protocol {:?} cannot drive a store; these can: {}",
@@ -160,7 +157,6 @@ pub fn keep_store(
 /// refused.
 pub fn serve_store<L: Log>(
     settings: &Settings,
-    recording: Option<Recording>,
     peers: TcpListener,
     clients: TcpListener,
 ) -> Result<Keeper, Failure> {
@@ -176,7 +172,7 @@ pub fn serve_store<L: Log>(
     let shared = Arc::new(Shared::of(Store::with_archive(archive, RECENT_BYTES)));
     let place = ProcessSetup { me: Process(settings.me), group: settings.group, config };
     let (ends, stopped) = oneshot::channel();
-    let (owner, logs) = own::<L>(settings, place, (recording, shared.clone()), (heard, ends))?;
+    let (owner, logs) = own::<L>(settings, place, shared.clone(), (heard, ends))?;
     let (arrivals, arrived) = mpsc::channel(ARRIVALS);
     let (n, logs) = (settings.group.n, data::known_logs(logs));
     let gate = Arc::new(Gatekeeper::new(logs, shared.clone(), n, settings.version));
@@ -263,8 +259,7 @@ fn link(
 /// What all processes of a group have to agree on before they speak.
 fn fingerprint(settings: &Settings) -> u64 {
     let Settings { protocol, parameters, group, .. } = settings;
-    let traced = if settings.trace.is_some() { " traced" } else { "" };
-    let text = format!("{protocol} {} {} {parameters:?}{traced}", group.n, group.f);
+    let text = format!("{protocol} {} {} {parameters:?}", group.n, group.f);
     text.bytes().fold(0xcbf2_9ce4_8422_2325, |sum, byte| {
         (sum ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
     })
@@ -382,7 +377,6 @@ fn handle(
         events,
         readers,
         room: Arc::new(Semaphore::new(PROPOSED_BYTES)),
-        calls: settings.trace.as_ref().map(|_| Arc::default()),
         cluster: settings.cluster,
         me: settings.me,
         members: Arc::new(members.collect()),

@@ -40,8 +40,6 @@ pub struct Settings {
     pub spoil: Option<PathBuf>,
     /// From the processes that this file names, nothing arrives.
     pub cut: Option<PathBuf>,
-    /// The file for its part of a trace, if it writes one.
-    pub trace: Option<PathBuf>,
     /// The number of bytes that the store may have; 0 if none is set.
     pub quota_bytes: u64,
     /// The name of the protocol.

@@ -1,7 +1,5 @@
 //! Keys: `etcdserverpb.KV`.
 
-use std::fmt::Debug;
-
 use quorate_store::{
     Caller, Command, Done, Error, LONG_WORK, Order, Range, Ranged, Store, Target, Txn,
 };
@@ -15,7 +13,7 @@ use crate::proto::etcdserverpb as pb;
 use crate::proto::etcdserverpb::kv_server::Kv;
 use crate::proto::etcdserverpb::request_op;
 use crate::range_stream::{self, Parts};
-use crate::replica::{Outcome, Read, Replica, Unavailable};
+use crate::replica::{Outcome, Replica, Unavailable};
 use crate::{answers, refused, requests};
 
 impl<R: Replica> Gate<R> {
@@ -48,9 +46,8 @@ impl<R: Replica> Gate<R> {
         txn: &Txn,
         serializable: bool,
     ) -> Result<Response<pb::TxnResponse>, Status> {
-        let what = || Read::Txn(txn.clone());
         let may = |store: &Store| store.permit_txn(caller, txn).map(|()| store.txn_work(txn));
-        let done = self.read(what, serializable, may, |store| store.read_txn(txn)).await?;
+        let done = self.read(serializable, may, |store| store.read_txn(txn)).await?;
         let done = done.ok_or_else(refused::other)?.map_err(refused::error)?;
         Ok(respond(size_of_all(&done.done), || answers::txn(self.header(done.revision), done)))
     }
@@ -62,23 +59,19 @@ impl<R: Replica> Gate<R> {
         serializable: bool,
     ) -> Result<Ranged, Status> {
         range.check().map_err(refused::error)?;
-        let what = || Read::Range(range.clone());
         let may =
             |store: &Store| store.permit_range(caller, range).map(|()| store.range_work(range));
-        let done = self.read(what, serializable, may, |store| store.range(range)).await?;
+        let done = self.read(serializable, may, |store| store.range(range)).await?;
         done.map_err(refused::error)
     }
 
-    /// Reads, if the caller may, and says so to whoever writes down what clients see. `may` also
-    /// gives the work of the read.
-    async fn read<T: Debug + Send + Sync>(
+    /// Reads, if the caller may. `may` also gives the work of the read.
+    async fn read<T: Send>(
         &self,
-        what: impl FnOnce() -> Read + Send,
         serializable: bool,
         may: impl Fn(&Store) -> Result<u64, Error> + Send + Sync,
         read: impl Fn(&Store) -> T + Send + Sync,
     ) -> Result<T, Status> {
-        let number = self.replica.reads(what, serializable).await;
         let current = if serializable { Ok(()) } else { self.barrier().await };
         // One that has other keys than the rest says nothing of them, not even what may be old.
         let current = current.and_then(|()| match self.replica.status() {
@@ -92,17 +85,13 @@ impl<R: Replica> Gate<R> {
                 .read(|store| Ok((may(store)? <= LONG_WORK || is_long).then(|| read(store))));
             done.map_err(refused::error).transpose()
         };
-        let done = match current.map_or_else(|status| Some(Err(status)), |()| read(false)) {
+        match current.map_or_else(|status| Some(Err(status)), |()| read(false)) {
             Some(done) => done,
             None => {
                 let _turn = self.long_reads.acquire().await;
                 blocking::run(true, || read(true)).unwrap_or_else(|| Err(refused::other()))
             }
-        };
-        if let Some(number) = number {
-            self.replica.has_read(number, done.as_ref().map_err(Status::message)).await;
         }
-        done
     }
 }
 

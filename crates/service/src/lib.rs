@@ -46,7 +46,7 @@ pub use connection::{Certificates, Listener};
 pub use metrics::{Histogram, Scrape};
 pub use options::{Options, Retention};
 pub use replica::{
-    ChangeRefused, ClusterChange, LeaseTime, Member, Outcome, Read, Replica, Status, Unavailable,
+    ChangeRefused, ClusterChange, LeaseTime, Member, Outcome, Replica, Status, Unavailable,
 };
 pub use serve::serve;
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 use std::{error, fmt};
 
-use quorate_store::{Done, Error, Range, Store, Txn};
+use quorate_store::{Done, Error, Store};
 use tokio::sync::watch;
 
 use crate::options::Options;
@@ -33,27 +33,6 @@ pub trait Replica: Send + Sync + 'static {
     /// # Errors
     /// If that cannot be said.
     fn barrier(&self) -> impl Future<Output = Result<(), Unavailable>> + Send;
-
-    /// A client reads this, here and now if it says so: the number of the call, if somebody
-    /// writes down what clients see.
-    fn reads(
-        &self,
-        what: impl FnOnce() -> Read + Send,
-        local: bool,
-    ) -> impl Future<Output = Option<u64>> + Send {
-        let _ = (what, local);
-        async { None }
-    }
-
-    /// The client with this call has read something, or was refused.
-    fn has_read<T: fmt::Debug + Sync>(
-        &self,
-        number: u64,
-        read: Result<&T, &str>,
-    ) -> impl Future<Output = ()> + Send {
-        let _ = (number, read);
-        async {}
-    }
 
     /// The revision of the store here, as it grows. Whatever is applied is seen soon after.
     fn revisions(&self) -> watch::Receiver<i64>;
@@ -131,15 +110,6 @@ pub struct LeaseTime {
     pub granted: i64,
     /// How long it lives if nobody renews it.
     pub left: Duration,
-}
-
-/// What a client reads.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Read {
-    /// A range.
-    Range(Range),
-    /// What a transaction that writes nothing asks for.
-    Txn(Txn),
 }
 
 /// What became of a command.

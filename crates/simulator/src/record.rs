@@ -7,7 +7,7 @@ use quorate_kernel::{
     Stable, named, worded,
 };
 use quorate_trace::{Event, Flipped, What, Within};
-use quorate_world::{Names, changed_field, computed_by, fields_within, flips};
+use quorate_world::{Names, changed_field, computed_by, fields_of, flips};
 
 use crate::plan::Twin;
 use crate::words::Lie;
@@ -29,9 +29,6 @@ pub struct Recorder {
     pub drawn: Vec<What>,
     /// What the step under way computed and does not keep.
     computed: Vec<(String, String)>,
-    /// Of each field of a state how many bytes are told, and only if that has changed; all of all
-    /// fields if not said.
-    told: Option<usize>,
     /// What each process last showed of its state.
     shown: Vec<Vec<(String, String)>>,
     /// Further copies of processes: of each, whose name it bears and which copy it is.
@@ -44,25 +41,7 @@ impl Recorder {
         let rules = rules.iter().map(|rule| rule.id).collect();
         let shown = vec![Vec::new(); usize::from(n)];
         let (events, drawn, computed, twins) = Default::default();
-        Self {
-            names,
-            rules,
-            decisions,
-            events,
-            cited: 0,
-            drawn,
-            computed,
-            told: None,
-            shown,
-            twins,
-        }
-    }
-
-    /// The same, which tells of a state only the fields that have changed, and of each this many
-    /// bytes: what states have in them may grow as long as a run goes on.
-    #[must_use]
-    pub fn brief(self, bytes: usize) -> Self {
-        Self { told: Some(bytes), ..self }
+        Self { names, rules, decisions, events, cited: 0, drawn, computed, shown, twins }
     }
 
     /// The recorder of a run with further copies of some processes.
@@ -233,9 +212,8 @@ impl Recorder {
     /// The state at the end of a step, if it changed.
     pub fn state<P: Protocol, S: Stable>(&mut self, at: u64, who: Process, state: &P, stable: &S) {
         let name = |value| self.names.of(value);
-        let bytes = self.told.unwrap_or(usize::MAX);
-        let mut fields = fields_within(stable, &name, bytes);
-        let volatile = fields_within(state, &name, bytes);
+        let mut fields = fields_of(stable, &name);
+        let volatile = fields_of(state, &name);
         for (field, _) in &mut fields {
             // What is kept in memory and on the disk has one name in the protocol.
             if volatile.iter().any(|(other, _)| other == field) {
@@ -247,14 +225,9 @@ impl Recorder {
         if *shown == fields {
             return;
         }
-        let before = std::mem::replace(shown, fields.clone());
-        let changes = self.told.is_some() && !before.is_empty();
-        if changes {
-            let mut old = before.iter();
-            fields.retain(|field| old.next() != Some(field));
-        }
+        shown.clone_from(&fields);
         let computed = std::mem::take(&mut self.computed);
-        self.push(at, who, What::State { fields, changes, computed });
+        self.push(at, who, What::State { fields, computed });
     }
 
     pub(crate) fn crashed(

@@ -166,8 +166,6 @@ impl<P: Deceit> TraceChecker<'_, P> {
                 self.rules_unknown.fill(true);
                 return Ok(());
             }
-            // What clients see is not the protocol's.
-            What::Call { .. } | What::Return { .. } => return Ok(()),
             What::Toss { toss, coin } if *self.coins.entry(*toss).or_insert(*coin) != *coin => {
                 return Err(format!("toss {toss} of the common coin fell otherwise before"));
             }

@@ -270,32 +270,6 @@ pub enum What {
         /// The number of the request in the run.
         number: u32,
     },
-    /// A client of what it serves asks for something.
-    Call {
-        /// The number of the call in this life of the process.
-        number: u64,
-        /// `put`, `delete`, `txn` or `compact`; or `range`, or `read-txn` for a transaction that
-        /// writes nothing.
-        call: String,
-        /// What is asked, for people.
-        asks: String,
-        /// The same as bytes, in hexadecimal digits after 0x: a command of the store; one that is
-        /// given to the log as it stands there, with its title.
-        bytes: String,
-        /// True if it has to see nothing of what was done before, but any state of the past.
-        #[serde(default, skip_serializing_if = "core::ops::Not::not")]
-        local: bool,
-    },
-    /// A client is answered.
-    Return {
-        /// The number of the call.
-        number: u64,
-        /// `answered`; `refused`, if nothing was done; or `unknown`, if nobody knows whether it
-        /// was.
-        outcome: String,
-        /// The answer or the refusal, for people.
-        answer: String,
-    },
     /// A message to it was lost on the way.
     Lost {
         /// From whom.
@@ -396,9 +370,6 @@ pub enum What {
     State {
         /// Every field, by name, in the order of the table; or those that have changed.
         fields: Vec<(String, String)>,
-        /// True if those that have not changed are left out, and what is long is cut off.
-        #[serde(default, skip_serializing_if = "core::ops::Not::not")]
-        changes: bool,
         /// What the step computed and does not keep, by name.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         computed: Vec<(String, String)>,

@@ -38,8 +38,7 @@ pub use quorate_codes::{Class, Code, Effect, patterns};
 pub use quorate_kernel::engine::Occurrence;
 pub use random::RandomAdversary;
 pub use record::{
-    DAMAGE, Names, Recorder, changed_field, computed_by, fields_of, fields_within, flips,
-    header_rules,
+    DAMAGE, Names, Recorder, changed_field, computed_by, fields_of, flips, header_rules,
 };
 pub use rounded::{Arena, Cost, Rounded};
 pub use run::{Finished, Judgement, ending, judge, prefix, run, time_to_decide};

@@ -7,8 +7,7 @@ use alloc::vec::Vec;
 use core::fmt::Debug;
 
 use quorate_kernel::{
-    Fields, Margin, Message, Note, Process, ProcessSet, Rule, Value, marked, marked_within, named,
-    plain,
+    Fields, Margin, Message, Note, Process, ProcessSet, Rule, Value, marked, named, plain,
 };
 use quorate_trace::{Event, Flipped, RuleText, What};
 
@@ -197,7 +196,7 @@ impl Recorder {
         }
         let fields = fields_of(state, &|value| self.names.of(value));
         let computed = computed_by(margin, &|value| self.names.of(value));
-        self.push(round, who, cited, What::State { fields, changes: false, computed });
+        self.push(round, who, cited, What::State { fields, computed });
     }
 }
 
@@ -229,18 +228,9 @@ pub fn computed_by(margin: &Margin, name: &dyn Fn(Value) -> String) -> Vec<(Stri
 
 /// The fields of a state for people, by name, in the order of the table.
 pub fn fields_of<S: Fields>(state: &S, name: &dyn Fn(Value) -> String) -> Vec<(String, String)> {
-    fields_within(state, name, usize::MAX)
-}
-
-/// The same, and of each field what comes after so many bytes cut off.
-pub fn fields_within<S: Fields>(
-    state: &S,
-    name: &dyn Fn(Value) -> String,
-    bytes: usize,
-) -> Vec<(String, String)> {
     let mut fields = Vec::new();
     state.fields(&mut |field: &'static str, content: &dyn Debug| {
-        fields.push((field.to_string(), named(&plain(&marked_within(content, bytes)), name)));
+        fields.push((field.to_string(), named(&plain(&marked(content)), name)));
     });
     fields
 }

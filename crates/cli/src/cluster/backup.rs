@@ -154,7 +154,6 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, Failure> {
         port: args.port,
         quota: args.quota,
         set: &[],
-        trace: None,
         clients: None,
     };
     make_folder(around(&args.data)).map_err(system)?;

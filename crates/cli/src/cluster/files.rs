@@ -7,7 +7,7 @@ use quorate_server::{Clients, Config, Failure as Broken, begin_log, begin_log_wi
 use quorate_store::Store;
 
 use super::failed;
-use super::running::{fresh, members, split, system};
+use super::running::{fresh, members, split};
 use crate::failure::Failure;
 
 /// The number of members that a group can have in its life: 29 of three may be replaced.
@@ -21,8 +21,6 @@ pub(super) struct Group<'a> {
     pub(super) port: Option<u16>,
     pub(super) quota: Option<ByteSize>,
     pub(super) set: &'a [String],
-    /// The file for its trace, of which each process writes a part.
-    pub(super) trace: Option<&'a Path>,
     /// TLS for clients.
     pub(super) clients: Option<Clients>,
 }
@@ -47,12 +45,6 @@ pub(super) fn clients(config: &Config) -> String {
     own.map(|own| own.clients.clone()).unwrap_or_default()
 }
 
-/// The file for a process's part of a trace: t.p0.jsonl, if all of it is to be in t.jsonl.
-pub(super) fn part(trace: &Path, number: u16) -> Result<PathBuf, Failure> {
-    let whole = std::path::absolute(trace).map_err(system)?;
-    Ok(whole.with_extension(format!("p{number}.jsonl")))
-}
-
 impl Group<'_> {
     /// Makes the group in a folder, with a new identity. All processes begin with this store, or
     /// with an empty one.
@@ -64,8 +56,7 @@ impl Group<'_> {
         let set = split(self.set)?;
         let members = members(self.nodes, self.port)?;
         let cluster = fresh()?;
-        // Whoever follows a trace knows no members that come later.
-        let can_change = self.protocol != "multi-paxos" && self.trace.is_none();
+        let can_change = self.protocol != "multi-paxos";
         let made = (0..self.nodes).map(|number| {
             let config = Config {
                 protocol: self.protocol.into(),
@@ -81,7 +72,6 @@ impl Group<'_> {
                 fail_sync: None,
                 spoil: None,
                 cut: Some(format!("p{number}.cut").into()),
-                trace: self.trace.map(|at| part(at, number)).transpose()?,
                 set: set.clone(),
                 clients: self.clients.clone(),
                 seats: can_change.then_some(SEATS),

@@ -13,7 +13,6 @@ mod plain;
 mod running;
 mod serve;
 pub(crate) mod status;
-mod stores;
 mod up;
 
 use clap::Subcommand;

@@ -47,9 +47,8 @@ pub(crate) fn serve(catalogue: &Catalogue, args: &ServeArgs) -> Result<u8, Failu
     if args.new {
         begin_log(&settings).map_err(|broken| failed(&broken))?;
     }
-    let recording = super::stores::recording(&settings)?;
     sockets()?.block_on(async {
-        let started = keep_store(&settings, recording, peers, clients);
+        let started = keep_store(&settings, peers, clients);
         let mut keeper = started.map_err(|broken| failed(&broken))?;
         tracing::info!(process = settings.me, clients = %at, "answers clients");
         let told = |kind| signal(kind).map_err(|error| Failure::internal(error.to_string()));

@@ -13,10 +13,9 @@ use tokio::time::sleep;
 use super::address::{Address, Login};
 use super::agree::agree;
 use super::args::UpArgs;
-use super::files::{self, check_nodes, clients, file, part};
+use super::files::{self, check_nodes, clients, file};
 use super::running::{Running, system};
 use super::status::{Line, ask_all};
-use super::stores::is_whole;
 use super::{failed, sockets};
 use crate::failure::{Failure, exit};
 
@@ -92,7 +91,6 @@ fn configs(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>, Failu
         port: args.port,
         quota: args.quota,
         set: &args.set,
-        trace: args.output.trace.as_deref(),
         clients: args.clients()?,
     };
     group.make(folder, None)
@@ -152,19 +150,6 @@ fn there_already(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>,
             config.quota = args.quota;
             config.write(at).map_err(|broken| failed(&broken))?;
         }
-    }
-    let Some(trace) = &args.output.trace else { return Ok(all) };
-    for (number, (config, _)) in (0..).zip(&all) {
-        let at = part(trace, number)?;
-        if config.trace.as_ref() != Some(&at) {
-            return Err(Failure::usage(format!(
-                "{} has a group that has run before, and a trace begins with its group: leave out \
-                 --trace, or name an empty folder with --keep",
-                folder.display()
-            )));
-        }
-        let settings = config.settings(folder).map_err(|broken| failed(&broken))?;
-        is_whole(&settings, &at)?;
     }
     Ok(all)
 }

@@ -2,6 +2,7 @@
 
 mod certificate;
 mod json;
+mod picture;
 
 use std::collections::HashMap;
 use std::fmt::Write;
@@ -16,8 +17,8 @@ use quorate_history::{
 };
 use serde_json::{Value as Json, json};
 
+use self::picture::picture;
 use super::args::JudgeArgs;
-use super::clients::picture;
 use super::recordings::{Read, Recorded, recordings};
 use crate::failure::{Failure, exit};
 use crate::input::args::Format as Output;

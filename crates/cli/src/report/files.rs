@@ -3,8 +3,7 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
-use quorate_log::STORES;
-use quorate_trace::{Closing, Event, Header, Plan, SCHEMA, Time, Trace, VERSION};
+use quorate_trace::{Closing, Event, Header, SCHEMA, Trace, VERSION};
 
 use crate::failure::Failure;
 use crate::input::args::OutputArgs;
@@ -196,73 +195,38 @@ pub(crate) fn read_text(path: &Path) -> Result<String, Failure> {
     })
 }
 
-/// A trace, or the part of it that one node wrote.
-pub(crate) struct Part {
-    pub(crate) trace: Trace,
-    /// True if it has no end: its process was killed, or still runs. What it told nobody is out.
-    pub(crate) stopped: bool,
-}
-
 /// Reads a trace.
 pub(crate) fn read_trace(path: &Path) -> Result<Trace, Failure> {
-    read_events(path, |_| false, |index, place| index == place).map(|part| part.trace)
+    read_events(path, |index, place| index == place)
 }
 
 /// Reads the part of a trace that one node wrote: its indices grow.
-pub(crate) fn read_part(path: &Path) -> Result<Part, Failure> {
-    read_events(path, is_part, |index, place| index >= place)
-}
-
-/// True if a file begins as a part of a group with a store does.
-pub(crate) fn is_of_store(path: &Path) -> bool {
-    let mut first = Vec::new();
-    let file = std::fs::File::open(path).map(|file| BufReader::new(file.take(TRACE_MAX)));
-    let read = file.and_then(|mut file| file.read_until(b'\n', &mut first));
-    read.is_ok() && serde_json::from_slice(&first).is_ok_and(|header| is_part(&header))
+pub(crate) fn read_part(path: &Path) -> Result<Trace, Failure> {
+    read_events(path, |index, place| index >= place)
 }
 
 /// The lines of a file that are not empty, each with its number from 0.
-struct Lines {
-    lines: Vec<(usize, Vec<u8>)>,
-    /// The number of them that stand before the last empty one.
-    ended: usize,
-    /// True if the last is only the beginning of one.
-    torn: bool,
-}
-
-fn read_lines(path: &Path) -> Result<Lines, Failure> {
+fn read_lines(path: &Path) -> Result<Vec<(usize, Vec<u8>)>, Failure> {
     let shown = path.display();
     let failed = |error| Failure::file(format!("{shown} cannot be read: {error}"));
     let file = std::fs::File::open(path).map_err(failed)?;
     if file.metadata().is_ok_and(|data| data.len() > TRACE_MAX) {
         return Err(Failure::file(format!("{shown} is too large to be a trace")));
     }
-    let mut file = BufReader::new(file.take(TRACE_MAX));
-    let mut all = Lines { lines: Vec::new(), ended: 0, torn: false };
-    for number in 0.. {
-        let mut line = Vec::new();
-        if file.read_until(b'\n', &mut line).map_err(failed)? == 0 {
-            break;
-        }
-        if line.trim_ascii().is_empty() {
-            all.ended = all.lines.len();
-        } else {
-            all.torn = !line.ends_with(b"\n");
-            all.lines.push((number, line));
+    let mut all = Vec::new();
+    for (number, line) in BufReader::new(file.take(TRACE_MAX)).split(b'\n').enumerate() {
+        let line = line.map_err(failed)?;
+        if !line.trim_ascii().is_empty() {
+            all.push((number, line));
         }
     }
     Ok(all)
 }
 
-/// Reads a trace whose indices are good for the place at which each event has to stand at least,
-/// and which may have no end if its header says so.
-fn read_events(
-    path: &Path,
-    may_stop: impl Fn(&Header) -> bool,
-    good: impl Fn(u32, u32) -> bool,
-) -> Result<Part, Failure> {
+/// Reads a trace. `good` judges the index of each event, given the least one that is still free.
+fn read_events(path: &Path, good: impl Fn(u32, u32) -> bool) -> Result<Trace, Failure> {
     let shown = path.display();
-    let Lines { lines, ended, torn } = read_lines(path)?;
+    let lines = read_lines(path)?;
     let bad = |at: usize, what: String| Failure::file(format!("{shown}:{}: {what}", at + 1));
     let Some(((first, text), rest)) = lines.split_first() else {
         return Err(Failure::file(format!("{shown} is empty: it is not a trace")));
@@ -277,15 +241,12 @@ fn read_events(
         return Err(bad(*first, what));
     }
     let (last, text) = rest.last().unwrap_or(&lines[0]);
-    let closing = serde_json::from_slice::<Closing>(text).ok();
-    let stopped = closing.is_none();
-    if stopped && !may_stop(&header) {
+    let Ok(closing) = serde_json::from_slice::<Closing>(text) else {
         let what = "the trace is truncated: its last line is not the verdict";
         return Err(bad(*last, what.into()));
-    }
-    let whole = rest.len() - usize::from(!rest.is_empty() && (!stopped || torn));
+    };
     let mut events: Vec<Event> = Vec::new();
-    for (at, line) in &rest[..whole] {
+    for (at, line) in &rest[..rest.len().saturating_sub(1)] {
         let event: Event = serde_json::from_slice(line)
             .map_err(|error| bad(*at, format!("this is not an event: {error}")))?;
         let place = events.last().map_or(0, |last| last.i.saturating_add(1));
@@ -295,30 +256,5 @@ fn read_events(
         }
         events.push(event);
     }
-    if stopped {
-        events.truncate(ended.saturating_sub(1));
-    }
-    let closing = closing.unwrap_or_else(unsaid);
-    Ok(Part { trace: Trace { header, events, closing }, stopped })
-}
-
-/// What a trace without an end says of what it shows.
-fn unsaid() -> Closing {
-    Closing {
-        verdict: "inconclusive".into(),
-        requirements: Vec::new(),
-        rounds: 0,
-        messages: 0,
-        bits: 0,
-        done_at: None,
-    }
-}
-
-/// A time after which nothing of a trace comes: what is owed is never known to be late.
-pub(crate) const NEVER: u64 = 1 << 53;
-
-/// True if a header is of a part that a process with a store wrote: that one may have been killed.
-pub(crate) fn is_part(header: &Header) -> bool {
-    let endless = |time: &Time| time.over_at == NEVER && time.plan == Plan::default();
-    STORES.contains(&header.protocol.as_str()) && header.time.as_ref().is_some_and(endless)
+    Ok(Trace { header, events, closing })
 }

@@ -188,9 +188,6 @@ fn a_group_that_was_kept_is_found_again() {
     drop(group);
     let _group = Group::start("up raft --nodes 3", folder.path());
     let kept = folder.path().display().to_string();
-    let traced = words(&["up", "raft", "--keep", &kept, "--trace", "t.jsonl"]);
-    assert_eq!(traced.code, 2);
-    assert!(traced.err.contains("a trace begins with its group"), "{}", traced.err);
     let other = words(&["up", "multi-paxos", "--keep", &kept]);
     assert_eq!(other.code, 2);
     assert!(other.err.contains("has a group of 3 processes of raft"), "{}", other.err);

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::program::{file, folder, pasted, quorate, words};
+use crate::program::{file, folder, pasted, words};
 
 /// A write, a later one, and a read of the first.
 const STALE: &str = "\
@@ -115,48 +115,6 @@ fn what_no_order_explains_is_drawn() {
     let over = words(&["judge", &stale, "--svg", &stale]);
     assert_eq!(over.code, 2, "{over:?}");
     assert!(over.err.contains("named twice"), "{}", over.err);
-}
-
-/// A leader that answers without asking whether it still leads: seen from its clients alone.
-#[test]
-fn what_clients_of_a_run_saw_is_judged_without_its_log() {
-    let dir = folder("histories-clients");
-    let path = |name: &str| dir.join(name).display().to_string();
-    let (trace, picture) = (path("run.jsonl"), path("run.svg"));
-    let sweep = "sweep raft -n 3 -f 1 --inputs 0,1,1 --set each=20 --set reads=index \
-                 --seed 3 --runs 9 --require linearizability --mutant reads-before-term -q --trace";
-    let parts: Vec<&str> = sweep.split_whitespace().chain([&*trace]).collect();
-    assert_eq!(words(&parts).code, 10);
-    let said = words(&["judge", &trace, "--svg", &picture]);
-    assert_eq!((said.code, &*said.err), (10, ""));
-    let line = client_history(&said.out);
-    assert!(line.contains("violated") && line.contains("no order explains"), "{line}");
-    assert!(said.out.contains("├ read nil ┤"), "{}", said.out);
-    let svg = std::fs::read_to_string(&picture).expect("the picture is there");
-    assert_eq!(svg.matches("class=\"bar-blamed\"").count(), 1, "{svg}");
-
-    let run = format!("run raft -n 3 --set reads=index --set each=3 --trace {trace}");
-    assert_eq!(quorate(&run).code, 0);
-    let said = words(&["judge", &trace]);
-    assert_eq!(said.code, 0, "{said:?}");
-    assert!(client_history(&said.out).contains("holds"), "{said:?}");
-
-    // What a client is told of a command that it sent once more answers it too.
-    let run = format!("run raft -n 3 {SESSIONS} --trace {trace}");
-    assert_eq!(quorate(&run).code, 0);
-    let told = std::fs::read_to_string(&trace).expect("the trace is there");
-    assert!(told.contains("\"told slot "), "a reply came first");
-    let said = words(&["judge", &trace]);
-    assert_eq!(said.code, 0, "{said:?}");
-    assert!(client_history(&said.out).contains("holds"), "{said:?}");
-}
-
-/// Some messages are lost: a client is told of what it proposed before it has applied that.
-const SESSIONS: &str =
-    "--set sessions=yes --set expire=10 --set each=8 --loss 30 --calm 300ms --seed 6";
-
-fn client_history(out: &str) -> &str {
-    out.lines().find(|line| line.contains("client-history")).expect("clients are judged")
 }
 
 /// The first 64 KiB of a pipe were once used up to tell histories from traces, and not judged.

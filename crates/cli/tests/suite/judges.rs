@@ -274,3 +274,27 @@ fn any_flipped_byte_is_judged_or_refused() {
         assert!(!said.err.contains("panicked") && !said.err.contains("defect"), "{said:#?}");
     }
 }
+
+/// A leader answers a read without asking whether it still leads. Its trace alone shows that.
+#[test]
+fn a_trace_is_judged_for_linearizability() {
+    let trace = folder("judged-reads").join("run.jsonl").display().to_string();
+    let linearizability = || {
+        let (code, verdict) = judged(&trace);
+        let all = verdict["requirements"].as_array().expect("a list");
+        let line = all.iter().find(|one| one["name"] == "linearizability").expect("it is judged");
+        (code, line["verdict"].clone())
+    };
+    let sweep = "sweep raft -n 3 -f 1 --inputs 0,1,1 --set each=20 --set reads=index --seed 3 \
+                 --runs 9 --require linearizability --mutant reads-before-term";
+    assert_eq!(quorate(&format!("{sweep} --trace {trace}")).code, 10);
+    assert_eq!(linearizability(), (10, json!("violated")));
+    // With sessions and lost messages, a client may get its answer before it applies its command.
+    let sessions = "--set sessions=yes --set expire=10 --set each=8 --loss 30 --calm 300ms";
+    for options in ["--set reads=index --set each=3", &format!("{sessions} --seed 6")] {
+        assert_eq!(quorate(&format!("run raft -n 3 {options} --trace {trace}")).code, 0);
+        assert_eq!(linearizability(), (0, json!("holds")), "{options}");
+    }
+    let events = std::fs::read_to_string(&trace).expect("the trace is there");
+    assert!(events.contains("\"told slot "), "an answer came first");
+}

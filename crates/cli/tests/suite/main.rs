@@ -36,7 +36,6 @@ mod reports;
 mod scenarios;
 mod senders;
 mod sweeps;
-mod traced;
 mod upgrades;
 mod users;
 mod verdicts;

@@ -29,20 +29,15 @@ pub fn itf(trace: &Trace) -> String {
     let scene = Scene::new(trace);
     let faulty = trace.header.faulty.iter().map(|one| (one.process, string(&one.kind))).collect();
     let faulty = by_process(&faulty);
-    let mut fields_now: BTreeMap<u16, BTreeMap<&str, &str>> = BTreeMap::new();
     let mut state: BTreeMap<u16, String> = BTreeMap::new();
     let mut decided: BTreeMap<u16, String> = BTreeMap::new();
     let mut down: BTreeSet<u16> = BTreeSet::new();
     let mut states = Vec::new();
     for (at, event) in trace.events.iter().enumerate().filter(|(_, event)| scene.sound(event)) {
         match &event.what {
-            What::State { fields, changes, .. } => {
-                let now = fields_now.entry(event.process).or_default();
-                if !changes {
-                    now.clear();
-                }
-                now.extend(fields.iter().map(|(name, is)| (name.as_str(), is.as_str())));
-                state.insert(event.process, by_name(now));
+            What::State { fields, .. } => {
+                let fields = fields.iter().map(|(name, is)| (name.as_str(), is.as_str()));
+                state.insert(event.process, by_name(&fields.collect()));
             }
             What::Decide { value } => {
                 decided.insert(event.process, string(value));
@@ -133,8 +128,6 @@ fn record(scene: &Scene<'_>, at: usize, event: &Event) -> String {
         What::Again { from, sent } => ("again", Some(from), said(*sent)),
         What::Output { value } => ("output", None, value.as_str()),
         What::Request { request, .. } => ("request", None, request.as_str()),
-        What::Call { asks, .. } => ("call", None, asks.as_str()),
-        What::Return { answer, .. } => ("return", None, answer.as_str()),
         What::Restart { .. } => ("restart", None, ""),
         What::Pause { .. } => ("pause", None, ""),
         What::Step { .. } => ("clock-step", None, ""),

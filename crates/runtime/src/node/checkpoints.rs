@@ -18,7 +18,6 @@ use quorate_wal::{Disk, Error};
 
 use super::Node;
 use crate::application::{Application, Sealed};
-use crate::recording::Recording;
 use crate::storage::Progress;
 
 /// The message if a state cannot be written; the next one is tried when it is due.
@@ -80,14 +79,16 @@ impl Checkpoints {
 impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
     /// Brings what the steps have stored to the disk.
     pub(super) fn store(&mut self) -> Result<(), Error> {
-        let told = self.recording.as_mut().map(Recording::flush);
+        if let Some(recording) = &mut self.recording {
+            recording.flush();
+        }
         if self.checkpoints.has_drops() {
             // A trace has all records, so the log has them too.
             let is_due = self.storage.has_outgrown_state();
             let replaces = self.recording.is_some() || self.application.replaces_log(is_due);
             self.checkpoints.replaces |= replaces;
             if self.checkpoints.replaces {
-                return self.begin_anew(told);
+                return self.begin_anew();
             }
             self.checkpoints.leave_out(&mut self.records);
             (self.checkpoints.latest, self.checkpoints.is_due) = (None, is_due);
@@ -97,20 +98,20 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
         }
         let bytes = self.records.len();
         if bytes > 0 {
-            self.storage.append(&mut self.records, told)?;
+            self.storage.append(&mut self.records)?;
         }
         self.save(bytes)
     }
 
     /// Puts all that survives, with the state of the application, in the place of the log.
-    fn begin_anew(&mut self, told: Option<u64>) -> Result<(), Error> {
+    fn begin_anew(&mut self) -> Result<(), Error> {
         self.application.flush();
         let checkpoints = &mut self.checkpoints;
         if let Some(state) = self.application.take_sealed() {
             checkpoints.latest = Some(state);
         }
         let state = (checkpoints.latest(), self.application.part_bytes());
-        self.storage.replace_log::<P>(&self.stable, state, told)?;
+        self.storage.replace_log::<P>(&self.stable, state)?;
         *checkpoints = Checkpoints::restored(checkpoints.latest.take());
         self.records.clear();
         Ok(())
@@ -139,7 +140,7 @@ impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
         if checkpoints.latest.is_none() || !std::mem::take(&mut checkpoints.is_due) {
             return Ok(());
         }
-        match self.storage.plan_checkpoint::<P>(&self.stable, self.application.part_bytes(), None) {
+        match self.storage.plan_checkpoint::<P>(&self.stable, self.application.part_bytes()) {
             Ok(()) => checkpoints.saving = checkpoints.latest().map(Sealed::rewound),
             Err(Error::Full { .. }) => tracing::warn!("{NO_ROOM}"),
             Err(error) => return Err(error),

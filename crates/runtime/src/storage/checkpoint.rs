@@ -4,17 +4,16 @@ use quorate_kernel::Protocol;
 use quorate_kernel::engine::encode;
 use quorate_wal::{Disk, Error};
 
-use super::{LOGS, PART, Storage, head, mark};
+use super::{LOGS, PART, Storage, head};
 use crate::application::Sealed;
 
 /// A checkpoint that is being written.
 #[derive(Debug)]
 pub(super) struct Planned {
-    /// The protocol's durable state, the others' logs as far as they are known, and the number of
-    /// events in the trace: all as they were when the checkpoint was planned.
+    /// The protocol's durable state, and the others' logs as far as they are known: both as they
+    /// were when the checkpoint was planned.
     protocol: Vec<u8>,
     logs: Vec<u8>,
-    told: Option<u64>,
     /// The size from which on the application's state is stored in parts, and the next part.
     part_bytes: usize,
     part: Vec<u8>,
@@ -46,7 +45,6 @@ impl<D: Disk> Storage<D> {
         &mut self,
         stable: &P::Stable,
         part_bytes: usize,
-        told: Option<u64>,
     ) -> Result<(), Error> {
         let (wal, _) = self.log.as_mut().ok_or(Error::Broken)?;
         wal.plan_checkpoint()?;
@@ -54,7 +52,7 @@ impl<D: Disk> Storage<D> {
         let (mut protocol, part) = (Vec::new(), Vec::new());
         encode(stable, &mut protocol, None);
         let logs = [&[LOGS], &self.logs.known()[..]].concat();
-        self.planned = Some(Planned { protocol, logs, told, part_bytes, part, is_measured: false });
+        self.planned = Some(Planned { protocol, logs, part_bytes, part, is_measured: false });
         Ok(())
     }
 
@@ -79,7 +77,7 @@ impl<D: Disk> Storage<D> {
             let Some(bytes) = state.measure() else { return Ok(Progress::Goes(usize::MAX)) };
             (self.state_bytes, planned.is_measured) = (bytes, true);
         }
-        let Planned { protocol, logs, told, part_bytes, part, .. } = planned;
+        let Planned { protocol, logs, part_bytes, part, .. } = planned;
         let before = part.len();
         if state.write(part) {
             let bytes = part.len() - before;
@@ -89,12 +87,8 @@ impl<D: Disk> Storage<D> {
             }
             return Ok(Progress::Goes(bytes));
         }
-        let (head, mark) = (head(owner, part.len()), told.map(mark));
-        let (whole, logs): ([&[u8]; 3], _) = ([&head, part, protocol], [&logs[..]]);
-        let mark = mark.as_ref().map(|mark| [&mark[..]]);
-        let mut records = vec![&whole[..], &logs];
-        records.extend(mark.as_ref().map(|mark| &mark[..]));
-        wal.write_checkpoint(&records)?;
+        let head = head(owner, part.len());
+        wal.write_checkpoint(&[&[&head, part, protocol], &[logs]])?;
         self.planned = None;
         Ok(if wal.end_checkpoint()? { Progress::Done } else { Progress::GivenUp })
     }
@@ -108,19 +102,18 @@ impl<D: Disk> Storage<D> {
         &mut self,
         stable: &P::Stable,
         (state, part_bytes): (Option<&dyn Sealed>, usize),
-        told: Option<u64>,
     ) -> Result<(), Error> {
         let Some(mut state) = state.map(Sealed::rewound) else {
-            return self.begin_anew::<P>(stable, &[], told);
+            return self.begin_anew::<P>(stable, &[]);
         };
         if std::iter::repeat_with(|| state.measure()).flatten().next() <= Some(part_bytes) {
             let mut whole = Vec::new();
             state.write_all(&mut whole);
-            return self.begin_anew::<P>(stable, &whole, told);
+            return self.begin_anew::<P>(stable, &whole);
         }
-        self.plan_checkpoint::<P>(stable, part_bytes, told)?;
+        self.plan_checkpoint::<P>(stable, part_bytes)?;
         while let Progress::Goes(_) = self.write_part(&mut *state)? {}
         // A checkpoint is not counted as a batch, and the others must see that this log is newer.
-        self.append(&mut vec![super::STEPS], told)
+        self.append(&mut vec![super::STEPS])
     }
 }

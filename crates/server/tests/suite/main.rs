@@ -3,9 +3,7 @@
 mod checkpoints;
 mod reads;
 mod storm;
-mod traced;
 
-use quorate_log::Item;
 use storm::{MEMBERS, PROTOCOLS, Tally, storm};
 
 const SEEDS: u64 = 100;
@@ -53,18 +51,5 @@ fn a_state_that_is_damaged_in_the_log_is_not_passed_on() {
     for (protocol, seed) in [("raft", 7_002_387), ("multi-paxos", 7_000_079)] {
         let tally = storm(protocol, seed).unwrap_or_else(|wrong| panic!("{protocol}: {wrong}"));
         assert!(tally.silent > 0 && tally.installed > 0, "{protocol}: {tally}");
-    }
-}
-
-/// What a trace says of a command is read back as the same bytes, and nothing else is.
-#[test]
-fn a_command_has_a_text_that_is_read_back() {
-    for bytes in [vec![], vec![0], vec![0x0a, 0xff, 0x10], (0..=255).collect()] {
-        let item = Item(bytes.into());
-        assert_eq!(Item::of_text(&format!("{item:?}")), Some(item));
-    }
-    assert_eq!(format!("{:?}", Item([0x0a, 0xff].into())), "0x0aff");
-    for other in ["", "0", "0a", "0x0", "0x0A", "0xg0", "0x 1", "0x\u{e9}"] {
-        assert_eq!(Item::of_text(other), None, "{other:?}");
     }
 }
