@@ -6,7 +6,7 @@
 #
 # It needs root, ip and etcdctl, and says so if it is skipped.
 set -euo pipefail
-program=$(realpath "${1:-target/debug/quorate}")
+program=$(realpath "${1:-target/debug/quorate-store}")
 for need in ip etcdctl; do
     command -v "$need" >/dev/null || { echo "skipped: three machines: there is no $need"; exit 0; }
 done

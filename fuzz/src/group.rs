@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_kernel::{Group, Process};
-use quorate_log::{Log, Pulse};
+use quorate_replication::{Log, Pulse};
 use quorate_runtime::{Backlog, Fate, Node, Owner, ProcessSetup, Storage};
 use quorate_server::{Ask, Kv};
-use quorate_store::Command;
+use quorate_mvcc::Command;
 use quorate_wal::Settings;
 use quorate_wal::memory::Memory;
 use tokio::sync::oneshot;

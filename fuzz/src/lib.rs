@@ -5,10 +5,10 @@ use std::panic::{self, AssertUnwindSafe};
 use std::path::Path;
 use std::sync::Once;
 
-use quorate_store::{Range, Store, Wanted, Watched};
+use quorate_mvcc::{Range, Store, Wanted, Watched};
 
 #[allow(dead_code)]
-#[path = "../../crates/store/tests/suite/draw.rs"]
+#[path = "../../crates/store/mvcc/tests/suite/draw.rs"]
 mod draw;
 pub mod group;
 

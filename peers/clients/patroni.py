@@ -322,7 +322,7 @@ def play(store, servers, rounds, psycopg2):
 def main():
     words = argparse.ArgumentParser(description=__doc__,
                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    words.add_argument("--quorate", default=str(ROOT / "target/release/quorate"))
+    words.add_argument("--quorate", default=str(ROOT / "target/release/quorate-store"))
     words.add_argument("--rounds", type=int, default=1)
     asked = words.parse_args()
     if not shutil.which("patroni"):

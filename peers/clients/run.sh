@@ -7,7 +7,7 @@
 # cannot be had here is named and left out. Patroni and PostgreSQL come from Debian (patroni.py).
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
-program=$(realpath "${1:-$here/../../target/release/quorate}")
+program=$(realpath "${1:-$here/../../target/release/quorate-store}")
 folder=$(mktemp -d)
 group=
 trap '[ -z "$group" ] || { kill "$group"; wait "$group" || true; }; rm -rf "$folder"' EXIT

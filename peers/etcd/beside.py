@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Measures a group of Quorate's processes beside one of etcd's, with the same program as clients.
 
-    cargo build --release -p quorate
-    cargo build --release -p quorate-service --examples
+    cargo build --release -p quorate-store
+    cargo build --release -p quorate-etcd-api --examples
     peers/etcd/beside.py [--seconds S] [--repeats R] [--clients 1,16,64,256] [--connections own,4]
                          [--ops put,get,get-serializable,watch,watch-stream,put-watched,keep-alive]
                          [--systems etcd,quorate,alone] [--h2load]
@@ -51,7 +51,7 @@ def etcd(folder, args):
 
 def quorate(folder, args):
     options = [word for one in args.set for word in ("--set", one)]
-    return groups.quorate(folder / "group", args.target / "quorate", options=options)
+    return groups.quorate(folder / "group", args.target / "quorate-store", options=options)
 
 
 def alone(folder, args):
@@ -245,7 +245,7 @@ def machine(args):
         said = subprocess.run(["etcd", "--version"], capture_output=True, text=True).stdout
         versions["etcd"] = said.splitlines()[0]
     if "quorate" in args.systems:
-        command = [args.target / "quorate", "--version"]
+        command = [args.target / "quorate-store", "--version"]
         said = subprocess.run(command, capture_output=True, text=True)
         versions["quorate"] = said.stdout.strip()
     return {
@@ -280,7 +280,7 @@ def main():
     if unknown := set(args.systems) - set(SYSTEMS):
         parser.error(f"no such system: {', '.join(unknown)}; there are {', '.join(SYSTEMS)}")
     needed = [args.target / "examples" / "load"]
-    needed += [args.target / "quorate"] if "quorate" in args.systems else []
+    needed += [args.target / "quorate-store"] if "quorate" in args.systems else []
     needed += [args.target / "examples" / "alone"] if "alone" in args.systems else []
     if absent := [str(one) for one in needed if not one.exists()]:
         parser.error(f"{', '.join(absent)} not there: build as the first lines of this file say")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Records what etcd answers to random requests, for the tests of crates/store.
+"""Records what etcd answers to random requests, for the tests of crates/store/mvcc.
 
     peers/etcd/record.py SEED REQUESTS FILE
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Quorate beside etcd under the loads of a large cluster: one table, with ratios.
 
-    cargo build --release -p quorate
-    cargo build --release -p quorate-service --example load
+    cargo build --release -p quorate-store
+    cargo build --release -p quorate-etcd-api --example load
     peers/etcd/table.py [--rows large,million,busy,kubernetes,rates] [--quorate PROGRAM]
                         [--before PROGRAM] [--load PROGRAM] [--scale F] [--folder DIR] [--json FILE]
 
@@ -126,7 +126,7 @@ ROWS = {row.__name__: row for row in (large, million, busy, kubernetes, rates)}
 def main():
     parser, target = argparse.ArgumentParser(usage=__doc__), ROOT / "target" / "release"
     parser.add_argument("--rows", type=lambda text: text.split(","), default=list(ROWS))
-    parser.add_argument("--quorate", type=Path, default=target / "quorate")
+    parser.add_argument("--quorate", type=Path, default=target / "quorate-store")
     parser.add_argument("--before", type=Path)
     parser.add_argument("--load", type=Path, default=target / "examples" / "load")
     parser.add_argument("--scale", type=float, default=1)

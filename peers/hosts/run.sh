@@ -7,7 +7,7 @@
 #
 # SHARE=1 lets each host take all of it, for a search whose local states take most of the memory.
 #
-# Exits with 1 if counts or verdicts differ.
+# The program is built with `--features hosts`. Exits with 1 if counts or verdicts differ.
 set -eu
 program=$(realpath "${1:-$(dirname "$0")/../../target/release/quorate}")
 question=("${@:2}")

@@ -20,4 +20,4 @@ if [ -z "${KUBERNETES_BIN:-}" ]; then
     fi
     export KUBERNETES_BIN="$prefix/bin"
 fi
-exec python3 "$here/test.py" "${1:-$here/../../target/release/quorate}"
+exec python3 "$here/test.py" "${1:-$here/../../target/release/quorate-store}"

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::marker::PhantomData;
 
-use quorate_codes::{crc32, secded};
+use quorate_ecc::{crc32, secded};
 use quorate_kernel::{
     Coded, Group, Inbox, Margin, Message, Pen, Process, RoundInput, RoundOutput, Rounds, View,
     engine,

@@ -4,7 +4,7 @@
 
 use quorate_fuzz::group::{MEMBERS, Member, run};
 use quorate_fuzz::{parts, run_until_stopped, write_seeds};
-use quorate_log::{Item, Log};
+use quorate_replication::{Item, Log};
 use quorate_protocols::log::{multi_paxos::MultiPaxos, raft::Raft};
 use quorate_wal::memory::Memory;
 

@@ -4,7 +4,7 @@
 #![no_main]
 
 #[allow(dead_code)]
-#[path = "../../../crates/service/tests/suite/local.rs"]
+#[path = "../../../crates/store/etcd-api/tests/suite/local.rs"]
 mod local;
 
 use std::sync::LazyLock;
@@ -23,7 +23,7 @@ const RAW: u8 = 2;
 const CONNECTIONS: usize = 12;
 
 static METHODS: LazyLock<Vec<MethodDescriptor>> = LazyLock::new(|| {
-    let texts = include_bytes!("../../../crates/service/src/generated/interface.bin");
+    let texts = include_bytes!("../../../crates/store/etcd-api/src/generated/interface.bin");
     let pool = DescriptorPool::decode(&texts[..]).expect("the interface can be read");
     pool.services().flat_map(|service| service.methods().collect::<Vec<_>>()).collect()
 });

@@ -2,7 +2,7 @@
 #![no_main]
 
 use quorate_fuzz::{check, drawn, parts, write_seeds};
-use quorate_store::{Command, Store};
+use quorate_mvcc::{Command, Store};
 
 fn seed(seed: u64) -> Vec<Vec<u8>> {
     let saved = if seed % 2 == 0 { drawn(seed, seed as usize).1.save() } else { Vec::new() };

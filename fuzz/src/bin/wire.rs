@@ -3,10 +3,10 @@
 #![no_main]
 
 use quorate_fuzz::{parts, write_seeds};
-use quorate_wire::Delivery;
-use quorate_wire::protocol::frame::{self, Decoder, FRAME_MAX, Kind};
-use quorate_wire::protocol::hello::{Hello, LogState, Refusal, Versions, read_number};
-use quorate_wire::protocol::message::{Assembler, put_piece};
+use quorate_transport::Delivery;
+use quorate_transport::protocol::frame::{self, Decoder, FRAME_MAX, Kind};
+use quorate_transport::protocol::hello::{Hello, LogState, Refusal, Versions, read_number};
+use quorate_transport::protocol::message::{Assembler, put_piece};
 
 const MESSAGE_MAX: usize = 1_000;
 

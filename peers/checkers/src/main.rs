@@ -9,7 +9,7 @@ use cpu_time::ProcessTime;
 
 /// The models whose counts our checker reproduces in its tests.
 #[expect(dead_code, reason = "not every model is compared")]
-#[path = "../../../crates/checker/tests/suite/models/mod.rs"]
+#[path = "../../../crates/model/checker/tests/suite/models/mod.rs"]
 mod models;
 mod ours;
 mod paxos;

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use cpu_time::ProcessTime;
 
-#[path = "../../../crates/simulator/benches/bare/mod.rs"]
+#[path = "../../../crates/model/simulator/benches/bare/mod.rs"]
 mod bare;
 #[path = "../../shapes.rs"]
 mod shapes;

@@ -1,0 +1,80 @@
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+env:
+  RUSTUP_TOOLCHAIN: 1.95.0
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  lab:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --target wasm32-wasip1
+      - run: cargo xtask lab
+      - uses: actions/upload-artifact@v4
+        with:
+          name: lab
+          path: crates/model/quorate/src/lab/quorate.wasm.gz
+
+  build:
+    needs: lab
+    strategy:
+      matrix:
+        include:
+          - { os: ubuntu-22.04, programs: quorate quorate-test quorate-store, features: "hosts,sockets" }
+          - { os: ubuntu-22.04-arm, programs: quorate quorate-test quorate-store, features: "hosts,sockets" }
+          - { os: macos-15, programs: quorate quorate-test, features: lab }
+          - { os: windows-2025, programs: quorate quorate-test, features: lab }
+    runs-on: ${{ matrix.os }}
+    env:
+      PROGRAMS: ${{ matrix.programs }}
+      FEATURES: ${{ matrix.features }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v5
+        with:
+          name: lab
+          path: crates/model/quorate/src/lab
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - name: Build and pack
+        run: |
+          name="quorate-$GITHUB_REF_NAME-$(rustc --print host-tuple)"
+          mkdir "$name"
+          for program in $PROGRAMS; do
+            features=
+            if [[ "$program" == quorate ]]; then features="$FEATURES"; fi
+            cargo build --release --locked --package "$program" --features "$features"
+            cp "target/release/$program" "$name"
+          done
+          cp README.md CHANGELOG.md LICENSE-APACHE LICENSE-MIT "$name"
+          tar -czf "$name.tar.gz" "$name"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: programs-${{ matrix.os }}
+          path: "*.tar.gz"
+
+  draft:
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          pattern: programs-*
+          merge-multiple: true
+      - run: sha256sum ./*.tar.gz >SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes ./*.tar.gz SHA256SUMS
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}

@@ -1,0 +1,105 @@
+//! The lines of a report on what each process did.
+
+use std::fmt::Write;
+
+use serde_json::{Value as Json, json};
+
+use crate::report::Report;
+use quorate_cli::text::{TICKS_PER_MS, ms_text};
+
+/// When something happened.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum When {
+    /// By the end of this round.
+    Round(u64),
+    /// So many ticks after the start.
+    Ticks(u64),
+}
+
+impl When {
+    pub(crate) fn text(self) -> String {
+        match self {
+            Self::Round(round) => format!("in round {round}"),
+            Self::Ticks(ticks) => format!("at {}", ms_text(ticks)),
+        }
+    }
+
+    pub(crate) fn json(self) -> Json {
+        match self {
+            Self::Round(round) => json!({"round": round}),
+            Self::Ticks(ticks) => json!({"ms": ticks as f64 / TICKS_PER_MS as f64}),
+        }
+    }
+}
+
+impl Report {
+    /// What a process did, and when.
+    fn said(&self, value: &str, at: When, more: usize) -> String {
+        let many = ["multicast", "failure-detection", "leader-election", "replicated-log"];
+        let decided = if many.contains(&self.card.problem) { "" } else { "decided " };
+        let more = match more {
+            0 => String::new(),
+            more => format!(", and {more} more"),
+        };
+        format!("{decided}{value} {}{more}", at.text())
+    }
+
+    /// What a process did with its input, and what one did that handed out nothing.
+    fn words(&self) -> (&'static str, &'static str) {
+        match self.card.problem {
+            "multicast" => ("multicast", "delivered nothing"),
+            "failure-detection" => ("was given", "suspected nobody"),
+            "leader-election" => ("was given", "follows nobody"),
+            "replicated-log" => ("asked for", "learned nothing"),
+            _ => ("proposed", "did not decide"),
+        }
+    }
+
+    pub(crate) fn lines_of_processes(&self, out: &mut String) {
+        if self.processes.is_empty() || !["run", "up"].contains(&self.command) {
+            return;
+        }
+        let most = 24;
+        let longest =
+            self.processes.iter().filter_map(|line| Some(line.input.as_ref()?.len())).max();
+        let width = (self.words().0.len() + 1 + longest.unwrap_or(0)).clamp(14, 24);
+        let _ = writeln!(out);
+        for line in self.processes.iter().take(most) {
+            let (proposed, silent) = self.words();
+            let input = line.input.as_ref().map(|v| format!("{proposed} {v}")).unwrap_or_default();
+            let output = match (&line.output, line.at) {
+                (Some(value), Some(at)) => self.said(value, at, line.more),
+                _ if line.fault.as_deref() == Some("traitor") => "(a traitor)".into(),
+                _ => silent.into(),
+            };
+            let fault = match line.fault.as_deref() {
+                Some("crash") => "  (crashed)",
+                Some("omission") => "  (loses messages)",
+                Some("flip") => "  (hit by a flipped bit)",
+                _ => "",
+            };
+            let leads = line.leads.as_ref().map(|text| format!("  ({text})")).unwrap_or_default();
+            let _ = writeln!(out, "  p{:<4} {input:<width$} {output}{fault}{leads}", line.process);
+        }
+        if self.processes.len() > most {
+            self.lines_of_the_rest(out, most);
+        }
+    }
+
+    fn lines_of_the_rest(&self, out: &mut String, most: usize) {
+        let mut groups: Vec<(String, usize)> = Vec::new();
+        for line in &self.processes[most..] {
+            let what = match (&line.output, line.at) {
+                (Some(value), Some(at)) => self.said(value, at, line.more),
+                _ => self.words().1.into(),
+            };
+            match groups.iter_mut().find(|(known, _)| *known == what) {
+                Some((_, count)) => *count += 1,
+                None => groups.push((what, 1)),
+            }
+        }
+        for (what, count) in groups.iter().take(8) {
+            let _ = writeln!(out, "  {count} more {what}");
+        }
+    }
+}

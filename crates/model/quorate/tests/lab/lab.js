@@ -1,0 +1,349 @@
+// The lab as its users meet it, in headless Chromium.
+//
+// `node crates/model/quorate/tests/lab/lab.js` installs the packages that it needs (package-lock.json says
+// which), writes the page with `quorate lab --out`, and opens it from disk without a network. It
+// takes the program that QUORATE names, or the newest build, and says so if it cannot run. With
+// SHOTS set to a folder, it keeps a picture of the page after each step.
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+
+function skip(why) {
+  console.log(`skipped: the lab in a browser: ${why}`);
+  process.exit(0);
+}
+
+function onPath(...names) {
+  const folders = (process.env.PATH ?? "").split(delimiter);
+  return folders.flatMap((folder) => names.map((name) => join(folder, name))).find(existsSync);
+}
+
+// The newest build of the program.
+function built() {
+  const root = fileURLToPath(new URL("../../../../../", import.meta.url));
+  const folder = process.env.CARGO_TARGET_DIR ?? join(root, "target");
+  const all = ["release", "debug"].map((profile) => join(folder, profile, "quorate"));
+  const found = all.filter(existsSync);
+  return found.sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs)[0];
+}
+
+const browsers = ["chromium", "chromium-browser", "google-chrome"];
+const executablePath = process.env.CHROMIUM ?? onPath(...browsers);
+if (!executablePath) skip("there is no chromium");
+const program = process.env.QUORATE ?? built();
+if (!program) skip("quorate is not built");
+const here = fileURLToPath(new URL(".", import.meta.url));
+if (!existsSync(join(here, "node_modules", "playwright-core"))) {
+  const installed = spawnSync("npm", ["ci", "--no-audit", "--no-fund"], { cwd: here });
+  if (installed.status !== 0) skip(`npm ci failed: ${installed.stderr ?? installed.error}`);
+}
+const { chromium } = await import("playwright-core");
+
+const folder = mkdtempSync(join(tmpdir(), "quorate-lab-"));
+const started = [];
+process.on("exit", () => {
+  started.forEach((one) => one.kill("SIGINT"));
+  rmSync(folder, { recursive: true, force: true });
+});
+
+// Runs the program, and returns what it printed.
+function quorate(...words) {
+  const { status, stdout, stderr } = spawnSync(program, words, { encoding: "utf8" });
+  assert.equal(status, 0, `quorate ${words.join(" ")}: ${stderr}`);
+  return stdout;
+}
+
+// Starts the program, and resolves to the first match in what it prints.
+function start(words, wanted) {
+  const child = spawn(program, words, { stdio: ["ignore", "pipe", "inherit"] });
+  started.push(child);
+  return new Promise((resolve, reject) => {
+    let said = "";
+    child.stdout.on("data", (bytes) => {
+      said += bytes;
+      const found = wanted.exec(said);
+      if (found) resolve(found[0]);
+    });
+    child.on("close", () => reject(new Error(`quorate ${words.join(" ")} has ended: ${said}`)));
+  });
+}
+
+const file = join(folder, "lab.html");
+quorate("lab", "--out", file);
+
+const quiet = ["--disable-quic", "--disable-background-networking", "--disable-component-update"];
+const browser = await chromium.launch({ executablePath, args: [...quiet, "--disable-sync"] });
+const context = await browser.newContext({ viewport: { width: 1280, height: 720 } });
+await context.setOffline(true);
+const page = await context.newPage();
+const errors = [];
+page.on("pageerror", (error) => errors.push(error.message));
+page.on("console", (message) => message.type() === "error" && errors.push(message.text()));
+
+const text = (selector) => page.locator(selector).innerText();
+const until = (selector, wanted) =>
+  page.locator(selector).filter({ hasText: wanted }).first().waitFor({ timeout: 60_000 });
+const press = async (...keys) => { for (const key of keys) await page.keyboard.press(key); };
+const click = (name) => page.getByRole("button", { name, exact: true }).click();
+// Opens the page anew: a link to another run alone would not load it again.
+const open = async (hash = "") => {
+  await page.goto("about:blank");
+  await page.goto(`${pathToFileURL(file)}${hash}`);
+  await page.locator("#main").waitFor({ state: "attached" });
+};
+
+async function saved(format) {
+  const [download] = await Promise.all([
+    page.waitForEvent("download"), page.selectOption("#save", format),
+  ]);
+  return readFileSync(await download.path());
+}
+
+async function isAccessible(on) {
+  const axe = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
+  await on.evaluate(readFileSync(axe, "utf8"));
+  const { violations } = await on.evaluate(() => globalThis.axe.run());
+  const found = violations.map((one) => `${one.id}: ${one.nodes.map((it) => it.target)}`);
+  assert.deepEqual(found, []);
+}
+
+const steps = {
+  async "opens from disk, without a network"() {
+    await page.addInitScript(() => {
+      const look = () => {
+        if (document.querySelector("#branches button")) globalThis.seen ??= performance.now();
+      };
+      new MutationObserver(look).observe(document, { childList: true, subtree: true });
+    });
+    await open();
+    await until("#branches", "first run");
+    const seen = await page.evaluate(() => Math.round(globalThis.seen));
+    console.log(`    the first picture is there after ${seen} ms`);
+    assert.match(await text("#verdict"), /hold/);
+  },
+
+  async "steps by key, and says what happens"() {
+    await press("Home");
+    assert.equal(await text("#now"), "nothing has happened yet");
+    await press("j");
+    assert.match(await text("#now"), /p0 is given attack/);
+    await press("End");
+    assert.match(await text("#count"), /^(\d+) of \1$/);
+  },
+
+  async "has first answers that are those of the program"() {
+    const differ = await page.evaluate(async () => {
+      const given = JSON.parse(document.getElementById("given").textContent);
+      const thread = new Blob([document.getElementById("worker").textContent]);
+      const worker = new Worker(URL.createObjectURL(thread));
+      const packed = atob(document.getElementById("program").textContent);
+      worker.postMessage({ wasm: Uint8Array.from(packed, (one) => one.charCodeAt(0)) });
+      const all = [];
+      for (const { words, answer } of given.answers) {
+        const made = await new Promise((resolve) => {
+          worker.onmessage = ({ data }) => data.progress === undefined && resolve(data);
+          worker.postMessage({ id: 1, words, files: {} });
+        });
+        const plain = ({ out, files }) =>
+          JSON.stringify([answer.out && JSON.parse(out), files]);
+        if (plain(made) !== plain(answer)) all.push(words.join(" "));
+      }
+      return all;
+    });
+    assert.deepEqual(differ, []);
+  },
+
+  async "finds the shortest break, says why, and where it became too late"() {
+    await page.click("#find");
+    await until("#branches", "shortest break");
+    assert.match(await text("#verdict"), /ic2 is violated/);
+    await until("#verdict", "Point of no return: step 6");
+    await press("t");
+    assert.match(await text("#now"), /lie: should say attack/);
+    await press("w");
+    assert.match(await text(".causes"), /lie/);
+    await press("Escape");
+  },
+
+  async "changes a message, and compares the runs"() {
+    await page.click("#branches button >> nth=0");
+    await page.locator("#picture .event.message").last().dispatchEvent("click");
+    await click("p2 lies…").catch(() => page.getByRole("button", { name: "lies…" }).click());
+    await click("says retreat");
+    await until("#branches", "lies: says retreat");
+    assert.equal(await page.locator("#compared tbody tr").count(), 3);
+    await press("v");
+    await page.locator("#picture-before").waitFor();
+    await press("v", "b");
+    assert.match(await text("#branches [aria-pressed=true]"), /first run/);
+    await press("x");
+    assert.match(await text("#branches [aria-pressed=true]"), /lies/);
+  },
+
+  async "says what the program cannot do"() {
+    await press("Home", "j", "j", "c");
+    await click("p0 is a traitor");
+    await until("#menu", "Not possible here");
+    await press("Escape");
+  },
+
+  async "is shared as a short link"() {
+    await press("End");
+    const link = page.url();
+    assert.ok(link.split("#")[1].length < 300, link);
+    const other = await context.newPage();
+    await other.goto(link);
+    await other.locator("#verdict .broken").first().waitFor();
+    assert.equal(await other.locator("#now").innerText(), await text("#now"));
+    await other.close();
+  },
+
+  async "is saved as pictures, tables and runs"() {
+    assert.match(String(await saved("SVG")), /<svg/);
+    assert.match(String(await saved("SVG for slides, 16:9")), /<svg[^>]*width="1920"/);
+    assert.equal((await saved("PNG, 1920 x 1080")).subarray(1, 4).toString(), "PNG");
+    assert.match(String(await saved("Mermaid")), /sequenceDiagram/);
+    assert.match(String(await saved("Table, Markdown")), /^\| round \| p0/);
+    assert.match(String(await saved("Table, CSV")), /^round,p0/);
+    const run = join(folder, "run.jsonl");
+    writeFileSync(run, await saved("Run, for quorate replay"));
+    assert.match(quorate("replay", run, "-q"), /violated: /);
+  },
+
+  async "proves that there is no break"() {
+    await page.selectOption("#protocol", "phase-king");
+    await until("#about", "phase-king");
+    await until("#state", "mult 3");
+    await page.click("#find");
+    await until("#answer", "No break exists");
+  },
+
+  async "lets one choose what comes next, by key"() {
+    await open("#run+paxos+--inputs+0,1,-+--timing+asynchronous");
+    await until("#about", "paxos");
+    await page.click("#coming summary");
+    await press("Home", "n", "n", "n");
+    const event = page.locator("#coming li").filter({ hasText: "timer retry of p1" }).first();
+    await event.waitFor();
+    await press(await event.locator("kbd").innerText());
+    await until("#branches", "timer retry of p1 goes off");
+    assert.match(await text("#now"), /p1's timer retry goes off/);
+  },
+
+  async "tells a story, and checks an exercise"() {
+    await press("g");
+    await click("Three generals and a traitor");
+    await until("#lesson", "1 of 3");
+    await click("Next");
+    await click("Try it");
+    await until("#lesson", "these changes: --lie");
+    await click("Check this run");
+    await until(".result", "Not yet: ic2 holds");
+    await page.locator("#picture .event.message").last().dispatchEvent("click");
+    await page.getByRole("button", { name: "lies…" }).click();
+    await click("says retreat");
+    await until("#branches", "says retreat");
+    await click("Check this run");
+    await until(".result", "Solved: ic2 is violated");
+  },
+
+  async "tells of a published error, and shows it repaired"() {
+    await open();
+    await press("g");
+    await click("CRAQ, a version that nobody keeps");
+    await until("#branches", "as published");
+    assert.match(await text("#verdict"), /answers is violated/);
+    await click("As repaired");
+    await until("#answer", "No break exists");
+    await isAccessible(page);
+  },
+
+  async "does not say of a run without a decision that it holds"() {
+    await open("#run+ben-or-common-coin+--require+termination");
+    await until("#verdict", "termination cannot be decided here");
+    assert.doesNotMatch(await text("#verdict") + await text("#branches"), /✓/);
+  },
+
+  async "hides the traitor who is to be found"() {
+    await open("#exercise=four-generals-who-lies&scene=0");
+    await until("#lesson", "Who can have lied?");
+    assert.equal(await page.locator("#picture").isVisible(), false);
+    await page.getByLabel("p0").check();
+    await click("Check");
+    await until(".result", "Not yet: p0 cannot have lied alone");
+    await page.getByLabel("p0").uncheck();
+    await page.getByLabel("p3").check();
+    await click("Check");
+    await until(".result", "Solved: only p3 can have lied");
+  },
+
+  async "shows the proof where an exercise cannot be solved"() {
+    await open("#exercise=four-generals&scene=1");
+    await click("It is impossible");
+    await until(".result", "Solved: there is no such run. proved: all 21 runs");
+  },
+
+  async "is accessible, light and dark, wide and narrow"() {
+    const pages = ["", "#run+raft", "#exercise=three-generals&scene=2"];
+    for (const [index, hash] of pages.entries()) {
+      await open(hash);
+      if (index % 2 === 1) await page.click("#theme");
+      await page.locator("#verdict .judged").first().waitFor();
+      for (const [width, height] of [[390, 844], [1280, 720]]) {
+        await page.setViewportSize({ width, height });
+        assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), width);
+        await isAccessible(page);
+        await page.click("#theme");
+      }
+    }
+  },
+
+  async "is written for students, as a page and for print"() {
+    const [sheet, solution] = ["sheet.md", "solution.html"].map((name) => join(folder, name));
+    quorate("lab", "three-generals", "--exercise", sheet, "--solution", solution);
+    assert.match(readFileSync(sheet, "utf8"), /## Exercise/);
+    assert.doesNotMatch(readFileSync(sheet, "utf8"), /## Solution/);
+    await page.goto(String(pathToFileURL(solution)));
+    await until(".result", "violated: ic2");
+  },
+
+  async "shows a running group, and kills its leader"() {
+    const data = join(folder, "group");
+    await start(["up", "raft", "--keep", data], /Ctrl-C/);
+    const address = await start(["lab", "--attach", data], /http:\S+/);
+    const online = await browser.newPage();
+    await online.goto(address);
+    const leader = online.locator("#group tr.current");
+    const name = await leader.locator("th").innerText();
+    await isAccessible(online);
+    await leader.getByRole("button", { name: "Kill" }).click();
+    await online.locator("#happened").getByText(`${name} is down`).waitFor();
+    await online.locator("#group tr.current").filter({ hasNotText: name }).waitFor();
+    const row = online.locator("tr").filter({ hasText: name });
+    await row.getByRole("button", { name: "Start" }).click();
+    await online.locator("#happened").getByText(`${name} runs`).waitFor();
+    const foreign = await fetch(`${address}group?kill+${name}`, { method: "POST" });
+    assert.equal(foreign.status, 403);
+    await online.close();
+  },
+};
+
+for (const [name, step] of Object.entries(steps)) {
+  try {
+    await step();
+    assert.deepEqual(errors, []);
+    console.log(`ok: the lab ${name}`);
+  } catch (error) {
+    console.log(`FAILED: the lab ${name}\n${error.stack}`);
+    process.exitCode = 1;
+  }
+  const shots = process.env.SHOTS;
+  if (shots) await page.screenshot({ path: join(shots, `${name.replace(/\W+/g, "-")}.png`) });
+  if (process.exitCode) break;
+}
+await browser.close();
+process.exit();

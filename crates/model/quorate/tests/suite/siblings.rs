@@ -1,0 +1,72 @@
+//! `quorate` passes the commands of its siblings on. Here the siblings are scripts.
+#![cfg(unix)]
+
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::program::{file, folder};
+
+/// A new folder with the program alone.
+fn alone(name: &str) -> PathBuf {
+    let at = folder(name);
+    std::fs::hard_link(crate::PROGRAM, at.join("quorate")).expect("it is on the same disk");
+    at
+}
+
+/// Installs the shell as a sibling. It runs the file that has the name of the command.
+fn install(sibling: &str, at: &Path) {
+    symlink("/bin/sh", at.join(sibling)).expect("a link can be made");
+}
+
+/// The exit code and all output of the program in a folder, with this `PATH`.
+fn run(at: &Path, path: &Path, line: &str) -> (Option<i32>, String) {
+    let mut command = Command::new(at.join("quorate"));
+    let out = command.args(line.split(' ')).current_dir(at).env("PATH", path).output();
+    let out = out.expect("the program starts");
+    (out.status.code(), String::from_utf8_lossy(&[out.stdout, out.stderr].concat()).into())
+}
+
+#[test]
+fn a_missing_sibling_is_named_with_the_command_that_installs_it() {
+    let at = alone("siblings-missing");
+    file(&at, "run.json", r#"{"schema":"quorate/drive"}"#);
+    let (test, store) = ("crates/test/quorate-test", "crates/store/quorate-store");
+    for (line, package) in [
+        ("judge history.edn", test),
+        ("judge --help", test),
+        ("trace", test),
+        ("help drive", test),
+        ("replay run.json", test),
+        ("up raft", store),
+        ("up -n 5 multi-paxos", store),
+        ("up --help", store),
+        ("serve --config p0.toml", store),
+        ("lab --attach group", store),
+    ] {
+        let (code, text) = run(&at, &at, line);
+        assert_eq!(code, Some(2), "{line}: {text}");
+        assert!(text.contains(&format!("cargo install --path {package}\n")), "{line}: {text}");
+        assert!(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(package).is_dir());
+    }
+}
+
+#[test]
+fn a_sibling_gets_the_arguments_and_gives_the_exit_code() {
+    let (at, other) = (alone("siblings-found"), folder("siblings-path"));
+    install("quorate-test", &at);
+    install("quorate-store", &other);
+    for command in ["drive", "status"] {
+        file(&at, command, "echo \"$QUORATE_CALLED_AS $0 $*\"; exit 11");
+        let line = format!("{command} --nodes 2 -- ./node -h");
+        assert_eq!(run(&at, &other, &line), (Some(11), format!("quorate {line}\n")));
+    }
+}
+
+#[test]
+fn the_working_directory_is_not_searched_for_a_sibling() {
+    let at = alone("siblings-relative");
+    std::fs::create_dir(at.join("bin")).expect("there is room");
+    install("quorate-store", &at.join("bin"));
+    assert!(run(&at, Path::new("bin"), "status").1.contains("is not installed"));
+}

@@ -1,0 +1,107 @@
+//! Leases, and the keys that live by them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_mvcc::{Command, Done, Error, Put, Range, Store, TTL_MAX, Wanted};
+
+use crate::damage;
+use crate::draw::Draw;
+
+fn put(key: &[u8], lease: i64) -> Command {
+    Command::Put(Put { key: key.into(), lease, ..Put::default() })
+}
+
+fn keys(store: &Store, lease: i64) -> Vec<Vec<u8>> {
+    let lease = store.lease(lease).expect("it is there");
+    lease.keys.iter().map(|key| key.to_vec()).collect()
+}
+
+/// Two sessions write a, b and c. The first ends: its keys go in one revision, and the others stay.
+#[test]
+fn a_lease_takes_its_keys_with_it() {
+    let mut store = Store::default();
+    let mut done = |command| store.apply(&command);
+    assert_eq!(done(put(b"a", 7)), Err(Error::LeaseNotFound));
+    assert_eq!(done(Command::Grant { id: 7, ttl: 10 }), Ok(Done::Lease(1)));
+    assert_eq!(done(Command::Grant { id: 8, ttl: 10 }), Ok(Done::Lease(1)));
+    for (key, lease) in [(b"b", 7), (b"a", 7), (b"c", 8)] {
+        assert!(done(put(key, lease)).is_ok());
+    }
+    assert_eq!(done(Command::Revoke(7)), Ok(Done::Lease(5)));
+    assert_eq!(done(Command::Revoke(7)), Err(Error::LeaseNotFound));
+    let all = store.range(&Range { wanted: Wanted::all(), ..Range::default() });
+    let left: Vec<Vec<u8>> =
+        all.expect("it can be read").found.iter().map(|one| one.key.to_vec()).collect();
+    assert_eq!(left, [b"c"]);
+}
+
+/// A put moves its key to its lease, or to none; one that keeps the lease does not.
+#[test]
+fn a_key_lives_by_the_lease_of_its_last_put() {
+    let mut store = Store::default();
+    for id in [1, 2] {
+        store.grant(id, 10).expect("the number is free");
+    }
+    store.apply(&put(b"k", 1)).expect("the lease is there");
+    assert_eq!(keys(&store, 1), [b"k"]);
+    store.apply(&put(b"k", 2)).expect("the lease is there");
+    assert_eq!((keys(&store, 1), keys(&store, 2)), (vec![], vec![b"k".to_vec()]));
+    let kept = Put { key: b"k".into(), ignore_lease: true, ..Put::default() };
+    store.put(&kept).expect("the key is there");
+    assert_eq!(keys(&store, 2), [b"k"]);
+    store.apply(&put(b"k", 0)).expect("it needs no lease");
+    assert_eq!(keys(&store, 2), Vec::<Vec<u8>>::new());
+}
+
+/// A leader that was cut off finds that a lease has run out. Meanwhile another leads, with whom the
+/// client has renewed it: the lease stays.
+#[test]
+fn only_the_last_who_counts_ends_a_lease() {
+    let mut store = Store::default();
+    store.grant(1, 10).expect("the number is free");
+    let old = Command::Expire { ids: vec![1], term: 3 };
+    store.apply(&Command::CountIn(3)).expect("it is never refused");
+    store.apply(&Command::CountIn(4)).expect("it is never refused");
+    store.apply(&Command::CountIn(3)).expect("it is never refused");
+    store.apply(&old).expect("it is never refused");
+    assert!(store.lease(1).is_some());
+    store.apply(&Command::Expire { ids: vec![1], term: 4 }).expect("it is never refused");
+    assert!(store.lease(1).is_none());
+}
+
+#[test]
+fn what_no_lease_can_be_is_refused() {
+    let mut store = Store::default();
+    for (id, ttl, refused) in [
+        (0, 10, Error::LeaseExists),
+        (-1, 10, Error::LeaseExists),
+        (1, TTL_MAX + 1, Error::LeaseTooLong),
+    ] {
+        assert_eq!(store.grant(id, ttl), Err(refused));
+    }
+    assert_eq!(store.grant(1, TTL_MAX), Ok(()));
+    assert_eq!(store.grant(1, 1), Err(Error::LeaseExists));
+}
+
+/// Whatever happens, a lease has the keys whose last put names it; so does one that was loaded.
+#[test]
+fn a_lease_has_the_keys_that_name_it() {
+    let mut met = 0;
+    for seed in 0..100 {
+        let mut draw = Draw::new(seed);
+        draw.leases = true;
+        let store = damage::store(&mut draw, 80);
+        let all = store.range(&Range { wanted: Wanted::all(), ..Range::default() });
+        let mut named = BTreeMap::<i64, BTreeSet<_>>::new();
+        for one in all.expect("it can be read").found {
+            named.entry(one.lease).or_default().insert(one.key);
+        }
+        for (id, lease) in store.leases() {
+            met += lease.keys.len();
+            assert!(lease.keys.iter().eq(&named.remove(&id).unwrap_or_default()), "seed {seed}");
+        }
+        assert!(named.keys().all(|id| *id == 0), "seed {seed}: a key outlives its lease");
+        assert_eq!(Store::load(&store.save()).as_ref(), Ok(&store), "seed {seed}");
+    }
+    assert!(met > 50, "{met} keys with a lease are too few to mean something");
+}

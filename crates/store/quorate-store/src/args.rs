@@ -1,0 +1,100 @@
+//! The options of `up`.
+
+use std::path::PathBuf;
+
+use bytesize::ByteSize;
+use clap::Args;
+use clap::builder::PossibleValuesParser;
+use quorate_replication::STORES;
+use quorate_server::{Clients, Service};
+
+use quorate_cli::failure::Failure;
+use quorate_cli::processes::system;
+
+/// The options of `up`.
+#[derive(Args, Debug)]
+pub(crate) struct UpArgs {
+    /// The protocol that replicates the store
+    ///
+    /// With any other protocol of the catalogue, `quorate up` makes one decision.
+    #[arg(value_parser = PossibleValuesParser::new(STORES))]
+    pub(super) protocol: String,
+    /// Number of processes
+    #[arg(short = 'n', long, value_name = "N", default_value_t = 3)]
+    pub(super) nodes: u16,
+    /// Largest number of faulty processes [default: fewer than half]
+    #[arg(short, value_name = "F")]
+    pub(super) f: Option<u16>,
+    /// Keep the data in this folder; if it has some, continue with it
+    #[arg(long, value_name = "DIR")]
+    pub(super) keep: Option<PathBuf>,
+    /// Port at which clients reach p0; p1 is ten higher, and so on [default: free ports]
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(super) port: Option<u16>,
+    /// Largest size of the store, as in 500MiB; at most 8GiB [default: 2GiB]
+    #[arg(long, value_name = "SIZE")]
+    pub(super) quota: Option<ByteSize>,
+    /// Port of p0 for probes and metrics; p1 is ten higher, and so on
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..64_900))]
+    metrics_port: Option<u16>,
+    /// Time after which an idle watch is told the revision, if it asks for that [default: 10m]
+    #[arg(long, value_name = "TIME")]
+    watch_progress_interval: Option<String>,
+    /// Compact automatically, and keep the history of this time, as in 1h
+    #[arg(long, value_name = "TIME")]
+    compaction_retention: Option<String>,
+    /// Certificate that clients are shown, in PEM: they speak TLS then
+    #[arg(long, value_name = "FILE", requires = "key_file")]
+    pub(super) cert_file: Option<PathBuf>,
+    /// The key of that certificate
+    #[arg(long, value_name = "FILE", requires = "cert_file")]
+    pub(super) key_file: Option<PathBuf>,
+    /// Clients must show a certificate that this authority has signed; its common name is the user
+    #[arg(long, value_name = "FILE", requires = "cert_file")]
+    pub(super) trusted_ca_file: Option<PathBuf>,
+    /// Set a parameter of the protocol; `quorate explain PROTOCOL` lists them
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub(super) set: Vec<String>,
+    /// End as soon as the group is ready
+    #[arg(long, hide = true)]
+    pub(super) once: bool,
+}
+
+impl UpArgs {
+    /// The table `[service]` of the process with this number: `old`, with the options that are set.
+    pub(super) fn service(&self, number: u16, old: Service) -> Service {
+        let port = self.metrics_port.map(|port| u32::from(port) + 10 * u32::from(number));
+        let (progress, retention) = (&self.watch_progress_interval, &self.compaction_retention);
+        Service {
+            listen_metrics: port.map(|port| format!("127.0.0.1:{port}")).or(old.listen_metrics),
+            watch_progress_interval: progress.clone().or(old.watch_progress_interval),
+            compaction_retention: retention.clone().or(old.compaction_retention),
+            compaction_revisions: old.compaction_revisions.filter(|_| retention.is_none()),
+            ..old
+        }
+    }
+
+    /// The files for TLS with clients, wherever the group's own are.
+    pub(super) fn clients(&self) -> Result<Option<Clients>, Failure> {
+        let (Some(certificate), Some(key)) = (&self.cert_file, &self.key_file) else {
+            return Ok(None);
+        };
+        let whole = |at: &PathBuf| std::path::absolute(at).map_err(system);
+        let authority = self.trusted_ca_file.as_ref().map(whole).transpose()?;
+        Ok(Some(Clients { certificate: whole(certificate)?, key: whole(key)?, authority }))
+    }
+
+    /// The words of etcdctl's environment that it needs where clients show certificates, besides
+    /// the addresses: the server's own certificate lets it in.
+    pub(super) fn environment(&self) -> String {
+        if self.trusted_ca_file.is_none() {
+            return String::new();
+        }
+        let all =
+            [("CACERT", &self.trusted_ca_file), ("CERT", &self.cert_file), ("KEY", &self.key_file)];
+        let word = |(name, file): (&str, &Option<PathBuf>)| {
+            file.as_ref().map(|at| format!(" \\\n    ETCDCTL_{name}={}", at.display()))
+        };
+        all.into_iter().filter_map(word).collect()
+    }
+}

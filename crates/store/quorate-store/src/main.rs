@@ -1,0 +1,163 @@
+//! The program `quorate-store`: a replicated key-value store for etcd's clients.
+
+mod address;
+mod args;
+mod backup;
+mod certs;
+mod control;
+mod files;
+mod join;
+mod serve;
+mod status;
+mod up;
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use quorate_cli::help::{Docs, Examples, complete};
+use quorate_cli::processes::sockets;
+use quorate_cli::program::STORE;
+use quorate_server::Failure as Broken;
+
+use self::args::UpArgs;
+use self::backup::{BackupArgs, RestoreArgs};
+use self::certs::CertsArgs;
+use self::join::JoinArgs;
+use self::serve::ServeArgs;
+use self::status::StatusArgs;
+use quorate_cli::failure::Failure;
+
+/// A replicated key-value store for etcd's clients, on the code that Quorate checks
+#[derive(Parser, Debug)]
+#[command(name = "quorate-store", version, max_term_width = 100)]
+struct Cli {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Subcommand, Debug)]
+enum Command {
+    /// Start a group of real processes on this machine
+    Up(Box<UpArgs>),
+    /// Run one process of a real group
+    Serve(ServeArgs),
+    /// Show the state of the processes of a real group
+    Status(StatusArgs),
+    /// Add a process to a group that runs
+    Join(JoinArgs),
+    /// Save the store of a group to a file, in etcd's format
+    Backup(BackupArgs),
+    /// Make a new group from such a file
+    Restore(RestoreArgs),
+    /// Create the certificates with which the processes of a group identify themselves
+    Certs(CertsArgs),
+    /// Carry out the orders of `quorate lab --attach`
+    #[command(hide = true)]
+    Control { folder: PathBuf },
+    #[command(flatten)]
+    Docs(Docs),
+}
+
+const EXAMPLES: &[Examples] = &[
+    (
+        "up",
+        [
+            ("A key-value store on three processes", "$0 up raft"),
+            ("On five, with data that stays", "$0 up raft --nodes 5 --keep store"),
+        ],
+    ),
+    (
+        "serve",
+        [
+            ("Start a process again after a restart", "$0 serve --config store/p0.toml"),
+            ("Start it for the first time", "$0 serve --config p0.toml --new"),
+        ],
+    ),
+    (
+        "status",
+        [
+            ("The group that `up --keep store` started", "$0 status store"),
+            ("By address", "$0 status --endpoints 127.0.0.1:2379"),
+        ],
+    ),
+    (
+        "join",
+        [
+            ("A fourth process, on this machine", "$0 join store/p0.toml"),
+            (
+                "On another, which has p0.toml",
+                "$0 join p0.toml --peers 10.0.0.4:2380 --clients 10.0.0.4:2379",
+            ),
+        ],
+    ),
+    (
+        "backup",
+        [
+            ("A copy of the store", "$0 backup --from 127.0.0.1:2379 store.db"),
+            ("The same file, by etcdctl", "etcdctl snapshot save store.db"),
+        ],
+    ),
+    (
+        "restore",
+        [
+            ("A new group of three", "$0 restore store.db --data store"),
+            ("Of five", "$0 restore store.db --data store --nodes 5"),
+        ],
+    ),
+    (
+        "certs",
+        [
+            ("For three processes", "$0 certs keys"),
+            ("For clients: a server, and a user", "$0 certs keys --server localhost --user ann"),
+        ],
+    ),
+];
+
+fn program() -> clap::Command {
+    complete(Cli::command(), EXAMPLES, |_, _| true)
+}
+
+fn main() -> ExitCode {
+    STORE.main(|| {
+        let cli = Cli::from_arg_matches(&program().get_matches());
+        match &cli.unwrap_or_else(|error| error.exit()).command {
+            Command::Up(args) => up::up(args),
+            Command::Serve(args) => serve::serve(args),
+            Command::Status(args) => status::status(args),
+            Command::Join(args) => join::join(args),
+            Command::Backup(args) => backup::backup(args),
+            Command::Restore(args) => backup::restore(args),
+            Command::Certs(args) => certs::certs(args),
+            Command::Control { folder } => control::control(folder),
+            Command::Docs(docs) => docs.run(program()),
+        }
+    })
+}
+
+/// What ended a process, with the exit code that says whose fault it is.
+fn failed(broken: &Broken) -> Failure {
+    let text = broken.to_string();
+    match broken {
+        Broken::Settings(_) => Failure::usage(text),
+        Broken::Damage(..) | Broken::NoLog(..) | Broken::Forgot(..) => Failure::file(text),
+        _ => Failure { code: 1, text },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quorate_lists_the_commands_of_this_program() {
+        let program = program();
+        for (name, about) in STORE.commands {
+            let command = program.find_subcommand(name).expect(name);
+            assert_eq!(command.get_about().map(ToString::to_string).as_deref(), Some(*about));
+        }
+        let others = program.get_subcommands().map(clap::Command::get_name);
+        let others: Vec<&str> = others.filter(|name| !STORE.has(name)).collect();
+        assert_eq!(others, ["control", "completions", "man"]);
+    }
+}

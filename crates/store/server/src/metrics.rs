@@ -1,0 +1,133 @@
+//! What is counted, for Prometheus.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+use quorate_etcd_api::Scrape;
+use quorate_transport::Counters;
+
+use crate::gatekeeper::Gatekeeper;
+use crate::replica::Metrics;
+use crate::shared::Shared;
+use crate::shared::leadership::LeadershipCounts;
+use crate::shared::stalls::StallCounts;
+
+/// Everything that is counted of one process.
+#[derive(Debug)]
+pub(crate) struct Counted {
+    pub(crate) shared: Arc<Shared>,
+    pub(crate) links: Arc<quorate_transport::Links>,
+    pub(crate) gate: Arc<Gatekeeper>,
+    pub(crate) n: u16,
+    pub(crate) me: u16,
+    /// The numbers by which clients know the processes.
+    pub(crate) ids: Vec<u64>,
+}
+
+impl Metrics for Counted {
+    fn text(&self) -> String {
+        let mut scrape = Scrape::default();
+        self.own(&mut scrape);
+        self.as_etcd(&mut scrape);
+        self.peers(&mut scrape);
+        self.peers_as_etcd(&mut scrape);
+        scrape.text()
+    }
+}
+
+impl Counted {
+    fn own(&self, scrape: &mut Scrape) {
+        let known = self.shared.known();
+        let keys = self.shared.store().len() as u64;
+        let version = self.shared.store().version().into();
+        let mut gauge = |name, help, value| scrape.gauge(name, help, &[], value);
+        gauge("quorate_term", "The term, or the round of the highest ballot.", known.term);
+        gauge("quorate_has_leader", "Whether a leader is known.", known.leader.is_some().into());
+        gauge("quorate_commit_index", "The last index committed.", known.commit);
+        gauge("quorate_last_index", "The last index of the log.", known.last);
+        gauge("quorate_disk_bytes", "What the log takes on the disk.", known.disk_bytes);
+        gauge("quorate_corrupt", "Whether no majority has this state.", known.corrupt.into());
+        let alarmed = known.alarmed.count_ones().into();
+        gauge("quorate_alarmed", "Processes whose states differ.", alarmed);
+        gauge("quorate_version", "The version of the group.", version);
+        gauge("quorate_keys", "How many keys there are.", keys);
+        let StallCounts { is_stalled, stalls, slow_syncs } = self.shared.stalls.counts();
+        gauge("quorate_stalled", "Whether consensus has stood for a second.", is_stalled.into());
+        let LeadershipCounts { terms, leaders, lost } = known.leadership;
+        let mut counter = |name, help, value| scrape.counter(name, help, &[], value);
+        counter("quorate_log_batches_total", "Batches of the log, a sync each.", known.batches);
+        counter("quorate_commands_total", "Commands applied.", known.commands);
+        counter("quorate_commits_total", "Steps finished, with a sync or without.", known.commits);
+        counter("quorate_stalls_total", "Times that consensus stood for a second.", stalls);
+        counter("quorate_slow_syncs_total", "Syncs that took half a second or more.", slow_syncs);
+        counter("quorate_garbled_total", "Messages refused.", known.garbled);
+        counter("quorate_compared_total", "Parts of the state that were equal.", known.compared);
+        counter("quorate_terms_total", "Terms that began, one for each election.", terms);
+        counter("quorate_leaders_total", "Leaders of whom was heard.", leaders);
+        counter("quorate_quorum_lost_total", "Times that no leader was known any more.", lost);
+    }
+
+    /// The same by the names that etcd has, for its dashboards and rules: those for which there is
+    /// a number here.
+    fn as_etcd(&self, scrape: &mut Scrape) {
+        let known = self.shared.known();
+        let keys = self.shared.store().len() as u64;
+        let quota = self.shared.store().quota().limit();
+        let (leads, pending) = (known.leader == Some(self.me), self.shared.pending.load(Relaxed));
+        let mut gauge = |name, help, value| scrape.gauge(name, help, &[], value);
+        gauge("etcd_server_has_leader", "Whether it has a leader.", known.leader.is_some().into());
+        gauge("etcd_server_is_leader", "Whether this member leads.", leads.into());
+        gauge("etcd_server_proposals_committed_total", "The last index committed.", known.commit);
+        gauge("etcd_server_proposals_applied_total", "The last index applied.", known.applied);
+        gauge("etcd_server_proposals_pending", "Commands that clients wait for.", pending);
+        gauge("etcd_server_quota_backend_bytes", "The largest size of the store.", quota);
+        gauge("etcd_mvcc_db_total_size_in_bytes", "The size of the store.", known.bytes);
+        gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The size of the store.", known.bytes);
+        gauge("etcd_debugging_mvcc_keys_total", "How many keys there are.", keys);
+        let changes = known.leadership.leaders.saturating_sub(1);
+        let failed = self.shared.failed.load(Relaxed);
+        let mut counter = |name, help, value| scrape.counter(name, help, &[], value);
+        counter("etcd_server_leader_changes_seen_total", "Changes of the leader.", changes);
+        counter("etcd_server_proposals_failed_total", "Commands that were given up.", failed);
+        let name = "etcd_disk_wal_fsync_duration_seconds";
+        scrape.histogram(name, "How long syncs of the log took.", &[], &self.shared.syncs);
+    }
+
+    /// The traffic with each process to or from which a connection was tried, by etcd's names.
+    fn peers_as_etcd(&self, scrape: &mut Scrape) {
+        for ((at, id), round_trips) in (0..).zip(&self.ids).zip(&self.gate.round_trips) {
+            let id = format!("{id:x}");
+            if !round_trips.is_empty() {
+                let name = "etcd_network_peer_round_trip_time_seconds";
+                scrape.histogram(name, "Round trips to a member.", &[("To", &id)], round_trips);
+            }
+            let tried = |one: &Counters| one.dialled.get() + one.failed.get() + one.accepted.get();
+            let Some(link) = self.links.counters(at).filter(|one| tried(one) > 0) else { continue };
+            for (name, help, label, count) in [
+                ("sent_bytes", "Bytes sent.", "To", &link.sent_bytes),
+                ("received_bytes", "Bytes received.", "From", &link.received_bytes),
+                ("sent_failures", "Messages dropped.", "To", &link.dropped_messages),
+            ] {
+                let name = format!("etcd_network_peer_{name}_total");
+                scrape.counter(&name, help, &[(label, &id)], count.get());
+            }
+        }
+    }
+
+    fn peers(&self, scrape: &mut Scrape) {
+        let known = self.shared.known();
+        let members = known.voters | known.learners;
+        for at in (0..self.n).filter(|at| members >> at & 1 == 1) {
+            let Some(link) = self.links.counters(at) else { continue };
+            for (name, help, count) in [
+                ("quorate_peer_sent_bytes_total", "Bytes sent.", &link.sent_bytes),
+                ("quorate_peer_received_bytes_total", "Bytes received.", &link.received_bytes),
+                ("quorate_peer_sent_total", "Messages sent.", &link.sent_messages),
+                ("quorate_peer_dropped_total", "Messages dropped.", &link.dropped_messages),
+                ("quorate_peer_dialled_total", "Connections made.", &link.dialled),
+            ] {
+                scrape.counter(name, help, &[("peer", &format!("p{at}"))], count.get());
+            }
+        }
+    }
+}

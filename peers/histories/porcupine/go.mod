@@ -1,5 +1,0 @@
-module quorate/peers/histories/porcupine
-
-go 1.21
-
-require github.com/anishathalye/porcupine v1.3.0

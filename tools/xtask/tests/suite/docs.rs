@@ -1,0 +1,126 @@
+//! What the documents say of the tree is so.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The longest that the map of the code may be.
+const ARCHITECTURE_LINES_MAX: usize = 300;
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+fn read(path: &str) -> String {
+    fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
+}
+
+/// The names in a folder, in order.
+fn names(folder: &str) -> Vec<String> {
+    let entries = fs::read_dir(root().join(folder)).expect("the folder can be read");
+    let mut names: Vec<String> = entries
+        .map(|entry| entry.expect("an entry can be read").file_name().to_string_lossy().into())
+        .collect();
+    names.sort();
+    names
+}
+
+/// The folders of the workspace's crates, but for the examples.
+fn crates() -> Vec<String> {
+    let parents = ["crates/model", "crates/test", "crates/store", "tools"].into_iter();
+    parents.flat_map(|at| names(at).into_iter().map(move |name| format!("{at}/{name}"))).collect()
+}
+
+/// The paths that a document names: what stands between back-quotes and begins like one.
+fn paths(text: &str) -> impl Iterator<Item = &str> {
+    let quoted = text.split('`').skip(1).step_by(2).filter_map(|words| words.split(' ').next());
+    quoted.filter(|word| {
+        ["crates/", "tools/", "docs/", ".ci/"].iter().any(|folder| word.starts_with(folder))
+    })
+}
+
+#[test]
+fn the_architecture_is_short_and_names_every_crate() {
+    let text = read("ARCHITECTURE.md");
+    assert!(text.lines().count() <= ARCHITECTURE_LINES_MAX);
+    for name in crates() {
+        assert!(text.contains(&format!("### `{name}`")), "{name} has no section");
+    }
+}
+
+#[test]
+fn every_path_that_a_document_names_exists() {
+    let mut documents = vec!["ARCHITECTURE.md".to_owned(), "CONTRIBUTING.md".to_owned()];
+    documents.extend(names("docs/decisions").iter().map(|name| format!("docs/decisions/{name}")));
+    for document in documents {
+        for path in paths(&read(&document)) {
+            assert!(root().join(path).exists(), "{document} names {path}");
+        }
+    }
+}
+
+#[test]
+fn paths_are_found_between_back_quotes() {
+    let text = "See `crates/a` and `b`, ```text\ncrates/c\n``` and `docs/d.md`.";
+    assert_eq!(paths(text).collect::<Vec<_>>(), ["crates/a", "docs/d.md"]);
+}
+
+#[test]
+fn decisions_are_numbered_without_gaps_and_say_what_was_refused() {
+    for (at, name) in names("docs/decisions").iter().enumerate() {
+        let number = format!("{:04}", at + 1);
+        assert!(name.starts_with(&format!("{number}-")) && name.ends_with(".md"), "{name}");
+        let text = read(&format!("docs/decisions/{name}"));
+        assert!(text.starts_with(&format!("# {number}. ")), "{name}: title");
+        for section in ["## Context", "## Choice", "## Refused"] {
+            assert!(text.contains(section), "{name}: {section}");
+        }
+    }
+}
+
+#[test]
+fn the_code_of_the_guide_stands_in_the_example() {
+    let (guide, example) = (read("docs/designers.md"), read("examples/roll-call/src/main.rs"));
+    let blocks: Vec<&str> = guide.split("\n```").filter_map(|b| b.strip_prefix("rust\n")).collect();
+    assert!(!blocks.is_empty());
+    for block in blocks {
+        assert!(example.contains(block), "{block}");
+    }
+}
+
+/// A library whose harness is not built must have no tests in it: nobody would run them.
+#[test]
+fn no_test_is_where_none_is_run() {
+    for name in crates() {
+        if !read(&format!("{name}/Cargo.toml")).contains("[lib]\ntest = false") {
+            continue;
+        }
+        let mut folders = vec![root().join(format!("{name}/src"))];
+        while let Some(folder) = folders.pop() {
+            for entry in fs::read_dir(folder).expect("the folder can be read") {
+                let path = entry.expect("an entry can be read").path();
+                if path.is_dir() {
+                    folders.push(path);
+                    continue;
+                }
+                let text = fs::read_to_string(&path).unwrap_or_default();
+                assert!(!text.contains("#[test]"), "{} has a test", path.display());
+            }
+        }
+    }
+}
+
+/// A block of code that names a file after its language is a part of it, with blanks for tabs.
+#[test]
+fn what_the_page_for_testers_quotes_stands_in_its_file() {
+    let page = read("docs/testers.md");
+    let blocks = page.split("\n```").skip(1).step_by(2);
+    let quotes = blocks.filter_map(|block| {
+        let (first, quoted) = block.split_once('\n')?;
+        Some((first.split_once(' ')?.1, quoted))
+    });
+    let quotes: Vec<(&str, &str)> = quotes.collect();
+    assert_eq!(quotes.len(), 3);
+    for (file, quoted) in quotes {
+        assert!(read(file).replace('\t', "    ").contains(quoted), "not as in {file}");
+    }
+}
