@@ -84,7 +84,7 @@ fn read(from: impl Read + Seek, bytes: u64) -> Result<Store, Error> {
         };
         taken.ok_or(Error::Damaged("a row is none of etcd's"))
     })?;
-    builder.users(users.end());
+    builder.users(users.end()).ok_or(Error::Damaged("its users have a revision that cannot be"))?;
     let store = builder.build(compacted, compacts);
     store.ok_or(Error::Damaged("it was compacted to a revision that cannot be"))
 }

@@ -10,6 +10,10 @@ use crate::store::Store;
 use crate::users::Users;
 use crate::value::Bytes;
 
+/// The largest counter that is taken from outside. It leaves room to go on counting, so that the
+/// store can always be saved and loaded again.
+const COUNTER_MAX: u64 = REVISION_MAX / 2;
+
 /// A change that is kept.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Kept {
@@ -64,7 +68,7 @@ impl Builder {
         }
         let fits = |there: &KeyValue| there.key == key && there.modified == at.main;
         let right = at > self.last.unwrap_or(Revision::first(1))
-            && at.main.unsigned_abs() <= REVISION_MAX
+            && at.main.unsigned_abs() <= COUNTER_MAX
             && change.is_valid()
             && value.as_ref().is_none_or(|there| fits(there) && !change.is_tombstone());
         right.then(|| {
@@ -78,9 +82,9 @@ impl Builder {
         (0..=TTL_MAX).contains(&ttl).then(|| self.store.grant(id, ttl).ok())?
     }
 
-    /// Takes all users and roles.
-    pub fn users(&mut self, users: Users) {
-        self.store.users = users.into();
+    /// Takes all users and roles; `None` if no store has had that many changes of them.
+    pub fn users(&mut self, users: Users) -> Option<()> {
+        (users.changes() <= COUNTER_MAX).then(|| self.store.users = users.into())
     }
 
     /// The store that was compacted to a revision, or never, and is to be compacted to another, if
@@ -89,7 +93,7 @@ impl Builder {
         let mut store = self.store;
         let last = self.last.map_or(1, |last| last.main);
         let named = [compacted, compact].into_iter().flatten();
-        if named.clone().any(|one| one < 0 || one.unsigned_abs() > REVISION_MAX) {
+        if named.clone().any(|one| one < 0 || one.unsigned_abs() > COUNTER_MAX) {
             return None;
         }
         store.revision = named.clone().fold(last, i64::max);
@@ -98,5 +102,31 @@ impl Builder {
             store.compact(revision).ok()?;
         }
         Some(store)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::request::Put;
+
+    /// A damaged backup once gave a store whose first snapshot could not be read again.
+    #[test]
+    fn a_store_is_built_only_if_it_can_go_on_and_be_loaded() {
+        let build = |changes: u64, revision: u64| {
+            let mut builder = Builder::default();
+            builder.users(Users::restored(
+                false,
+                changes,
+                Default::default(),
+                Default::default(),
+            ))?;
+            builder.build(Some(revision as i64), None)
+        };
+        assert_eq!(build(REVISION_MAX + 1, 1), None);
+        assert_eq!(build(1, REVISION_MAX), None);
+        let mut store = build(COUNTER_MAX, COUNTER_MAX).expect("these are the largest counters");
+        store.put(&Put { key: b"a".into(), ..Put::default() }).expect("there is room");
+        assert_eq!(Store::load(&store.save()).as_ref(), Ok(&store));
     }
 }
