@@ -52,6 +52,8 @@ pub(super) struct Said {
     bytes: i64,
     /// The processes whose states differ from others', by what this one knows.
     alarmed: Vec<u64>,
+    /// True if the alarm NOSPACE is raised.
+    is_full: bool,
     /// Its sentences on a stall or a slow disk.
     warnings: Vec<String>,
 }
@@ -185,6 +187,7 @@ async fn ask(endpoint: Address) -> Result<Said, String> {
         hash: None,
         bytes: status.db_size,
         alarmed: status.errors.iter().filter_map(alarmed).collect(),
+        is_full: status.errors.iter().any(|error| error.contains(" alarm:NOSPACE")),
         warnings: status.errors.iter().filter(is_warning).cloned().collect(),
     })
 }
@@ -196,7 +199,7 @@ fn warnings(lines: &[Line]) -> String {
     all.map(|(line, warning)| format!("WARNING at {}: {warning}\n", line.endpoint)).collect()
 }
 
-/// The alarms about states that differ, a line each.
+/// The alarms about states that differ, and about the quota, a line each.
 fn alarms(lines: &[Line]) -> Vec<String> {
     let said = || lines.iter().filter_map(|line| Some((line, line.said.as_ref().ok()?)));
     let mut hashes = said().filter_map(|(line, said)| Some((&line.endpoint, said.hash?)));
@@ -216,6 +219,13 @@ fn alarms(lines: &[Line]) -> Vec<String> {
              process and start it again; if the alarm comes back, leave it out\n",
             line.endpoint
         ));
+    }
+    if said().any(|(_, said)| said.is_full) {
+        alarms.push(
+            "ALARM: the store has reached its quota, and refuses writes. Delete keys and compact, \
+             or raise the quota; then run etcdctl alarm disarm\n"
+                .into(),
+        );
     }
     alarms
 }

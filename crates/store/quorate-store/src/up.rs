@@ -17,8 +17,10 @@ use quorate_cli::failure::{Failure, exit};
 use quorate_cli::processes::{Running, system};
 use quorate_cli::program::name;
 
-/// How long a group may take until it has a leader.
+/// How long a group without data may take until it has a leader.
 const READY: Duration = Duration::from_secs(30);
+/// The bytes of logs for which it gets a second more, since its processes read them first.
+const BYTES_PER_SECOND: u64 = 20 << 20;
 /// How long a process may take to end.
 const GRACE: Duration = Duration::from_secs(5);
 /// How often a process is looked at.
@@ -143,6 +145,15 @@ fn has_folder(running: &Running, folder: &Path) -> bool {
     settings.is_ok_and(|settings| runs_as(&settings) == Some(running.pid()))
 }
 
+/// The number of bytes in all files below a folder.
+fn size(folder: &Path) -> u64 {
+    let of = |entry: std::fs::DirEntry| match entry.metadata() {
+        Ok(about) if about.is_dir() => size(&entry.path()),
+        about => about.map_or(0, |about| about.len()),
+    };
+    std::fs::read_dir(folder).into_iter().flatten().flatten().map(of).sum()
+}
+
 /// All processes of the group.
 struct Group {
     processes: Vec<Running>,
@@ -197,7 +208,8 @@ impl Group {
         endpoints: &mut Vec<Address>,
         folder: &Path,
     ) -> Result<Vec<Line>, Failure> {
-        let until = Instant::now() + READY;
+        let allowed = READY + Duration::from_secs(size(folder) / BYTES_PER_SECOND);
+        let until = Instant::now() + allowed;
         loop {
             for at in (0..self.processes.len()).rev() {
                 let running = &mut self.processes[at];
@@ -226,7 +238,7 @@ impl Group {
                     code: exit::TERMINATION,
                     text: format!(
                         "no leader in {} s; what the processes said is in {}",
-                        READY.as_secs(),
+                        allowed.as_secs(),
                         folder.display()
                     ),
                 });

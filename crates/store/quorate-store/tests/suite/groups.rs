@@ -419,10 +419,38 @@ fn states_that_differ_are_an_alarm() {
 
 /// The answer of a process over plain HTTP.
 pub(crate) fn http(address: &str, path: &str) -> String {
-    let mut stream = TcpStream::connect(address).expect("somebody listens");
     let asked = format!("GET {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n");
+    exchange(address, &asked)
+}
+
+fn exchange(address: &str, asked: &str) -> String {
+    let mut stream = TcpStream::connect(address).expect("somebody listens");
     stream.write_all(asked.as_bytes()).expect("it takes requests");
     let mut answer = String::new();
     stream.read_to_string(&mut answer).expect("it answers with text");
     answer
+}
+
+/// A store that refused every write once looked healthy in `status`.
+#[test]
+fn a_full_store_is_an_alarm() {
+    let folder = tempfile::tempdir().expect("there is room");
+    let group = Group::start("up raft --nodes 1 --quota 1KiB", folder.path());
+    let kept = folder.path().display().to_string();
+    let until = Instant::now() + PATIENCE;
+    // The quota holds once the leader has put it into the log.
+    let body = format!(r#"{{"key":"a2V5","value":"{}"}}"#, "AAAA".repeat(1_000));
+    while !post(&group.processes[0].2, "/v3/kv/put", &body).contains("space exceeded") {
+        assert!(Instant::now() < until, "the quota is not kept");
+    }
+    let said = words(&["status", &kept]);
+    assert!(said.code == 1 && said.out.contains("reached its quota"), "{said:#?}");
+    let hash = post(&group.processes[0].2, "/v3/maintenance/hashkv", "{}");
+    assert!(hash.contains(r#""hash":"#), "{hash}");
+}
+
+/// The answer of a process to a request in JSON.
+fn post(address: &str, path: &str, body: &str) -> String {
+    let head = format!("host: {address}\r\nconnection: close\r\ncontent-length: {}", body.len());
+    exchange(address, &format!("POST {path} HTTP/1.1\r\n{head}\r\n\r\n{body}"))
 }
