@@ -7,6 +7,9 @@ use quorate_cli::files::Kind;
 use quorate_cli::program::{Program, STORE, TEST};
 use quorate_protocols::log::STORES;
 
+/// The options that name a file to write. What an earlier call has left there decides nothing.
+const OUTPUTS: [&str; 4] = ["--certificate", "--html", "--svg", "--trace"];
+
 /// The sibling that takes these arguments, if one does. `judge`, `replay` and `up` are shared: what
 /// needs the code of a protocol stays here. `catalogue` is called only for `up`.
 pub(crate) fn responsible(
@@ -14,7 +17,8 @@ pub(crate) fn responsible(
     catalogue: impl FnOnce() -> Catalogue,
 ) -> Option<&'static Program> {
     let (command, rest) = args.split_first()?;
-    let has = |kind| rest.iter().any(|arg| Kind::of(arg.as_ref()) == kind);
+    let inputs = args.iter().zip(rest).filter(|(before, _)| !OUTPUTS.iter().any(|it| before == it));
+    let has = |kind| inputs.clone().any(|(_, arg)| Kind::of(arg.as_ref()) == kind);
     match command.to_str()? {
         "help" => responsible(rest.get(..1)?, catalogue),
         "judge" if has(Kind::Trace) => None,

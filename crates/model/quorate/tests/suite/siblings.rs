@@ -31,9 +31,11 @@ fn run(at: &Path, path: &Path, line: &str) -> (Option<i32>, String) {
 fn a_missing_sibling_is_named_with_the_command_that_installs_it() {
     let at = alone("siblings-missing");
     file(&at, "run.json", r#"{"schema":"quorate/drive"}"#);
+    file(&at, "proof.json", r#"{"schema":"quorate/certificate"}"#);
     let (test, store) = ("crates/test/quorate-test", "crates/store/quorate-store");
     for (line, package) in [
         ("judge history.edn", test),
+        ("judge history.edn --certificate proof.json", test),
         ("judge --help", test),
         ("trace", test),
         ("help drive", test),
