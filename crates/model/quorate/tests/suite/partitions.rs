@@ -223,3 +223,19 @@ fn a_leader_trims_no_entries_that_a_follower_lacks() {
         assert_eq!(fired("\"process\":2", "7 install"), installs, "{set}");
     }
 }
+
+/// p2 pauses, and loses nothing. The leader has sent it every entry, and trims them. At the next
+/// heartbeat it once went back to p2's last answer, found those entries gone, and sent its state.
+#[test]
+fn a_follower_that_is_only_slow_is_not_sent_the_state() {
+    let trace = folder("slow-follower").join("run.jsonl");
+    let said = quorate(&format!(
+        "run raft --seed 1 --inputs 1,-,- --set each=60 --set window=8 --set snapshot=1000 --set \
+         trim=3 --fifo --links reliable --pause p2@100ms..300ms --trace {}",
+        trace.display()
+    ));
+    assert_eq!(said.code, 0, "{said:#?}");
+    let events = std::fs::read_to_string(&trace).expect("it was written");
+    let (_, events) = events.split_once('\n').expect("it has a header");
+    assert!(events.contains("7 compact") && !events.contains("InstallSnapshot"));
+}

@@ -445,7 +445,9 @@ impl<C: Payload> Raft<C> {
                 continue;
             }
             cx.cite(REPEAT);
-            if !progress.probing {
+            // With `trim`, entries that were sent may be gone, and a follower that is only slow
+            // would get the whole state. So the leader goes on, and goes back if that is rejected.
+            if !progress.probing && cx.config.trim == 0 {
                 let known = progress.match_index > 0;
                 progress.next = if known { progress.match_index.saturating_add(1) } else { first };
             }
