@@ -63,18 +63,28 @@ impl Changes {
         self.written - self.freed
     }
 
-    /// Adds a change after all others. It supersedes one that counts as so many bytes.
-    pub(crate) fn push(&mut self, change: &Change<'_>, superseded: u64) {
-        self.written += change.bytes();
-        self.garbage += superseded + if change.is_tombstone() { change.bytes() } else { 0 };
+    /// Adds changes after all others. Each supersedes one that counts as so many bytes.
+    pub(crate) fn extend<'c>(&mut self, changes: impl IntoIterator<Item = (Change<'c>, u64)>) {
         let part_bytes = PART_BYTES.min(self.recent_bytes / 16) as usize;
-        let open = self.parts.last().filter(|(_, part)| part.has_room(part_bytes));
-        let first = open.map_or(change.at, |(first, _)| *first);
-        self.parts.edit(probe(first), |entry| {
-            entry.get_or_insert_with(|| (first, Part::default())).1.push(change, self.garbage);
-        });
-        if first == change.at {
-            self.archive_old();
+        let mut changes = changes.into_iter();
+        while let Some(next) = changes.next() {
+            let open = self.parts.last().filter(|(_, part)| part.has_room(part_bytes));
+            let (first, is_new) = open.map_or((next.0.at, true), |(first, _)| (*first, false));
+            self.parts.edit(probe(first), |entry| {
+                let (_, part) = entry.get_or_insert_with(|| (first, Part::default()));
+                for (change, superseded) in std::iter::once(next).chain(&mut changes) {
+                    let own = if change.is_tombstone() { change.bytes() } else { 0 };
+                    self.written += change.bytes();
+                    self.garbage += superseded + own;
+                    part.push(&change, self.garbage);
+                    if !part.has_room(part_bytes) {
+                        break;
+                    }
+                }
+            });
+            if is_new {
+                self.archive_old();
+            }
         }
     }
 

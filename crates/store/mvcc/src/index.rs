@@ -46,6 +46,13 @@ impl Summarised for Version {
     }
 }
 
+/// The deletion of a key, with the put that it supersedes.
+pub(crate) struct Tombstone {
+    pub(crate) at: Revision,
+    pub(crate) key: Bytes,
+    pub(crate) put: Version,
+}
+
 /// A version that is not the latest.
 #[derive(Clone, Copy, Debug)]
 struct Superseded {
@@ -124,6 +131,18 @@ impl Index {
         (change, shared, before.filter(Version::is_put))
     }
 
+    /// Adds tombstones over the present puts of keys that ascend.
+    pub(crate) fn add_tombstones(&mut self, tombstones: &[Tombstone]) {
+        let latest = |Tombstone { at, key, .. }: &Tombstone| {
+            (key.clone(), Version::of(&Change::tombstone(*at, key)))
+        };
+        let superseded = |Tombstone { at, key, put }: &Tombstone| {
+            ((key.clone(), put.at), Superseded { version: *put, until: at.main })
+        };
+        self.latest.merge(tombstones.iter().map(latest).collect());
+        self.past.0.merge(tombstones.iter().map(superseded).collect());
+    }
+
     /// The put by which a key exists at a revision, if its latest version is this one.
     fn resolve(&self, key: &[u8], latest: &Version, revision: i64) -> Option<Version> {
         if latest.at.main <= revision {
@@ -152,6 +171,19 @@ impl Index {
         one.into_iter().chain(
             many.filter_map(move |(key, latest)| Some((key, self.resolve(key, latest, revision)?))),
         )
+    }
+
+    /// The present puts of keys that ascend and exist. Neighbouring keys take constant time each.
+    pub(crate) fn puts<'a>(&self, keys: impl Iterator<Item = &'a Bytes>) -> Vec<(Bytes, Version)> {
+        let from = |key: &'a Bytes| self.latest.from(probe(key), |_| true);
+        let mut following = None;
+        let put = |key: &'a Bytes| {
+            let is_it = |(found, _): &&(Bytes, Version)| found == key;
+            let next = following.as_mut().and_then(Iterator::next).filter(is_it);
+            let found = next.or_else(|| following.insert(from(key)).next().filter(is_it));
+            found.expect("each key of a lease is in the index").clone()
+        };
+        keys.map(put).collect()
     }
 
     /// The number of keys that exist at a revision, and the bytes of their values. It takes

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use crate::error::Error;
 use crate::leased::{Keys, Lease};
 use crate::request::Wanted;
-use crate::store::Store;
+use crate::store::{REMOVED_AT_ONCE, Store};
 use crate::users::SESSION_TTL;
 use crate::value::Bytes;
 
@@ -77,7 +77,10 @@ impl Store {
     pub fn revoke(&mut self, id: i64) -> Result<(), Error> {
         let (_, lease) = self.leases.edit(probe(id), Option::take).ok_or(Error::LeaseNotFound)?;
         let mut step = self.step();
-        lease.keys.iter().for_each(|key| step.remove(key));
+        let mut keys = lease.keys.iter().peekable();
+        while keys.peek().is_some() {
+            step.remove(step.store.index.puts(keys.by_ref().take(REMOVED_AT_ONCE)));
+        }
         step.end();
         Ok(())
     }

@@ -7,10 +7,10 @@ use crate::answer::AnswerSize;
 use crate::archive::Archive;
 use crate::changes::Changes;
 use crate::error::Error;
-use crate::index::{Index, Version};
+use crate::index::{Index, Tombstone, Version};
 use crate::leased::Lease;
 use crate::members::Members;
-use crate::request::{Delete, Deleted, KeyValue, Put, PutDone, Quota, Range, Ranged};
+use crate::request::{Delete, Deleted, KeyValue, Put, PutDone, Quota, Range, Ranged, Wanted};
 use crate::tree::Tree;
 use crate::users::Users;
 use crate::value::{Bytes, Value};
@@ -20,6 +20,8 @@ pub use crate::change::Revision;
 
 /// The revision of a store in which nothing was written.
 const FIRST: i64 = 1;
+/// The number of keys that are removed together: few enough to stay in the processor's cache.
+pub(crate) const REMOVED_AT_ONCE: usize = 256;
 
 /// The state. A clone takes constant time, and shares all that neither side changes.
 #[derive(Clone, Debug)]
@@ -185,7 +187,7 @@ impl Store {
         make: impl FnOnce(Option<Version>) -> Change<'c>,
     ) -> Option<(Bytes, Version)> {
         let (change, key, before) = self.index.add(key, make);
-        self.changes.push(&change, before.map_or(0, |before| before.counted(&key)));
+        self.changes.extend([(change, before.map_or(0, |before| before.counted(&key)))]);
         self.attach(&key, before.map_or(0, |before| before.lease), change.lease);
         Some(key).zip(before)
     }
@@ -226,10 +228,17 @@ impl Step<'_> {
         Ok(PutDone { revision: at.main, previous })
     }
 
-    /// Removes a key that exists.
-    pub(crate) fn remove(&mut self, key: &[u8]) {
-        let at = self.next();
-        self.store.record(key, |_| Change::tombstone(at, key));
+    /// Removes keys that ascend, each with its present put.
+    pub(crate) fn remove(&mut self, puts: Vec<(Bytes, Version)>) {
+        let tombstone = |(key, put)| Tombstone { at: self.next(), key, put };
+        let tombstones: Vec<_> = puts.into_iter().map(tombstone).collect();
+        self.store.index.add_tombstones(&tombstones);
+        self.store.changes.extend(
+            tombstones
+                .iter()
+                .map(|Tombstone { at, key, put }| (Change::tombstone(*at, key), put.counted(key))),
+        );
+        tombstones.iter().for_each(|one| self.store.attach(&one.key, one.put.lease, 0));
     }
 
     /// Fails before it changes anything if the answer would be too large.
@@ -241,8 +250,14 @@ impl Step<'_> {
             self.size.add(&all, true)?;
             previous.extend(all.into_iter().map(|(key, put)| store.key_value(key, put, true)));
         }
-        let keys: Vec<Bytes> = there().map(|(key, _)| key.clone()).collect();
-        keys.iter().for_each(|key| self.remove(key));
-        Ok(Deleted { revision: self.revision(), deleted: keys.len() as i64, previous })
+        let (mut rest, before) = (Some(delete.wanted.clone()), self.changed);
+        while let Some(wanted) = rest {
+            let puts = self.store.index.range(&wanted, i64::MAX).take(REMOVED_AT_ONCE);
+            let puts: Vec<_> = puts.map(|(key, put)| (key.clone(), put)).collect();
+            let after = puts.get(REMOVED_AT_ONCE - 1).map(|(last, _)| [last, &[0][..]].concat());
+            rest = after.map(|key| Wanted { key, ..wanted });
+            self.remove(puts);
+        }
+        Ok(Deleted { revision: self.revision(), deleted: self.changed - before, previous })
     }
 }

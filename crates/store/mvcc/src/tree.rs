@@ -6,8 +6,8 @@
 //! A key is looked for with a *probe*: a function that compares a key of the tree with it.
 
 use std::cmp::Ordering;
-use std::fmt;
 use std::sync::Arc;
+use std::{fmt, vec};
 
 /// The most entries or children of a node. One with less than a quarter joins its neighbour.
 const FANOUT: usize = if cfg!(test) { 8 } else { 32 };
@@ -207,17 +207,69 @@ impl<K: Clone, V: Summarised> Tree<K, V> {
         edit: impl FnOnce(&mut Option<(K, V)>) -> R,
     ) -> R {
         let (result, ..) = self.edit_below(&probe, edit);
-        if self.width() > FANOUT {
-            let right = self.split();
-            let left = (right.0.clone(), std::mem::take(self));
-            *self = Self::of(Node::Branch(vec![left, right]));
-        }
+        self.split_root();
         if let Node::Branch(children) = &*self.node
             && let [(_, only)] = &children[..]
         {
             *self = only.clone();
         }
         result
+    }
+
+    /// Inserts entries whose keys ascend, in place of those with equal keys. Each node is visited
+    /// once, so neighbouring keys take constant time each.
+    pub(crate) fn merge(&mut self, entries: Vec<(K, V)>)
+    where
+        K: Ord,
+    {
+        let many = entries.len();
+        if many > 0 {
+            self.merge_below(&mut entries.into_iter(), many);
+            self.split_root();
+        }
+    }
+
+    /// Takes the next `many` entries. The root may be too wide afterwards.
+    fn merge_below(&mut self, entries: &mut vec::IntoIter<(K, V)>, mut many: usize)
+    where
+        K: Ord,
+    {
+        match Arc::make_mut(&mut self.node) {
+            Node::Leaf(all) => {
+                let mut old = std::mem::take(all).into_iter().peekable();
+                all.reserve_exact(old.len().max(many));
+                for entry in entries.take(many) {
+                    all.extend(std::iter::from_fn(|| old.next_if(|(key, _)| *key < entry.0)));
+                    old.next_if(|(key, _)| *key == entry.0);
+                    all.push(entry);
+                }
+                all.extend(old);
+                all.shrink_to_fit();
+            }
+            Node::Branch(children) => {
+                while let Some((first, _)) = entries.as_slice()[..many].first() {
+                    let at = child_of(children, &|key| key.cmp(first));
+                    let within = children.get(at + 1).map_or(many, |(next, _)| {
+                        entries.as_slice()[..many].partition_point(|(key, _)| key < next)
+                    });
+                    children[at].1.merge_below(entries, within);
+                    split_child(children, at);
+                    many -= within;
+                }
+            }
+        }
+        self.summary = self.node.summary();
+    }
+
+    /// Adds levels while the root is too wide.
+    fn split_root(&mut self) {
+        while self.width() > FANOUT {
+            let right = self.split();
+            let mut children = vec![(right.0.clone(), std::mem::take(self)), right];
+            split_child(&mut children, 1);
+            split_child(&mut children, 0);
+            *self = Self::of(Node::Branch(children));
+        }
     }
 
     /// Returns the result, and the summaries of the entry before and after.
@@ -329,9 +381,15 @@ fn rebalance<K: Clone, V: Summarised>(children: &mut Vec<(K, Tree<K, V>)>, mut a
         let next = children.remove(at + 1);
         children[at].1.join(next);
     }
-    if children[at].1.width() > FANOUT {
+    split_child(children, at);
+}
+
+/// Halves a child until none of its parts is too wide.
+fn split_child<K: Clone, V: Summarised>(children: &mut Vec<(K, Tree<K, V>)>, at: usize) {
+    while children[at].1.width() > FANOUT {
         let upper = children[at].1.split();
         insert(children, at + 1, upper);
+        split_child(children, at + 1);
     }
 }
 
@@ -372,7 +430,7 @@ mod tests {
         assert_eq!(tree.sum(bounds, &|_| true, &|_, value| value.summary()), sum);
     }
 
-    /// Runs of keys are inserted, changed and removed. Copies that were taken stay as they were.
+    /// Runs of keys are inserted, merged and removed. Copies that were taken stay as they were.
     #[test]
     fn a_tree_and_its_copies_are_as_maps() {
         let config = ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() };
@@ -381,14 +439,19 @@ mod tests {
             let (mut tree, mut map) = (Tree::default(), BTreeMap::new());
             for (from, length, step, value) in runs {
                 let copies = (step > 1).then(|| (tree.clone(), map.clone()));
+                let mut merged = Vec::new();
                 for key in (from..from + length).step_by(step) {
                     let value = (value >= 0).then(|| (value + i64::from(key)) % 100);
-                    tree.edit(probe(key), |entry| *entry = value.map(|value| (key, value)));
+                    match value {
+                        Some(value) if from % 2 == 0 => merged.push((key, value)),
+                        _ => tree.edit(probe(key), |entry| *entry = value.map(|to| (key, to))),
+                    }
                     match value {
                         Some(value) => map.insert(key, value),
                         None => map.remove(&key),
                     };
                 }
+                tree.merge(merged);
                 assert_same(&tree, &map, length, from);
                 copies.iter().for_each(|(tree, map)| assert_same(tree, map, from, from + length));
             }

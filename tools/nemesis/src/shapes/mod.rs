@@ -170,6 +170,7 @@ async fn compare(
         read.map_err(|why| format!("p{number} does not answer in the end: {why:?}"))?;
         nodes.push((number, node));
     }
+    round.next_revision().await?;
     to.of_hashes(&nodes).await;
     let mut done = record.all();
     done.retain(|one| one.revision > round.compacted.load(SeqCst));

@@ -6,7 +6,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use quorate_etcd_api::proto::etcdserverpb::kv_client::KvClient;
-use quorate_etcd_api::proto::etcdserverpb::{RangeRequest, RangeResponse, ResponseHeader};
+use quorate_etcd_api::proto::etcdserverpb::{
+    PutRequest, RangeRequest, RangeResponse, ResponseHeader,
+};
 use tokio::time::{sleep, timeout};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Response, Status};
@@ -146,6 +148,13 @@ impl Round {
         let answer = self.range(&RangeRequest { count_only: true, ..folder(name) }).await?;
         let answer = answer.unwrap_or_default();
         Ok((answer.count as u64, revision(answer.header)))
+    }
+
+    /// Writes a key. A revision that is compacted has no hash, and the last one may be.
+    pub(super) async fn next_revision(&self) -> Checked {
+        let put = PutRequest { key: b"last".to_vec(), ..PutRequest::default() };
+        let answer = self.ask("a put", |to| async { kv(to).put(put.clone()).await }).await?;
+        answer.map(drop).map_err(refused)
     }
 
     /// The current revision of the store.

@@ -115,3 +115,24 @@ fn commands_on_many_keys_are_known_to_be_long() {
         assert_eq!(store.work(&command) > LONG_WORK, is_long, "{command:?}");
     }
 }
+
+/// Many keys are removed in batches. A store that is loaded has taken the same changes one by one.
+#[test]
+fn keys_that_are_removed_together_are_as_if_removed_one_by_one() {
+    let mut draw = Draw::new(1);
+    for keys in [255, 256, 257, 512, 3000] {
+        let mut store = Store::default();
+        store.grant(7, 60).expect("the number is free");
+        store.grant(8, 60).expect("the number is free");
+        (0..keys).for_each(|key| put(&mut store, key, 7));
+        let all = Delete { wanted: Wanted::all(), previous: false };
+        assert_eq!(store.delete(&all).expect("it has a key").deleted, keys as i64);
+        assert!(store.lease(7).expect("it stays").keys.is_empty());
+        (0..2 * keys).for_each(|_| put(&mut store, draw.below(keys), 7 + draw.below(2) as i64));
+        let left = store.lease(8).expect("it stays").keys.len();
+        store.revoke(7).expect("it is there");
+        assert_eq!(store.len(), left);
+        let loaded = Store::load(&store.save()).expect("it was just saved");
+        (0..20).for_each(|_| same_past(&store, &loaded, &mut draw));
+    }
+}
