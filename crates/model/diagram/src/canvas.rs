@@ -3,6 +3,8 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use crate::{TextOptions, fit};
+
 /// What a mark is drawn with. Colour only repeats what the marks say.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Ink {
@@ -40,8 +42,13 @@ pub(crate) struct Line {
 impl Line {
     /// A line that says one thing.
     pub(crate) fn of(text: &str, ink: Ink) -> Self {
+        Self::at(0, text, ink)
+    }
+
+    /// A line whose text begins at a column.
+    pub(crate) fn at(column: usize, text: &str, ink: Ink) -> Self {
         let mut line = Self::default();
-        line.put(0, text, ink);
+        line.put(column, text, ink);
         line
     }
 
@@ -66,7 +73,7 @@ impl Line {
     }
 
     /// Add it to a text, at most `width` columns of it.
-    pub(crate) fn write(&self, width: usize, colour: bool, out: &mut String) {
+    fn write(&self, width: usize, colour: bool, out: &mut String) {
         let used = self.cells.iter().rposition(|cell| cell.0 != ' ').map_or(0, |last| last + 1);
         let mut ink = Ink::Plain;
         for &(mark, wanted) in &self.cells[..used.min(width)] {
@@ -83,6 +90,56 @@ impl Line {
         }
         out.push('\n');
     }
+}
+
+/// Breaks a text into lines that begin at `column` and end at `width`.
+pub(crate) fn paragraph(text: &str, column: usize, width: usize, ink: Ink) -> Vec<Line> {
+    let parts = fit::wrap(text, width.saturating_sub(column));
+    parts.iter().map(|part| Line::at(column, part, ink)).collect()
+}
+
+/// Returns the text of the lines that `draw` makes for the width of the options.
+pub(crate) fn render(options: &TextOptions, draw: impl FnOnce(usize) -> Vec<Line>) -> String {
+    let (width, mut out) = (options.width.max(40), String::new());
+    for line in draw(width) {
+        line.write(width, options.colour, &mut out);
+    }
+    if options.unicode { out } else { ascii(&out) }
+}
+
+/// A drawing in the characters of ASCII. One character stands for one, so that nothing moves.
+fn ascii(text: &str) -> String {
+    text.chars()
+        .map(|mark| match mark {
+            '│' => '|',
+            '╎' | '╌' => ':',
+            '┄' => '.',
+            '┼' | '╪' | '├' | '┤' | '╞' | '╡' => '+',
+            '●' => 'o',
+            '►' | '→' => '>',
+            '◄' | '←' => '<',
+            '✗' => 'x',
+            '†' => 'X',
+            '↯' => '#',
+            '‼' => '!',
+            '─' | '–' => '-',
+            '═' => '=',
+            '≈' => '~',
+            '▲' => '^',
+            '■' => '%',
+            '±' => '*',
+            '◆' => '@',
+            '━' => '=',
+            '█' => '#',
+            '▌' => '+',
+            '┃' => '|',
+            '‹' => '<',
+            '›' => '>',
+            '…' => '~',
+            other if other.is_ascii() => other,
+            _ => '?',
+        })
+        .collect()
 }
 
 /// True if a terminal shows the character in one column and does nothing else about it.

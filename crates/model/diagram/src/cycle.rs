@@ -4,8 +4,9 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::fit::{cut, wrap};
-use crate::svg::{Area, Pen, STYLE, escape, width};
+use crate::fit::{cut, longest, wrap};
+use crate::pen::{Area, Pen, width};
+use crate::svg::figure;
 
 /// A transaction of a cycle.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -41,16 +42,8 @@ const LINE: i32 = 17;
 const BETWEEN: i32 = 58;
 
 const LOOK: &str = ".party{fill:#eaf3fb;stroke:#0b5cad;stroke-width:1.5}\
-    .step{fill:#083f78}.back{stroke:#b91c1c;stroke-width:2;fill:none}.tip-back{fill:#b91c1c}\
+    .step{fill:#083f78}.back{stroke:#b91c1c;stroke-width:2;fill:none}.tip-lie{fill:#b91c1c}\
     .label{font-weight:700}.label-back{font-weight:700;fill:#991b1b}";
-
-/// The tips of arrows.
-const TIPS: &str = "<defs><marker id=\"tip\" viewBox=\"0 0 10 10\" refX=\"9\" refY=\"5\" \
-    markerWidth=\"9\" markerHeight=\"9\" orient=\"auto\" markerUnits=\"userSpaceOnUse\">\
-    <path class=\"tip\" d=\"M0,0 L10,5 L0,10 Z\"/></marker>\
-    <marker id=\"tip-back\" viewBox=\"0 0 10 10\" refX=\"9\" refY=\"5\" markerWidth=\"11\" \
-    markerHeight=\"11\" orient=\"auto\" markerUnits=\"userSpaceOnUse\">\
-    <path class=\"tip-back\" d=\"M0,0 L10,5 L0,10 Z\"/></marker></defs>";
 
 /// A box, and where it is.
 struct Placed {
@@ -70,23 +63,19 @@ pub fn cycle_svg(heading: &str, because: &str, all: &[Transaction], arrows: &[Ar
     let boxes = placed(&all, &arrows, top);
     let right = LEFT + boxes.iter().map(|one| one.area.width).max().unwrap_or(0);
     let notes: Vec<Vec<String>> = arrows.iter().map(|one| wrap(&one.because, LINE_MAX)).collect();
-    let longest = |lines: &[String]| lines.iter().map(|line| line.chars().count()).max();
-    let label = |at: usize| arrows[at].label.chars().count().max(longest(&notes[at]).unwrap_or(0));
+    let label = |at: usize| arrows[at].label.chars().count().max(longest(&notes[at]));
     let back = arrows.len().checked_sub(1).filter(|_| !boxes.is_empty());
     let beside = (0..back.unwrap_or(0)).map(|at| LEFT + 58 + width(label(at))).max();
     let lane = beside.unwrap_or(0).max(right) + 26;
     let across = lane + 14 + back.map_or(0, |at| width(label(at))) + LEFT;
-    let across = across.max(width(heading.chars().count()) * 3 / 2 + 2 * LEFT);
-    let across = across.max(width(longest(&above).unwrap_or(0)) + 2 * LEFT);
     let bottom = boxes.last().map_or(top, |last| last.area.y + last.area.height);
     let mut pen = Pen::default();
-    begin(&mut pen, [heading, because], [across, bottom + LEFT], &above);
     for one in &boxes {
         draw(&mut pen, one);
     }
     for (at, two) in boxes.windows(2).enumerate().take(notes.len()) {
         let [from, to] = [two[0].area.y + two[0].area.height, two[1].area.y];
-        pen.line("arrow", [LEFT + 30, from, LEFT + 30, to - 1], " marker-end=\"url(#tip)\"");
+        pen.arrow("arrow", [LEFT + 30, from, LEFT + 30, to - 1], Some("tip"));
         let height = LINE * i32::try_from(notes[at].len()).unwrap_or(0);
         let middle = i32::midpoint(from, to) - height / 2 + 4;
         note(&mut pen, ["label", "quiet"], [LEFT + 46, middle], &arrows[at].label, &notes[at]);
@@ -95,7 +84,7 @@ pub fn cycle_svg(heading: &str, because: &str, all: &[Transaction], arrows: &[Ar
         let from = [last.area.x + last.area.width, last.area.y + last.area.height / 2];
         let to = [first.area.x + first.area.width, first.area.y + first.area.height / 2];
         pen.raw(&format!(
-            "<path class=\"back\" d=\"M{},{} H{lane} V{} H{}\" marker-end=\"url(#tip-back)\"/>",
+            "<path class=\"back\" d=\"M{},{} H{lane} V{} H{}\" marker-end=\"url(#tip-lie)\"/>",
             from[0],
             from[1],
             to[1],
@@ -105,8 +94,7 @@ pub fn cycle_svg(heading: &str, because: &str, all: &[Transaction], arrows: &[Ar
         let classes = ["label-back", "quiet"];
         note(&mut pen, classes, [lane + 14, middle], &arrows[at].label, &notes[at]);
     }
-    pen.raw("</svg>");
-    pen.out
+    figure(pen, heading, &above, LOOK, [across, bottom + LEFT])
 }
 
 /// The beginning and the end of what is too long, with one box for all between.
@@ -136,35 +124,14 @@ fn placed(all: &[Transaction], arrows: &[Arrow], top: i32) -> Vec<Placed> {
             steps.push(format!("and {} steps more", one.steps.len() - STEPS_MAX));
         }
         let (name, about) = (cut(&one.name, STEP_MAX), cut(&one.about, STEP_MAX));
-        let longest = steps.iter().map(|step| step.chars().count()).max().unwrap_or(0);
         let title = width(name.chars().count()) * 5 / 4 + 14 + width(about.chars().count());
-        let across = title.max(width(longest)).max(150) + 24;
+        let across = title.max(width(longest(&steps))).max(150) + 24;
         let height = 34 + LINE * i32::try_from(steps.len()).unwrap_or(0);
         boxes.push(Placed { name, about, steps, area: Area { x: LEFT, y, width: across, height } });
         let lines = arrows.get(at).map_or(0, |arrow| wrap(&arrow.because, LINE_MAX).len());
         y += height + BETWEEN.max(32 + LINE * i32::try_from(lines).unwrap_or(0));
     }
     boxes
-}
-
-fn begin(
-    pen: &mut Pen,
-    [heading, because]: [&str; 2],
-    [across, height]: [i32; 2],
-    above: &[String],
-) {
-    let label = escape(&format!("{heading}. {because}"));
-    pen.raw(&format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" role=\"img\" aria-label=\"{label}\" \
-         viewBox=\"0 0 {across} {height}\" width=\"{across}\" height=\"{height}\">"
-    ));
-    pen.raw(&format!("<style>{STYLE}{LOOK}</style>"));
-    pen.raw(TIPS);
-    pen.rect("ground", Area { x: 0, y: 0, width: across, height }, 0);
-    pen.text("heading", LEFT, 34, heading);
-    for (row, line) in (0..).zip(above) {
-        pen.text("quiet", LEFT, 56 + 18 * row, line);
-    }
 }
 
 fn draw(pen: &mut Pen, one: &Placed) {

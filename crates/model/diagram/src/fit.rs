@@ -31,6 +31,11 @@ pub(crate) fn wrap(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
+/// The number of characters in the longest line.
+pub(crate) fn longest(lines: &[String]) -> usize {
+    lines.iter().map(|line| line.chars().count()).max().unwrap_or(0)
+}
+
 /// A text on one line, of characters that may be shown, for formats in which lines mean something.
 pub(crate) fn one_line(text: &str) -> String {
     let mark = |mark: char| if mark.is_whitespace() { ' ' } else { visible(mark) };

@@ -6,12 +6,11 @@ use alloc::vec::Vec;
 
 use quorate_trace::Trace;
 
+use crate::pen::escape;
 use crate::scene::Scene;
-use crate::svg::{self, escape};
-use crate::words;
+use crate::{fit, svg, words};
 
 const PAGE: &str = include_str!("page/page.html");
-const PICTURE_STYLE: &str = include_str!("page/svg.css");
 /// The colours of a page, by name, light and dark: a style sheet.
 pub const COLOURS: &str = include_str!("page/colours.css");
 const STYLE: &str = include_str!("page/page.css");
@@ -22,39 +21,26 @@ pub const CAUSES: &str = include_str!("page/causes.js");
 /// nothing else.
 pub const MARKS: &str = include_str!("page/marks.js");
 /// What a page for a run in time has beside these.
-const TIMED_PICTURE_STYLE: &str = include_str!("page/timed.css");
 const TIMED_STYLE: &str = include_str!("page/timed-page.css");
-const TIMED_SCRIPT: &str = include_str!("page/timed.js");
 
 /// Draw a run as one self-contained page: the picture, the state of every process at each step, the
 /// verdict with its witnesses, and all events. The page loads nothing; the trace stands in it.
 pub fn html(trace: &Trace) -> String {
     let scene = Scene::new(trace);
     let title = escape(&words::heading(&trace.header));
-    let (style, script, forward, backward) = match scene.time {
-        Some(_) => (
-            format!("{PICTURE_STYLE}{TIMED_PICTURE_STYLE}\n{COLOURS}{STYLE}{TIMED_STYLE}"),
-            format!("{CAUSES}\n{MARKS}\n{SCRIPT}\n{TIMED_SCRIPT}"),
-            "to the end of the moment",
-            "back by a moment",
-        ),
-        None => (
-            format!("{PICTURE_STYLE}\n{COLOURS}{STYLE}"),
-            format!("{CAUSES}\n{MARKS}\n{SCRIPT}"),
-            "to the end of the round",
-            "back by a round",
-        ),
+    let (timed_picture, timed_page, unit) = match scene.time {
+        Some(_) => (svg::TIMED_STYLE, TIMED_STYLE, "moment"),
+        None => ("", "", "round"),
     };
     let parts = [
         ("TITLE", title),
-        ("STYLE", style),
+        ("STYLE", format!("{}{timed_picture}\n{COLOURS}{STYLE}{timed_page}", svg::STYLE)),
         ("COST", escape(&words::cost(trace))),
         ("REPRODUCE", escape(&trace.header.reproduce)),
         ("PICTURE", svg::inline(&scene)),
         ("DATA", data(&scene)),
-        ("SCRIPT", script),
-        ("FORWARD", String::from(forward)),
-        ("BACKWARD", String::from(backward)),
+        ("SCRIPT", format!("{CAUSES}\n{MARKS}\n{SCRIPT}")),
+        ("UNIT", String::from(unit)),
     ];
     fill(PAGE, &parts)
 }
@@ -92,7 +78,7 @@ fn data(scene: &Scene<'_>) -> String {
             '<' | '>' | '&' | '\u{2028}' | '\u{2029}' => {
                 out.push_str(&format!("\\u{:04x}", u32::from(mark)));
             }
-            mark => out.push(svg::visible(mark)),
+            mark => out.push(fit::visible(mark)),
         }
     }
     out

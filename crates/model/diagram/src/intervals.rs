@@ -4,7 +4,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::svg::{Area, Pen, STYLE, escape, width};
+use crate::pen::{Area, Pen, width};
+use crate::svg::figure;
 
 /// An operation from its invocation to its answer.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -58,9 +59,7 @@ impl Layout {
         }
         events.sort_unstable();
         let room = |at: usize| width(all[at].label.chars().count()) + 20;
-        let (mut starts, mut ends) = (Vec::new(), Vec::new());
-        starts.resize(all.len(), LEFT);
-        ends.resize(all.len(), None);
+        let (mut starts, mut ends) = (alloc::vec![LEFT; all.len()], alloc::vec![None; all.len()]);
         let (mut x, mut answered) = (LEFT - NEXT, false);
         for (_, answer, at) in events {
             if answer {
@@ -95,29 +94,17 @@ impl Layout {
 pub fn intervals_svg(heading: &str, because: &str, all: &[Interval]) -> String {
     let layout = Layout::new(all);
     let bottom = TOP + LANE * i32::try_from(layout.lanes.len()).unwrap_or(1);
-    let across = (layout.right + 76).max(width(because.chars().count()) + 48);
-    let (across, height) = (across.max(width(heading.chars().count()) * 3 / 2 + 48), bottom + 60);
     let mut pen = Pen::default();
-    let label = escape(&format!("{heading}. {because}"));
-    pen.raw(&format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" role=\"img\" aria-label=\"{label}\" \
-         viewBox=\"0 0 {across} {height}\" width=\"{across}\" height=\"{height}\">"
-    ));
-    pen.raw(&format!("<style>{STYLE}{BARS}</style>"));
-    pen.rect("ground", Area { x: 0, y: 0, width: across, height }, 0);
-    pen.text("heading", 24, 34, heading);
-    pen.text("quiet sans", 24, 58, because);
     axis(&mut pen, &layout, all, bottom);
     for (row, (name, lane)) in (0..).zip(&layout.lanes) {
         let middle = TOP + LANE * row + LANE / 2;
         pen.text("client", LEFT - 34, middle + 5, name);
-        pen.line("life", [LEFT - 22, middle, layout.right + 16, middle], "");
+        pen.line("life", [LEFT - 22, middle, layout.right + 16, middle]);
         for at in lane {
             bar(&mut pen, &layout, &all[*at], *at, middle);
         }
     }
-    pen.raw("</svg>");
-    pen.out
+    figure(pen, heading, &[because.into()], BARS, [layout.right + 76, bottom + 60])
 }
 
 fn bar(pen: &mut Pen, layout: &Layout, one: &Interval, at: usize, middle: i32) {
@@ -127,9 +114,8 @@ fn bar(pen: &mut Pen, layout: &Layout, one: &Interval, at: usize, middle: i32) {
         (false, true) => "bar",
         (false, false) => "bar-open",
     };
-    pen.open("operation", "");
     let open = if one.ends.is_some() { "" } else { ", never answered" };
-    pen.title(&format!("{}: {}{open}", one.client, one.label));
+    pen.open("operation", "", &format!("{}: {}{open}", one.client, one.label));
     let area = Area { x, y: middle - BAR / 2, width: end - x, height: BAR };
     pen.rect(class, area, 5);
     let text = if one.blamed { "bar-blamed-text" } else { "bar-text" };
@@ -145,10 +131,10 @@ fn bar(pen: &mut Pen, layout: &Layout, one: &Interval, at: usize, middle: i32) {
 fn axis(pen: &mut Pen, layout: &Layout, all: &[Interval], bottom: i32) {
     for (at, _) in all.iter().enumerate().filter(|(_, one)| one.blamed) {
         let x = layout.starts[at];
-        pen.line("guide", [x, TOP - 8, x, bottom + 8], "");
+        pen.line("guide", [x, TOP - 8, x, bottom + 8]);
     }
     let y = bottom + 8;
-    pen.line("life", [LEFT - 22, y, layout.right + 16, y], "");
+    pen.line("life", [LEFT - 22, y, layout.right + 16, y]);
     let mut marks: Vec<(i32, &str)> = Vec::new();
     for (at, one) in all.iter().enumerate() {
         marks.push((layout.starts[at], &one.begins.1));
@@ -158,7 +144,7 @@ fn axis(pen: &mut Pen, layout: &Layout, all: &[Interval], bottom: i32) {
     // What would be written over something else goes a line lower, or is left out.
     let mut free = [i32::MIN; 2];
     for (x, label) in marks {
-        pen.line("life", [x, y - 4, x, y + 4], "");
+        pen.line("life", [x, y - 4, x, y + 4]);
         let half = width(label.chars().count()) / 2;
         if let Some(row) = free.iter().position(|end| x - half > *end) {
             free[row] = x + half + 4;

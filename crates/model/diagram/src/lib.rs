@@ -36,6 +36,7 @@ mod formats;
 mod html;
 mod intervals;
 mod moments;
+pub mod pen;
 pub mod plot;
 mod scene;
 mod steps;

@@ -206,6 +206,25 @@ impl<'a> Scene<'a> {
         matches.then_some(position)
     }
 
+    /// The message that an event receives, misses or loses.
+    pub(crate) fn arriving(&self, event: &Event) -> Option<Message<'a>> {
+        self.source(event).and_then(|at| self.message(at, &self.trace.events[at]))
+    }
+
+    /// True if an event is an input that a process has from the start.
+    pub(crate) fn is_given(&self, at: usize, event: &Event) -> bool {
+        let is_first = if self.time.is_some() { self.when(at) == 0 } else { event.round == 0 };
+        is_first && matches!(event.what, What::Input { .. }) && self.sound(event)
+    }
+
+    /// The inputs that processes have from the start: position, event and value.
+    pub(crate) fn inputs(&self) -> impl Iterator<Item = (usize, &'a Event, &'a str)> + '_ {
+        self.trace.events.iter().enumerate().filter_map(|(at, event)| match &event.what {
+            What::Input { value } if self.is_given(at, event) => Some((at, event, value.as_str())),
+            _ => None,
+        })
+    }
+
     /// The time at which an event of a run in time is drawn.
     pub(crate) fn when(&self, at: usize) -> u64 {
         self.when.get(at).copied().unwrap_or(0)
@@ -224,12 +243,12 @@ impl<'a> Scene<'a> {
         self.when.last().copied().unwrap_or(0)
     }
 
-    /// When a run in time ends.
     /// From when on the run goes round for ever, if it does.
     pub(crate) fn circle(&self) -> Option<u64> {
         self.time.and_then(|time| time.plan.circle).filter(|at| *at <= self.over_at())
     }
 
+    /// When a run in time ends.
     pub(crate) fn over_at(&self) -> u64 {
         self.last_at().max(self.time.map_or(0, |time| time.over_at))
     }

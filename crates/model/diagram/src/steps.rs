@@ -195,16 +195,10 @@ fn befalls(what: &What) -> bool {
     )
 }
 
-/// True if an event is drawn where a process begins, and not at its time.
-pub(crate) fn is_given(scene: &Scene<'_>, at: usize, event: &Event) -> bool {
-    matches!(event.what, What::Input { .. }) && scene.when(at) == 0
-}
-
 /// The message that is lost by an event, and why.
 fn lost<'a>(scene: &Scene<'a>, event: &'a Event) -> Option<(Message<'a>, &'a str)> {
     let What::Lost { cause, .. } = &event.what else { return None };
-    let at = scene.source(event)?;
-    Some((scene.message(at, &scene.trace.events[at])?, cause))
+    Some((scene.arriving(event)?, cause))
 }
 
 /// The steps of a run in time, in order.
@@ -214,7 +208,7 @@ pub(crate) fn steps<'a>(scene: &Scene<'a>) -> Vec<Step<'a>> {
     let mut last: BTreeMap<u16, usize> = BTreeMap::new();
     let events = scene.trace.events.iter().enumerate();
     for (at, event) in events.filter(|(_, event)| scene.sound(event)) {
-        if is_given(scene, at, event) {
+        if scene.is_given(at, event) {
             continue;
         }
         let time = scene.when(at);
@@ -265,9 +259,25 @@ fn calm(scene: &Scene<'_>) -> Option<(u64, String)> {
     Some((time.calm_from, words))
 }
 
+/// A time at which a round begins or the assumptions change.
+pub(crate) struct Border {
+    pub(crate) at: u64,
+    pub(crate) words: String,
+    pub(crate) is_round: bool,
+}
+
+/// The borders after the time `last`, up to and including `time`.
+pub(crate) fn borders(scene: &Scene<'_>, last: Option<u64>, time: u64) -> Vec<Border> {
+    let round = |(round, at)| Border { at, words: format!("round {round}"), is_round: true };
+    let turn = |(at, words)| Border { at, words, is_round: false };
+    let all =
+        round_at(scene, time).map(round).into_iter().chain(turns(scene).into_iter().map(turn));
+    all.filter(|border| last < Some(border.at) && border.at <= time).collect()
+}
+
 /// The round that begins at a time or before it, and when, for a protocol in timed rounds. The end
 /// of a run begins no round.
-pub(crate) fn round_at(scene: &Scene<'_>, time: u64) -> Option<(u64, u64)> {
+fn round_at(scene: &Scene<'_>, time: u64) -> Option<(u64, u64)> {
     let length = scene.time?.round_ticks.filter(|&length| length > 0)?;
     let mut round = time / length;
     if round > 0 && round * length >= scene.last_at() {

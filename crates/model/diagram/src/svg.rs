@@ -5,17 +5,17 @@ use alloc::string::String;
 
 use quorate_trace::Trace;
 
+use crate::fit::longest;
+use crate::pen::{Pen, escape, width};
 use crate::scene::Scene;
 use crate::words;
 
+mod lanes;
 mod layout;
 mod paint;
 mod panel;
-mod pen;
+mod shapes;
 mod timed;
-
-pub(crate) use crate::fit::visible;
-pub(crate) use pen::{Area, Pen, escape, width};
 
 use layout::Layout;
 use timed::Plan;
@@ -25,7 +25,7 @@ pub(crate) const STYLE: &str = include_str!("page/svg.css");
 const DEFINITIONS: &str = include_str!("page/marks.svg");
 /// What a picture of a run in time has beside these.
 const TIMED_DEFINITIONS: &str = include_str!("page/timed-marks.svg");
-const TIMED_STYLE: &str = include_str!("page/timed.css");
+pub(crate) const TIMED_STYLE: &str = include_str!("page/timed.css");
 
 /// The room for a picture. What does not fit is left out, and the picture says so.
 #[derive(Clone, Copy, Debug)]
@@ -48,62 +48,60 @@ const HEADING: i32 = layout::TOP - 40;
 /// what is left out.
 pub fn svg(trace: &Trace) -> String {
     let scene = Scene::new(trace);
-    let mut body = Pen::default();
-    let [_, width, end] = diagram(&mut body, &scene, SHEET);
-    let end = panel::verdict(&mut body, &scene, width, end + 18) + 20;
-    let attributes = " xmlns=\"http://www.w3.org/2000/svg\"";
-    let mut pen = Pen::default();
-    head(&mut pen, &scene, [0, width, end], attributes);
+    let (mut pen, width, end) = diagram(&scene, SHEET);
+    let end = panel::verdict(&mut pen, &scene, width, end + 18) + 20;
     let timed = if scene.time.is_some() { TIMED_STYLE } else { "" };
-    pen.raw(&format!("<style>{STYLE}{timed}</style>"));
-    pen.raw(&format!("<rect class=\"ground\" width=\"{width}\" height=\"{end}\"/>"));
-    pen.raw(&body.out);
-    pen.raw("</svg>");
-    pen.out
+    pen.finish(&label(&scene), &format!("{STYLE}{timed}"), [width, end])
 }
 
 /// The picture without verdict and style, for the page that has both in its own form.
 pub(crate) fn inline(scene: &Scene<'_>) -> String {
-    let mut body = Pen::default();
-    let [top, width, end] = diagram(&mut body, scene, SCROLL);
-    let mut pen = Pen::default();
+    let (pen, width, end) = diagram(scene, SCROLL);
     // The page has the heading in its own form; wide pictures shrink to what can still be read.
-    let attributes = format!(
-        " id=\"picture\" style=\"max-width:{}px;min-width:{}px\"",
-        width * 5 / 4,
-        width * 7 / 10
-    );
-    head(&mut pen, scene, [top, width, end + 8], &attributes);
-    pen.raw(&body.out);
-    pen.raw("</svg>");
-    pen.out
+    let (most, least) = (width * 5 / 4, width * 7 / 10);
+    let attributes = format!(" id=\"picture\" style=\"max-width:{most}px;min-width:{least}px\"");
+    pen.root(&label(scene), &attributes, [HEADING, width, end + 8])
 }
 
-/// Paint what is not the verdict. Says where it begins below the heading, how wide it is and where
-/// it ends.
-fn diagram(pen: &mut Pen, scene: &Scene<'_>, room: Room) -> [i32; 3] {
-    if scene.time.is_some() {
-        let plan = Plan::new(scene, room);
-        let end = timed::diagram(pen, scene, &plan);
-        return [HEADING, plan.width, end];
-    }
-    let layout = Layout::new(scene, room);
-    let end = paint::diagram(pen, scene, &layout);
-    [HEADING, layout.width, end]
-}
-
-fn head(pen: &mut Pen, scene: &Scene<'_>, [top, width, height]: [i32; 3], attributes: &str) {
-    let height = height - top;
-    let label = escape(&format!("Space-time diagram of {}", words::heading(&scene.trace.header)));
-    pen.raw(&format!(
-        "<svg{attributes} role=\"img\" aria-label=\"{label}\" viewBox=\"0 {top} {width} {height}\" \
-         width=\"{width}\" height=\"{height}\">"
-    ));
+/// Paints all but the verdict. Returns the pen, the width and the lower edge.
+fn diagram(scene: &Scene<'_>, room: Room) -> (Pen, i32, i32) {
+    let mut pen = Pen::default();
     pen.raw(&format!("<desc>{}</desc>", escape(&description(scene))));
     pen.raw(DEFINITIONS.trim());
-    if scene.time.is_some() {
+    pen.text("heading", 24, 40, &words::heading(&scene.trace.header));
+    pen.text("panel quiet cost-line", 24, 62, &words::cost(scene.trace));
+    let (width, end) = if scene.time.is_some() {
         pen.raw(TIMED_DEFINITIONS.trim());
+        let plan = Plan::new(scene, room);
+        (plan.width, timed::diagram(&mut pen, scene, &plan))
+    } else {
+        let layout = Layout::new(scene, room);
+        (layout.width, paint::diagram(&mut pen, scene, &layout))
+    };
+    (pen, width, end)
+}
+
+fn label(scene: &Scene<'_>) -> String {
+    format!("Space-time diagram of {}", words::heading(&scene.trace.header))
+}
+
+/// Completes a figure with a heading and lines of explanation above it, and makes it wide enough
+/// for them. `look` is added to the style sheet of runs.
+pub(crate) fn figure(
+    mut pen: Pen,
+    heading: &str,
+    because: &[String],
+    look: &str,
+    [across, height]: [i32; 2],
+) -> String {
+    pen.raw(DEFINITIONS.trim());
+    pen.text("heading", 24, 34, heading);
+    for (row, line) in (0..).zip(because) {
+        pen.text("quiet sans", 24, 58 + 18 * row, line);
     }
+    let text = (width(heading.chars().count()) * 3 / 2).max(width(longest(because)));
+    let label = format!("{heading}. {}", because.join(" "));
+    pen.finish(&label, &format!("{STYLE}{look}"), [across.max(text + 48), height])
 }
 
 /// What the picture shows, for whoever cannot see it.

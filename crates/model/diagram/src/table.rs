@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use quorate_trace::What;
 
-use crate::canvas::{Ink, Line};
+use crate::canvas::{Ink, Line, paragraph};
 use crate::fit;
 use crate::scene::{Message, Scene};
 use crate::words;
@@ -69,21 +69,12 @@ pub(crate) fn lines(scene: &Scene<'_>, width: usize) -> Vec<Line> {
 }
 
 fn inputs(scene: &Scene<'_>, width: usize) -> Vec<Line> {
-    let given: Vec<String> = scene
-        .events(0)
-        .filter_map(|(at, event)| match &event.what {
-            What::Input { value } if scene.when(at) == 0 => {
-                Some(format!("p{} {value}", event.process))
-            }
-            _ => None,
-        })
-        .collect();
+    let given: Vec<String> =
+        scene.inputs().map(|(_, event, value)| format!("p{} {value}", event.process)).collect();
     if given.is_empty() {
         return Vec::new();
     }
-    let text = format!("given: {}", given.join(", "));
-    let mut lines: Vec<Line> =
-        fit::wrap(&text, width).iter().map(|line| Line::of(line, Ink::Plain)).collect();
+    let mut lines = paragraph(&format!("given: {}", given.join(", ")), 0, width, Ink::Plain);
     lines.push(Line::default());
     lines
 }
@@ -177,11 +168,10 @@ impl<'a> Cells<'a> {
                 What::State { fields, computed, .. } => {
                     cells.note(event.process, words::state(computed, fields));
                 }
-                What::Decide { value } => cells.note(event.process, format!("decides {value}")),
-                What::Crash { .. } => cells.note(event.process, "crashes".to_string()),
-                What::Flip { bit, before, after } => {
-                    cells.note(event.process, words::flipped(&format!("bit {bit}"), before, after));
+                What::Decide { .. } | What::Flip { .. } => {
+                    cells.note(event.process, words::predicate(scene, event));
                 }
+                What::Crash { .. } => cells.note(event.process, "crashes".to_string()),
                 What::Expose { liar, .. } => {
                     cells.note(event.process, format!("proves that p{liar} lied"));
                 }

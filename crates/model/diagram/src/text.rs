@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use quorate_trace::{Event, Judged, Trace, What};
 
 use crate::TextOptions;
-use crate::canvas::{Ink, Line};
+use crate::canvas::{Ink, Line, paragraph, render};
 use crate::fit;
 use crate::scene::{Group, Scene, groups, is_violated};
 use crate::table::{self};
@@ -21,11 +21,6 @@ mod arrows;
 mod marks;
 mod timed;
 mod verdict;
-
-pub(crate) use marks::plain as ascii;
-pub(crate) use verdict::verdict;
-
-use marks::Marks;
 
 /// The columns kept for what is said at the right of a row.
 const NOTE_COLUMNS: usize = 34;
@@ -39,37 +34,34 @@ const ROWS_MAX: usize = 240;
 /// Draw a run for a terminal: the space-time diagram, the verdict with its witnesses, and a legend
 /// of the marks that were used. A group too large for the width gets its [`table`] instead.
 pub fn text(trace: &Trace, options: &TextOptions) -> String {
-    let options = TextOptions { width: options.width.max(40), ..*options };
-    let scene = Scene::new(trace);
-    let mut out = String::new();
-    let mut lines = if options.framed { heading(&scene, options.width) } else { Vec::new() };
-    match Lanes::fit(&scene, &options) {
-        Some(lanes) if scene.time.is_some() => {
-            lines.extend(Drawing::new(&scene, lanes, &options).draw_timed());
-        }
-        Some(lanes) => lines.extend(Drawing::new(&scene, lanes, &options).draw()),
+    framed(trace, options, |scene, width| match Lanes::fit(scene, width) {
+        Some(lanes) if scene.time.is_some() => Drawing::new(scene, lanes, width).draw_timed(),
+        Some(lanes) => Drawing::new(scene, lanes, width).draw(),
         None => {
             let why = "Too many processes for lifelines at this width; here is the table instead.";
-            lines.extend(fit::wrap(why, options.width).iter().map(|s| Line::of(s, Ink::Faint)));
-            lines.push(Line::default());
-            lines.extend(table::lines(&scene, options.width));
+            let why = paragraph(why, 0, width, Ink::Faint);
+            [why, alloc::vec![Line::default()], table::lines(scene, width)].concat()
         }
-    }
-    if options.framed {
-        lines.extend(verdict(&scene, &options));
-    }
-    for line in lines {
-        line.write(options.width, options.colour, &mut out);
-    }
-    if options.unicode { out } else { ascii(&out) }
+    })
 }
 
-/// The first lines of every text about a run.
-pub(crate) fn heading(scene: &Scene<'_>, width: usize) -> Vec<Line> {
-    let title = fit::wrap(&words::heading(&scene.trace.header), width);
-    let mut lines: Vec<Line> = title.iter().map(|line| Line::of(line, Ink::Strong)).collect();
-    lines.push(Line::default());
-    lines
+/// Puts the heading above what `draw` makes and the verdict below it, if the options say so.
+fn framed(
+    trace: &Trace,
+    options: &TextOptions,
+    draw: fn(&Scene<'_>, usize) -> Vec<Line>,
+) -> String {
+    let scene = Scene::new(trace);
+    render(options, |width| {
+        if !options.framed {
+            return draw(&scene, width);
+        }
+        let mut lines = paragraph(&words::heading(&trace.header), 0, width, Ink::Strong);
+        lines.push(Line::default());
+        lines.extend(draw(&scene, width));
+        lines.extend(verdict::verdict(&scene, width));
+        lines
+    })
 }
 
 /// The columns of the lifelines.
@@ -82,13 +74,13 @@ struct Lanes {
 }
 
 impl Lanes {
-    fn fit(scene: &Scene<'_>, options: &TextOptions) -> Option<Self> {
+    fn fit(scene: &Scene<'_>, width: usize) -> Option<Self> {
         let n = scene.trace.header.n;
         let (left, notes) = match scene.time {
             Some(_) => (timed::margin(scene), TIMED_NOTE_COLUMNS),
             None => (0, NOTE_COLUMNS),
         };
-        let room = options.width.saturating_sub(left + notes) / usize::from(n.max(1));
+        let room = width.saturating_sub(left + notes) / usize::from(n.max(1));
         if n == 0 || room < LANE_COLUMNS.0 {
             return None;
         }
@@ -117,7 +109,6 @@ impl Lanes {
 struct Drawing<'a, 'b> {
     scene: &'b Scene<'a>,
     lanes: Lanes,
-    marks: Marks,
     width: usize,
     /// The processes that have crashed so far.
     gone: BTreeSet<u16>,
@@ -131,12 +122,11 @@ struct Drawing<'a, 'b> {
 }
 
 impl<'a, 'b> Drawing<'a, 'b> {
-    fn new(scene: &'b Scene<'a>, lanes: Lanes, options: &TextOptions) -> Self {
+    fn new(scene: &'b Scene<'a>, lanes: Lanes, width: usize) -> Self {
         Self {
             scene,
             lanes,
-            marks: Marks::DRAWN,
-            width: options.width,
+            width,
             gone: BTreeSet::new(),
             still: BTreeMap::new(),
             margin: String::new(),
@@ -155,11 +145,10 @@ impl<'a, 'b> Drawing<'a, 'b> {
                 self.left_out(at);
                 break;
             }
-            self.separator(round);
+            self.lines.push(self.rule(&format!("round {round}")));
             self.round(round, groups);
         }
-        let lifelines = self.lifelines();
-        self.lines.push(lifelines);
+        self.lines.push(self.lifelines());
         self.lines.push(Line::default());
         self.legend();
         self.lines
@@ -179,8 +168,7 @@ impl<'a, 'b> Drawing<'a, 'b> {
         self.name_row("", Ink::Plain, |process| scene.part(process).to_string());
         self.name_row("", Ink::Fault, |process| scene.fault(process).to_string());
         self.name_row("is given", Ink::Decision, |process| input(process).to_string());
-        let lifelines = self.lifelines();
-        self.lines.push(lifelines);
+        self.lines.push(self.lifelines());
     }
 
     fn name_row(&mut self, note: &str, ink: Ink, name: impl Fn(u16) -> String) {
@@ -204,27 +192,22 @@ impl<'a, 'b> Drawing<'a, 'b> {
         for process in 0..self.lanes.n {
             if !self.gone.contains(&process) {
                 let still = self.still.contains_key(&process);
-                let mark = if still { self.marks.still } else { self.marks.life };
+                let mark = if still { marks::STILL } else { marks::LIFE };
                 line.mark(self.lanes.column(process), mark, Ink::Faint);
             }
         }
         line
     }
 
-    fn separator(&mut self, round: u16) {
-        let line = self.rule(&format!("round {round}"));
-        self.lines.push(line);
-    }
-
     /// A line across all lifelines, and what it stands for.
     fn rule(&self, meaning: &str) -> Line {
         let mut line = Line::default();
         for column in self.lanes.left..self.lanes.end() {
-            line.mark(column, self.marks.rule, Ink::Faint);
+            line.mark(column, marks::RULE, Ink::Faint);
         }
         for process in 0..self.lanes.n {
             if !self.gone.contains(&process) {
-                line.mark(self.lanes.column(process), self.marks.rule_life, Ink::Faint);
+                line.mark(self.lanes.column(process), marks::RULE_LIFE, Ink::Faint);
             }
         }
         line.put(self.lanes.end() + 2, meaning, Ink::Strong);
@@ -235,8 +218,8 @@ impl<'a, 'b> Drawing<'a, 'b> {
         for (_, event) in self.scene.events(round) {
             if let What::Flip { bit, before, after } = &event.what {
                 let note = words::flipped(&format!("bit {bit}"), before, after);
-                self.used.insert(5, (self.marks.flip.to_string(), "a bit of the state flips"));
-                self.single(event.process, self.marks.flip, Ink::Fault, &note);
+                self.used.insert(5, (marks::FLIP.to_string(), "a bit of the state flips"));
+                self.single(event.process, marks::FLIP, Ink::Fault, &note);
             }
         }
         let crashing: Vec<u16> = self
@@ -269,8 +252,8 @@ impl<'a, 'b> Drawing<'a, 'b> {
     }
 
     fn crash(&mut self, process: u16) {
-        self.used.insert(4, (self.marks.crash.to_string(), "crashes"));
-        self.single(process, self.marks.crash, Ink::Fault, &format!("p{process} crashes"));
+        self.used.insert(4, (marks::CRASH.to_string(), "crashes"));
+        self.single(process, marks::CRASH, Ink::Fault, &format!("p{process} crashes"));
     }
 
     /// A row with one mark on one lifeline.
@@ -309,9 +292,9 @@ impl<'a, 'b> Drawing<'a, 'b> {
         }
         for (at, event) in events {
             if let What::Expose { .. } = event.what {
-                self.used.insert(7, (self.marks.expose.to_string(), "can prove a lie"));
+                self.used.insert(7, (marks::EXPOSE.to_string(), "can prove a lie"));
                 let note = words::event(self.scene, at, event);
-                self.single(event.process, self.marks.expose, Ink::Strong, &note);
+                self.single(event.process, marks::EXPOSE, Ink::Strong, &note);
             }
         }
     }
@@ -390,16 +373,5 @@ impl<'a, 'b> Drawing<'a, 'b> {
 /// end of the round, and the verdict. A run in time has a row for every step instead.
 /// Lines fit the width; a cell that does not is wrapped.
 pub fn table(trace: &Trace, options: &TextOptions) -> String {
-    let options = TextOptions { width: options.width.max(40), ..*options };
-    let scene = Scene::new(trace);
-    let mut all = if options.framed { heading(&scene, options.width) } else { Vec::new() };
-    all.extend(table::lines(&scene, options.width));
-    if options.framed {
-        all.extend(verdict(&scene, &options));
-    }
-    let mut out = String::new();
-    for line in all {
-        line.write(options.width, options.colour, &mut out);
-    }
-    if options.unicode { out } else { ascii(&out) }
+    framed(trace, options, table::lines)
 }

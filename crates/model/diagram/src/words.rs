@@ -173,11 +173,6 @@ pub(crate) fn event(scene: &Scene<'_>, at: usize, event: &Event) -> String {
     }
     let me = event.process;
     match &event.what {
-        What::Input { value } => format!("p{me} is given {value}"),
-        What::Send { to, .. } | What::Unsent { to, .. } => {
-            let message = scene.message(at, event);
-            message.map_or_else(String::new, |message| sent(&format!("p{me}"), *to, &message))
-        }
         What::Receive { from, sent } => {
             format!("p{me} receives {} from p{from}", content(scene, *sent))
         }
@@ -191,8 +186,6 @@ pub(crate) fn event(scene: &Scene<'_>, at: usize, event: &Event) -> String {
             format!("p{me} crashes; its last messages reach {}", names(reached.iter().copied()))
         }
         What::Flip { bit, before, after } => flipped(&format!("bit {bit} of p{me}"), before, after),
-        What::Decide { value } => format!("p{me} decides {value}"),
-        What::Expose { liar, evidence } => format!("p{me} proves that p{liar} lied: {evidence}"),
         What::State { fields, computed, .. } => {
             format!("p{me} ends the round with {}", state(computed, fields))
         }

@@ -43,23 +43,16 @@ pub fn mermaid(trace: &Trace) -> String {
         diagram.participants();
         if scene.time.is_some() {
             diagram.timed();
-        }
-        for round in
-            core::iter::once(0).chain(scene.rounds.iter().copied()).filter(|_| scene.time.is_none())
-        {
-            diagram.round(round);
+        } else {
+            [0].iter().chain(&scene.rounds).for_each(|&round| diagram.round(round));
         }
     } else {
         diagram.line("    participant run as the run");
-        let what = format!("No lifelines are drawn for {}.", processes(n));
+        let what = format!("No lifelines are drawn for {n} processes.");
         diagram.note_across(&[what]);
     }
     diagram.ending();
     diagram.out
-}
-
-fn processes(n: u16) -> String {
-    format!("{n} process{}", if n == 1 { "" } else { "es" })
 }
 
 /// A diagram in the making.
@@ -127,10 +120,7 @@ impl<'a> Diagram<'a, '_> {
                 (message.from != message.to).then(|| self.arrow(&message))
             }
             What::Receive { .. } | What::Missed { .. } | What::State { .. } => None,
-            _ => {
-                let words = words::event(self.scene, at, event);
-                Some(format!("    Note over p{}: {}", event.process, note(&words)))
-            }
+            _ => Some(note_over(event.process, &words::event(self.scene, at, event))),
         }
     }
 
@@ -195,6 +185,10 @@ impl<'a> Diagram<'a, '_> {
         }
         self.note_across(&lines);
     }
+}
+
+fn note_over(process: u16, words: &str) -> String {
+    format!("    Note over p{process}: {}", note(words))
 }
 
 /// The words of a note, broken into lines: Mermaid would make it as wide as they are long.

@@ -15,6 +15,10 @@ for (const judged of trace.closing.requirements) {
     for (const i of judged.events) if (position.has(i)) guilty.add(position.get(i));
   }
 }
+const timed = Boolean(trace.header.time);
+// The round of each event, or its time, which is never before that of the event ahead of it.
+let latest = 0;
+const when = events.map((event) => (timed ? (latest = Math.max(latest, event.at ?? 0)) : event.round));
 // A long list is shown around the current step only.
 const LISTED = 200;
 const STATE_ROWS = 64;
@@ -32,7 +36,22 @@ function element(name, attributes, ...children) {
 }
 
 function isLie(event) {
-  return event.should !== undefined || event.cause === "silence";
+  return event.should !== undefined || event.unasked === true || event.cause === "silence";
+}
+
+function span(ticks) {
+  const ms = ticks / Math.max(1, trace.header.time.ticks_per_ms);
+  const short = (number, places) => String(Number(number.toFixed(places)));
+  if (ms < 1) return `${short(ms, 3)} ms`;
+  if (ms < 10) return `${short(ms, 2)} ms`;
+  if (ms < 1000) return `${short(ms, 1)} ms`;
+  return `${short(ms / 1000, ms < 100000 ? 3 : 1)} s`;
+}
+
+// The name of a round or of a time.
+function moment(value) {
+  if (timed) return span(value);
+  return value > 0 ? `round ${value}` : "before round 1";
 }
 
 // ---- Why.
@@ -43,7 +62,7 @@ function toggleWhy() {
   if (goals.length === 0 && step > 0) goals = [step - 1];
   if (goals.length === 0) return;
   step = Math.max(step, ...goals.map((at) => at + 1));
-  setCone(causes(events, goals, Boolean(trace.header.time)));
+  setCone(causes(events, goals, timed));
 }
 
 function setCone(next) {
@@ -65,18 +84,17 @@ function go(to) {
   show();
 }
 
+// To the end of the round or the moment, or back to the end of the one before.
 function byRound(forward) {
   if (forward) {
     if (step >= total) return;
-    const round = events[step].round;
     let to = step;
-    while (to < total && events[to].round === round) to += 1;
+    while (to < total && when[to] === when[step]) to += 1;
     return go(to);
   }
   if (step <= 0) return;
-  const round = events[step - 1].round;
   let to = step;
-  while (to > 0 && events[to - 1].round === round) to -= 1;
+  while (to > 0 && when[to - 1] === when[step - 1]) to -= 1;
   go(to);
 }
 
@@ -84,13 +102,14 @@ function show() {
   $("slider").max = String(total);
   $("slider").value = String(step);
   $("count").textContent = `${step} of ${total}`;
-  const round = step > 0 ? events[step - 1].round : 0;
+  const now = step > 0 && (timed || when[step - 1] > 0) ? moment(when[step - 1]) : "";
   const said = step > 0 ? words[step - 1] : "nothing has happened yet";
-  $("now").textContent = round > 0 ? `round ${round}: ${said}` : said;
+  $("now").textContent = now ? `${now}: ${said}` : said;
   $("slider").setAttribute("aria-valuetext", $("now").textContent);
   paint();
   detail(step - 1);
-  state(round);
+  $("state-title").textContent = now ? `State ${timed ? "at" : "in"} ${now}` : "State";
+  state();
   list();
 }
 
@@ -133,8 +152,13 @@ function detail(at) {
   if (isLie(event)) {
     const said = event.event === "unsent" ? "says nothing" : `says ${event.message || "(empty)"}`;
     const truth = event.event === "unsent" ? event.message : event.should;
-    const text = `${said}, should say ${truth || "nothing"}`;
+    const text = event.unasked ? `${said}, unasked` : `${said}, should say ${truth || "nothing"}`;
     box.append(element("p", {}, element("span", { class: "told-box" }, text)));
+  }
+  const sent = event.sent === undefined ? undefined : position.get(event.sent);
+  if (timed && sent !== undefined) {
+    const took = span(Math.max(0, when[at] - when[sent]));
+    box.append(element("p", {}, `sent at ${span(when[sent])} (event ${events[sent].i}), ${took} before`));
   }
   for (const id of event.rules || []) {
     box.append(element("p", {}, `rule ${id}: ${rules.get(id) || ""}`));
@@ -145,24 +169,26 @@ function detail(at) {
 // The faults among what led to the violation, by number.
 function coneWords() {
   const past = [...cone].sort((a, b) => a - b);
+  const faults = ["crash", "flip", "flip-record", "unsent", "missed", "pause", "step", "drift", "broken"];
   const odd = past.filter((at) => {
     const event = events[at];
-    return isLie(event) || event.flipped || ["crash", "flip", "unsent", "missed"].includes(event.event);
+    return isLie(event) || event.flipped || faults.includes(event.event);
   });
   const named = odd.slice(0, 12).map((at) => `${words[at]} (${events[at].i})`).join("; ");
   const more = odd.length > 12 ? ` and ${odd.length - 12} more` : "";
   return `${past.length} of ${total} events led to it; faults among them: ${named || "none"}${more}`;
 }
 
-function state(round) {
-  $("state-title").textContent = round > 0 ? `State in round ${round}` : "State";
+function state() {
   const rows = new Map();
   const count = Math.min(trace.header.n, STATE_ROWS);
   for (let process = 0; process < count; process += 1) {
-    rows.set(process, { given: "", inbox: [], state: "", decided: "", down: false });
+    rows.set(process, { given: [], inbox: [], state: [], done: [], down: false });
   }
-  for (let at = 0; at < step; at += 1) note(rows.get(events[at].process), events[at], round);
-  const head = ["process", "given", "received in this round", "state", "decided"];
+  for (let at = 0; at < step; at += 1) note(rows.get(events[at].process), events[at], at);
+  const head = timed
+    ? ["process", "given", "last received", "state", "results"]
+    : ["process", "given", "received in this round", "state", "decided"];
   const table = $("state");
   table.replaceChildren(element("tr", {}, ...head.map((it) => element("th", { scope: "col" }, it))));
   const current = step > 0 ? events[step - 1].process : -1;
@@ -172,10 +198,10 @@ function state(round) {
     if (special && special.process === process) roles.push(special.part);
     if (faults.has(process)) roles.push(faults.get(process));
     if (roles.length > 0) who.append(element("span", {}, ` ${roles.join(", ")}`));
-    const now = row.down ? "has crashed" : row.state || "-";
-    const inbox = row.inbox.join(", ") || "-";
-    const cells = [row.given || "-", inbox, now, row.decided || "-"];
-    const tr = element("tr", {}, who, ...cells.map((it) => element("td", {}, it)));
+    const fields = row.state.map(([name, is]) => `${name} = ${is}`).join(", ");
+    const now = row.down ? (timed ? "is down" : "has crashed") : fields;
+    const cells = [row.given.join(", "), row.inbox.map(received).join(", "), now, row.done.join(", ")];
+    const tr = element("tr", {}, who, ...cells.map((it) => element("td", {}, it || "-")));
     if (process === current) tr.className = "current";
     table.append(tr);
   }
@@ -185,17 +211,27 @@ function state(round) {
   }
 }
 
-function note(row, event, round) {
+// What an event changes in the row of its process; of a long list the end is kept.
+function note(row, event, at) {
   if (!row) return;
-  if (event.event === "input") row.given = event.value;
-  if (event.event === "crash") row.down = true;
-  if (event.event === "decide") row.decided = event.value;
-  if (event.event === "state") row.state = event.fields.map(([name, is]) => `${name} = ${is}`).join(", ");
-  if (event.event === "receive" && event.round === round) {
-    const sent = events[position.get(event.sent)];
-    const lie = sent && isLie(sent) ? " (lie)" : "";
-    row.inbox.push(`${(sent && sent.message) || "?"} from p${event.from}${lie}`);
+  const add = (texts, text) => { texts.push(text); if (texts.length > 5) texts.splice(0, 1, "…"); };
+  if (event.event === "input") add(row.given, event.value);
+  if (event.event === "request") add(row.given, event.request);
+  if (event.event === "crash") Object.assign(row, { down: true, state: [] }, timed && { inbox: [] });
+  if (event.event === "restart") row.down = false;
+  if (event.event === "decide") add(row.done, timed ? `decides ${event.value}` : event.value);
+  if (event.event === "output") add(row.done, event.value);
+  if (event.event === "state") row.state = event.fields;
+  if (event.event === "receive" || event.event === "again") {
+    if (timed) row.inbox = [event];
+    else if (when[at] === when[step - 1]) row.inbox.push(event);
   }
+}
+
+function received(event) {
+  const sent = events[position.get(event.sent)];
+  const lie = sent && isLie(sent) ? " (lie)" : "";
+  return `${(sent && sent.message) || "?"} from p${event.from}${lie}`;
 }
 
 function list() {
@@ -203,12 +239,10 @@ function list() {
   const first = total > LISTED ? Math.max(0, Math.min(step - LISTED / 2, total - LISTED)) : 0;
   const last = Math.min(total, first + LISTED);
   const nodes = [];
-  let round = -1;
   if (first > 0) nodes.push(element("li", { class: "round-head" }, `${first} earlier events`));
   for (let at = first; at < last; at += 1) {
-    if (events[at].round !== round) {
-      round = events[at].round;
-      nodes.push(element("li", { class: "round-head" }, round > 0 ? `round ${round}` : "before round 1"));
+    if (at === first || when[at] !== when[at - 1]) {
+      nodes.push(element("li", { class: "round-head" }, moment(when[at])));
     }
     nodes.push(item(at));
   }

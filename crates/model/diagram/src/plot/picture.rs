@@ -5,7 +5,7 @@ use alloc::string::String;
 
 use super::{Distribution, nice, number, percent, runs};
 use crate::fit;
-use crate::svg::{Area, Pen, escape, width};
+use crate::pen::{Area, Pen, width};
 
 const STYLE: &str = include_str!("../page/plot.css");
 /// The panels of a picture above which there are none.
@@ -21,16 +21,8 @@ pub fn histogram_svg(distributions: &[Distribution]) -> String {
     let shown = &distributions[..distributions.len().min(PANELS_MAX)];
     let columns = if shown.len() > 1 { 2 } else { 1 };
     let rows = i32::try_from(shown.len().div_ceil(2).max(1)).unwrap_or(1);
-    let rows = if columns == 1 { shown.len() as i32 } else { rows };
-    let (across, down) = (columns * PANEL.0 + 2 * MARGIN, rows.max(1) * PANEL.1 + 2 * MARGIN);
+    let (across, down) = (columns * PANEL.0 + 2 * MARGIN, rows * PANEL.1 + 2 * MARGIN);
     let mut pen = Pen::default();
-    pen.raw(&format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" role=\"img\" aria-label=\"{}\" \
-         viewBox=\"0 0 {across} {down}\" width=\"{across}\" height=\"{down}\">",
-        escape(&label(shown))
-    ));
-    pen.raw(&format!("<style>{STYLE}</style>"));
-    pen.raw(&format!("<rect class=\"ground\" width=\"{across}\" height=\"{down}\"/>"));
     for (at, one) in (0..).zip(shown) {
         let (column, row) = (at % columns, at / columns);
         let panel = Panel {
@@ -46,8 +38,7 @@ pub fn histogram_svg(distributions: &[Distribution]) -> String {
         let more = distributions.len() - shown.len();
         pen.text("note", MARGIN, down - 6, &format!("{more} more are left out."));
     }
-    pen.raw("</svg>");
-    pen.out
+    pen.finish(&label(shown), STYLE, [across, down])
 }
 
 fn label(distributions: &[Distribution]) -> String {
@@ -122,7 +113,7 @@ impl Panel<'_, '_> {
         }
         let (x, y) = (self.x, self.y + 56);
         let class = if one.expected_exact { "theory" } else { "bound" };
-        self.pen.line(class, [x, y - 4, x + 26, y - 4], "");
+        self.pen.line(class, [x, y - 4, x + 26, y - 4]);
         let label = match one.expected_exact {
             true => fit::cut(&one.expected_label, 66),
             false => format!("{} (more than so many)", fit::cut(&one.expected_label, 46)),
@@ -130,7 +121,7 @@ impl Panel<'_, '_> {
         self.pen.text("quiet", x + 34, y, &label);
         if !one.expected_exact {
             let x = x + 34 + width(label.chars().count()) * 9 / 10 + 20;
-            self.pen.line("left", [x, y - 4, x + 26, y - 4], "");
+            self.pen.line("left", [x, y - 4, x + 26, y - 4]);
             self.pen.text("quiet", x + 34, y, "seen");
         }
     }
@@ -141,7 +132,7 @@ impl Panel<'_, '_> {
         for part in 0..=4 {
             let share = self.top * f64::from(part) / 4.0;
             let y = self.height(share);
-            self.pen.line(if part == 0 { "axis" } else { "grid" }, [left, y, left + wide, y], "");
+            self.pen.line(if part == 0 { "axis" } else { "grid" }, [left, y, left + wide, y]);
             self.pen.text("scale", left - 8, y + 4, &percent(share));
         }
         let unit = fit::cut(&self.one.unit, 60);
@@ -160,12 +151,11 @@ impl Panel<'_, '_> {
             let height = (self.floor() - y).max(i32::from(bar.count > 0));
             let area = Area { x: x + gap, y: self.floor() - height, width: end - x - gap, height };
             let mut name = one.name(bar);
-            self.pen.open("one", "");
             let mut told = format!("{name} {}: {} runs, {}", one.unit, bar.count, percent(share));
             if let Some(expected) = one.expected_of(bar) {
                 told.push_str(&format!("; expected {}", percent(expected)));
             }
-            self.pen.title(&told);
+            self.pen.open("one", "", &told);
             self.pen.rect("bar", area, 0);
             self.pen.close();
             if width(name.chars().count()) > end - x && at + 1 == drawn && at > 0 {
@@ -213,7 +203,7 @@ impl Panel<'_, '_> {
             path.push_str(&format!("{start}{},{y} L{},{y} ", self.edge(at), self.edge(at + 1)));
         }
         if !path.is_empty() {
-            self.pen.raw(&format!("<path class=\"{class}\" d=\"{}\"/>", path.trim_end()));
+            self.pen.path(class, path.trim_end());
         }
     }
 
@@ -232,11 +222,8 @@ impl Panel<'_, '_> {
         let y = self.floor();
         for (name, is) in marks {
             if let Some(x) = self.place(is) {
-                self.pen.open("one", "");
-                self.pen.title(&format!("{name}: {}", number(is)));
-                let d = format!("M{x},{} l5,-9 h-10 z", y + 1);
-                let class = if name == "mean" { "mean" } else { "mark" };
-                self.pen.raw(&format!("<path class=\"{class}\" d=\"{d}\"/>"));
+                self.pen.open("one", "", &format!("{name}: {}", number(is)));
+                self.triangle(name, x, y + 1);
                 self.pen.close();
             }
         }
@@ -246,12 +233,16 @@ impl Panel<'_, '_> {
         for (name, is) in marks.into_iter().chain([("most", one.max)]) {
             let words = format!("{name} {}", number(is));
             if name != "most" {
-                let class = if name == "mean" { "mean" } else { "mark" };
-                self.pen.raw(&format!("<path class=\"{class}\" d=\"M{x},{y} l5,-9 h-10 z\"/>"));
+                self.triangle(name, x, y);
             }
             self.pen.text("marks", x + 9, y, &words);
             x += width(words.chars().count()) + 20;
         }
+    }
+
+    fn triangle(&mut self, name: &str, x: i32, y: i32) {
+        let class = if name == "mean" { "mean" } else { "mark" };
+        self.pen.path(class, &format!("M{x},{y} l5,-9 h-10 z"));
     }
 
     /// The position of a number on the axis.

@@ -5,7 +5,7 @@ use alloc::string::String;
 
 use super::floor;
 use crate::fit;
-use crate::svg::{Area, Pen, escape};
+use crate::pen::{Area, Pen};
 
 const STYLE: &str = include_str!("../page/plot.css");
 const MORE: &str = include_str!("../page/powers.css");
@@ -44,13 +44,6 @@ pub fn powers_svg(title: &str, subtitle: &str, rows: &[Powers], bound: f64) -> S
     let (across, floor_y) = (NAMES + SCALE + NOTES + 2 * MARGIN, MARGIN + HEAD + count * ROW);
     let down = floor_y + FOOT;
     let mut pen = Pen::default();
-    pen.raw(&format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" role=\"img\" aria-label=\"{}\" \
-         viewBox=\"0 0 {across} {down}\" width=\"{across}\" height=\"{down}\">",
-        escape(title)
-    ));
-    pen.raw(&format!("<style>{STYLE}{MORE}</style>"));
-    pen.raw(&format!("<rect class=\"ground\" width=\"{across}\" height=\"{down}\"/>"));
     pen.text("title", MARGIN, MARGIN + 20, &fit::cut(title, 90));
     pen.text("quiet", MARGIN, MARGIN + 40, &fit::cut(subtitle, 130));
     let left = MARGIN + NAMES;
@@ -62,26 +55,18 @@ pub fn powers_svg(title: &str, subtitle: &str, rows: &[Powers], bound: f64) -> S
     let step = if least < -9.0 { 3 } else { 1 };
     for power in (least as i32..=0).filter(|power| power % step == 0) {
         let x = place(f64::from(power));
-        pen.line("grid", [x, top, x, floor_y], "");
+        pen.line("grid", [x, top, x, floor_y]);
         pen.text("name", x, floor_y + 16, &ten_to(power));
     }
-    pen.line("axis", [left, floor_y, left + SCALE, floor_y], "");
+    pen.line("axis", [left, floor_y, left + SCALE, floor_y]);
     for (at, row) in (0..).zip(rows) {
         let y = MARGIN + HEAD + at * ROW;
-        pen.open("one", "");
-        pen.text(
-            if row.marked { "strong" } else { "plain" },
-            MARGIN,
-            y + 16,
-            &fit::cut(&row.name, 38),
-        );
+        let (font, fill) = if row.marked { ("strong", "best") } else { ("plain", "bar") };
+        pen.open("one", "", &row.name);
+        pen.text(font, MARGIN, y + 16, &fit::cut(&row.name, 38));
         let (from, to) = (place(row.low), place(row.high));
         let wide = if row.high == f64::NEG_INFINITY { 0 } else { (to - left).max(2) };
-        pen.rect(
-            if row.marked { "best" } else { "bar" },
-            Area { x: left, y: y + 4, width: wide, height: 16 },
-            2,
-        );
+        pen.rect(fill, Area { x: left, y: y + 4, width: wide, height: 16 }, 2);
         if to - from > 3 {
             // Between the two bounds it is not known.
             pen.rect("open", Area { x: from, y: y + 4, width: to - from, height: 16 }, 2);
@@ -90,11 +75,10 @@ pub fn powers_svg(title: &str, subtitle: &str, rows: &[Powers], bound: f64) -> S
         pen.close();
     }
     let x = place(bound);
-    pen.line("bound", [x, top - 6, x, floor_y], "");
+    pen.line("bound", [x, top - 6, x, floor_y]);
     pen.text("name", x, top - 10, "target");
     pen.text("unit", left + SCALE / 2, floor_y + 36, "probability, on a scale of powers of ten");
-    pen.raw("</svg>");
-    pen.out
+    pen.finish(title, &format!("{STYLE}{MORE}"), [across, down])
 }
 
 /// A power of ten as text.

@@ -6,9 +6,8 @@ use alloc::vec::Vec;
 
 use super::{Distribution, grouped, number, percent, runs};
 use crate::TextOptions;
-use crate::canvas::{Ink, Line};
+use crate::canvas::{Ink, Line, paragraph, render};
 use crate::fit;
-use crate::text::ascii;
 
 /// The columns of a count, and of a share.
 const COLUMNS: (usize, usize) = (13, 9);
@@ -16,12 +15,7 @@ const COLUMNS: (usize, usize) = (13, 9);
 /// Draw a distribution for a terminal: a bar for each number or range of numbers, with how many
 /// runs it stands for, and what theory says beside it, where it says anything.
 pub fn histogram_text(distribution: &Distribution, options: &TextOptions) -> String {
-    let width = options.width.max(40);
-    let mut out = String::new();
-    for line in lines(distribution, width) {
-        line.write(width, options.colour, &mut out);
-    }
-    if options.unicode { out } else { ascii(&out) }
+    render(options, |width| lines(distribution, width))
 }
 
 fn lines(distribution: &Distribution, width: usize) -> Vec<Line> {
@@ -126,20 +120,11 @@ fn footer(distribution: &Distribution, width: usize) -> Vec<Line> {
         ];
         parts.extend(numbers.map(|(name, is)| format!("{name} {}", number(is))));
     }
-    let mut lines = Vec::new();
-    for part in fit::wrap(&parts.join("; "), width - 2) {
-        let mut line = Line::default();
-        line.put(2, &part, Ink::Faint);
-        lines.push(line);
-    }
+    let mut lines = paragraph(&parts.join("; "), 2, width, Ink::Faint);
     if !distribution.expected.is_empty() && !distribution.expected_label.is_empty() {
         let mark = if distribution.expected_exact { "┃ " } else { "" };
         let label = format!("{mark}{}", distribution.expected_label);
-        for part in fit::wrap(&label, width - 2) {
-            let mut line = Line::default();
-            line.put(2, &part, Ink::Good);
-            lines.push(line);
-        }
+        lines.extend(paragraph(&label, 2, width, Ink::Good));
     }
     lines.push(Line::default());
     lines

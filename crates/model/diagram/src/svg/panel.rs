@@ -4,61 +4,79 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_trace::{Judged, What};
+use quorate_trace::{Event, Judged, What};
 
-use super::layout::Layout;
-use super::pen::{Area, Pen};
+use super::shapes;
 use crate::fit;
-use crate::scene::{Fate, Scene, is_violated};
+use crate::pen::{Area, Pen};
+use crate::scene::{Fate, Message, Scene, is_violated};
 use crate::words;
 
 /// The marks that a picture uses, each drawn once with its meaning. Says where it ends.
-pub(super) fn legend(pen: &mut Pen, scene: &Scene<'_>, layout: &Layout<'_>, y: i32) -> i32 {
-    let messages = || layout.bands.iter().flat_map(|band| band.groups.iter().flatten());
-    let lines = [
-        ("lie", "a lie", messages().any(|one| one.should.is_some())),
-        ("silence", "a lie by silence", messages().any(|one| one.cause == Some("silence"))),
-        ("unsent", "not sent", messages().any(|one| one.cause.is_some() && !one.is_lie())),
-        ("flip", "a bit flips on the way", messages().any(|one| one.flipped.is_some())),
+pub(super) fn legend(
+    pen: &mut Pen,
+    scene: &Scene<'_>,
+    messages: &[&Message<'_>],
+    events: &[&Event],
+    y: i32,
+) -> i32 {
+    let some = |wanted: fn(&Message<'_>) -> bool| messages.iter().any(|one| wanted(one));
+    let has = |wanted: fn(&What) -> bool| events.iter().any(|event| wanted(&event.what));
+    let (timed, rounds) = (scene.time.is_some(), scene.time.is_none());
+    let lost = some(|one| matches!(one.fate, Fate::Dropped(..) | Fate::Missed(_) | Fate::Lost));
+    let entries = [
+        ("lie", "a lie", some(|one| one.is_lie() && one.cause.is_none())),
+        ("silence", "a lie by silence", rounds && some(|one| one.cause == Some("silence"))),
+        ("unsent", "not sent", rounds && some(|one| one.cause.is_some() && !one.is_lie())),
+        ("flip", "a bit flips on the way", some(|one| one.flipped.is_some())),
+        ("again", "arrives once more", has(|what| matches!(what, What::Again { .. }))),
+        ("arrow flying", "still on the way at the end", some(|one| one.fate == Fate::Flying)),
+        ("cross", if timed { "lost on the way" } else { "not received" }, lost),
+        ("timer", "a timer goes off", has(|what| matches!(what, What::Timer { .. }))),
+        ("disk", "stores a record", has(|what| matches!(what, What::Store { .. }))),
+        ("still", "stands still", has(|what| matches!(what, What::Pause { .. }))),
+        ("node", "a step: point at it", timed && !events.is_empty()),
+        ("tick", "state: point at it", rounds && has(|what| matches!(what, What::State { .. }))),
     ];
     let mut x = 24;
-    for (class, meaning, used) in lines {
-        if used {
-            pen.line(class, [x, y, x + 44, y], "");
-            pen.text("legend", x + 52, y + 4, meaning);
-            x += 52 + 7 * meaning.len() as i32 + 20;
+    for (class, meaning, _) in entries.into_iter().filter(|(.., is_used)| *is_used) {
+        match class {
+            "cross" => pen.cross(class, x + 6, y, 5),
+            "timer" => shapes::timer(pen, x + 6, y),
+            "disk" => pen.rect(class, Area { x: x + 2, y: y - 3, width: 6, height: 6 }, 1),
+            "still" => pen.rect(class, Area { x, y: y - 6, width: 30, height: 12 }, 2),
+            "node" => pen.circle(class, x + 4, y, 3),
+            "tick" => pen.circle(class, x + 6, y, 4),
+            _ => pen.line(class, [x, y, x + 44, y]),
         }
-    }
-    let missed = messages().any(|one| matches!(one.fate, Fate::Missed(_) | Fate::Lost));
-    if missed {
-        pen.cross("cross", x + 6, y, 5);
-        pen.text("legend", x + 18, y + 4, "not received");
-        x += 130;
-    }
-    if scene.trace.events.iter().any(|event| matches!(event.what, What::State { .. })) {
-        pen.raw(&format!("<circle class=\"tick\" cx=\"{}\" cy=\"{y}\" r=\"4\"/>", x + 6));
-        pen.text("legend", x + 18, y + 4, "state: point at it");
+        x += match class {
+            "disk" | "node" => 14,
+            "cross" | "timer" | "tick" => 18,
+            "still" => 38,
+            _ => 52,
+        };
+        pen.text("legend", x, y + 4, meaning);
+        x += 7 * meaning.len() as i32 + 20;
     }
     y + 14
 }
 
-/// What the picture does not show, in words.
-pub(super) fn left_out(pen: &mut Pen, scene: &Scene<'_>, layout: &Layout<'_>, y: i32) -> i32 {
-    let mut y = y;
-    let mut say = |what: &str| {
-        y += 18;
-        pen.text("legend", 24, y, what);
-    };
-    if let (Some(first), Some(last)) = (layout.left_out.first(), layout.left_out.last()) {
-        say(&format!("Rounds {first} to {last} are left out: the picture would be too large."));
-    }
+/// Says what the picture does not show: a `part` of the run, processes after the first `shown`,
+/// and damaged events. Returns the lower edge.
+pub(super) fn left_out(
+    pen: &mut Pen,
+    scene: &Scene<'_>,
+    shown: u16,
+    part: Option<String>,
+    mut y: i32,
+) -> i32 {
     let n = scene.trace.header.n;
-    if n > layout.shown {
-        say(&format!("p{} to p{} are left out, with their messages.", layout.shown, n - 1));
-    }
-    let strays = words::strays(scene);
-    if !strays.is_empty() {
-        say(&strays);
+    let processes =
+        (n > shown).then(|| format!("p{shown} to p{} are left out, with their messages.", n - 1));
+    let strays = Some(words::strays(scene)).filter(|strays| !strays.is_empty());
+    for line in [part, processes, strays].into_iter().flatten() {
+        y += 18;
+        pen.text("legend", 24, y, &line);
     }
     y
 }
@@ -87,9 +105,8 @@ fn requirement(pen: &mut Pen, scene: &Scene<'_>, judged: &Judged, width: i32, to
     let height = 38 + 20 * i32::try_from(body.len()).unwrap_or(0);
     let area = Area { x: 24, y: top, width: width - 48, height };
     pen.rect(if bad { "box-violated" } else { "box" }, area, 8);
-    let (name, word) = (fit::cut(&judged.name, 40), if bad { "violated" } else { "holds" });
-    let word = if bad || judged.verdict == word { word } else { &judged.verdict };
-    let open = judged.verdict == "inconclusive";
+    let (name, word) = (fit::cut(&judged.name, 40), &judged.verdict);
+    let open = word == "inconclusive";
     let (mark, class) = match (bad, open) {
         (true, _) => ("✗", "verdict violated"),
         (false, true) => ("?", "verdict"),

@@ -11,7 +11,7 @@ use crate::canvas::{Ink, Line};
 use crate::clock::Clock;
 use crate::fit;
 use crate::scene::Scene;
-use crate::steps::{Step, round_at, steps, turns};
+use crate::steps::{Step, borders, steps};
 use crate::words;
 
 /// The positions at which columns begin.
@@ -44,7 +44,12 @@ pub(super) fn lines(scene: &Scene<'_>, width: usize) -> Vec<Line> {
             lines.push(Line::of(&format!("From {from} on, {left} left out."), Ink::Strong));
             break;
         }
-        lines.extend(borders(scene, last, step.time, clock, &columns));
+        for border in borders(scene, last, step.time) {
+            let mut line = Line::default();
+            put_time(&mut line, clock, border.at, &columns);
+            line.put(process, &fit::cut(&border.words, width - process), Ink::Good);
+            lines.push(line);
+        }
         lines.extend(row(scene, step, last, clock, &columns));
         last = Some(step.time);
     }
@@ -58,28 +63,6 @@ fn head(columns: &Columns) -> Line {
     line.put(columns.cause, "what comes", Ink::Strong);
     line.put(columns.doing, "what it does", Ink::Strong);
     line
-}
-
-/// The beginning of a round, and the time from which on the run is calm.
-fn borders(
-    scene: &Scene<'_>,
-    last: Option<u64>,
-    time: u64,
-    clock: Clock,
-    columns: &Columns,
-) -> Vec<Line> {
-    let before = |at: u64| last.is_none_or(|last| last < at) && at <= time;
-    let round = round_at(scene, time).filter(|&(_, at)| before(at));
-    let round = round.map(|(round, at)| (at, format!("round {round}")));
-    let border = |(at, words): (u64, String)| {
-        let mut line = Line::default();
-        put_time(&mut line, clock, at, columns);
-        let room = columns.end - columns.process;
-        line.put(columns.process, &fit::cut(&words, room), Ink::Good);
-        line
-    };
-    let turns = turns(scene).into_iter().filter(|&(at, _)| before(at));
-    round.into_iter().chain(turns).map(border).collect()
 }
 
 fn put_time(line: &mut Line, clock: Clock, time: u64, columns: &Columns) {
@@ -139,9 +122,11 @@ fn cause_ink(scene: &Scene<'_>, step: &Step<'_>) -> Ink {
     let Some((_, event)) = step.cause() else { return Ink::Plain };
     match &event.what {
         What::Receive { .. } | What::Again { .. } => {
-            let sent = scene.source(event);
-            let message = sent.and_then(|at| scene.message(at, &scene.trace.events[at]));
-            if message.is_some_and(|one| one.is_lie()) { Ink::Lie } else { Ink::Plain }
+            if scene.arriving(event).is_some_and(|one| one.is_lie()) {
+                Ink::Lie
+            } else {
+                Ink::Plain
+            }
         }
         What::Restart { .. } | What::Heal { .. } => Ink::Good,
         What::Timer { .. } | What::Request { .. } | What::Input { .. } => Ink::Plain,

@@ -16,100 +16,93 @@ impl<'a> Drawing<'a, '_> {
         let first = &group[0];
         let style = self.style(first);
         let mut line = self.lifelines();
-        let origin = if crashes { self.marks.crash } else { self.marks.origin };
+        let origin = if crashes { marks::CRASH } else { marks::ORIGIN };
         if crashes {
             self.used.insert(4, (origin.to_string(), "crashes"));
         }
-        let mut fits = true;
-        for rightwards in [true, false] {
-            let side = |one: &&Message<'a>| (one.to > first.from) == rightwards;
-            let targets: BTreeMap<u16, char> =
-                group.iter().filter(side).map(|one| (one.to, self.head(one, rightwards))).collect();
-            if !targets.is_empty() {
-                fits &= self.shaft(&mut line, first, &targets, rightwards, &style);
-            }
-        }
+        let targets = group.iter().map(|one| (one.to, self.is_lost(one))).collect();
+        // What is not said has no label.
+        let room = if first.cause == Some("silence") { 0 } else { self.lanes.gap - 1 };
+        let fits = self.shafts(&mut line, first, &targets, &style, |_| room);
         let ink = if crashes { Ink::Fault } else { style.ink };
         line.mark(self.lanes.column(first.from), origin, ink);
         let note = note(group, fits);
         self.push(line, &note, style.ink);
     }
 
-    fn head(&mut self, message: &Message<'_>, rightwards: bool) -> char {
-        match message.fate {
-            Fate::Received(_) | Fate::Down if rightwards => self.marks.right,
-            Fate::Received(_) | Fate::Down => self.marks.left,
-            Fate::Missed(_) | Fate::Lost | Fate::Dropped(..) | Fate::Flying => {
-                self.used.insert(3, (self.marks.lost.to_string(), "is not received"));
-                self.marks.lost
-            }
-            Fate::Unsent => self.marks.lost,
+    /// True if the arrow of a message ends in a cross.
+    fn is_lost(&mut self, message: &Message<'_>) -> bool {
+        let is_lost = !matches!(message.fate, Fate::Received(_) | Fate::Down);
+        if is_lost && message.fate != Fate::Unsent {
+            self.used.insert(3, (marks::LOST.to_string(), "is not received"));
         }
+        is_lost
     }
 
     pub(super) fn style(&mut self, message: &Message<'_>) -> marks::Shaft {
-        let marks = &self.marks;
-        let cross = |mark: char| [mark, mark, marks.lost].iter().collect::<String>();
-        let arrow = |mark: char| [mark, mark, marks.right].iter().collect::<String>();
+        let cross = |mark: char| [mark, mark, marks::LOST].iter().collect::<String>();
+        let arrow = |mark: char| [mark, mark, marks::RIGHT].iter().collect::<String>();
         let (order, entry, shaft) = if message.cause == Some("silence") {
-            (1, (cross(marks.unsent.line), "a lie by silence"), marks.silent)
+            (1, (cross(marks::UNSENT.line), "a lie by silence"), marks::SILENT)
         } else if message.cause.is_some() {
-            (2, (cross(marks.unsent.line), "is not sent"), marks.unsent)
+            (2, (cross(marks::UNSENT.line), "is not sent"), marks::UNSENT)
         } else if message.is_lie() {
-            (0, (arrow(marks.lie.line), "a lie"), marks.lie)
+            (0, (arrow(marks::LIE.line), "a lie"), marks::LIE)
         } else if message.flipped.is_some() {
-            (8, (arrow(marks.flipped.line), "a bit flips on the way"), marks.flipped)
+            (8, (arrow(marks::FLIPPED.line), "a bit flips on the way"), marks::FLIPPED)
         } else {
-            return marks.honest;
+            return marks::HONEST;
         };
         self.used.insert(order, entry);
         shaft
     }
 
-    /// Draw to one side. Says whether the label had room.
-    fn shaft(
+    /// Draws the arrows of a message to its targets; a target with `true` gets a cross. `room` maps
+    /// the distance to the nearest target to the columns for the label. True if the label fits.
+    pub(super) fn shafts(
         &self,
         line: &mut Line,
         message: &Message<'_>,
-        targets: &BTreeMap<u16, char>,
-        rightwards: bool,
+        targets: &BTreeMap<u16, bool>,
         style: &marks::Shaft,
+        room: impl Fn(usize) -> usize,
     ) -> bool {
-        let from = message.from;
-        let (Some(&least), Some(&most)) = (targets.keys().next(), targets.keys().next_back())
-        else {
-            return true;
-        };
-        let (low, high) = if rightwards { (from, most) } else { (least, from) };
-        let (start, end) = (self.lanes.column(low), self.lanes.column(high));
-        for column in start + 1..end {
-            line.mark(column, style.line, style.ink);
-        }
-        for process in low..=high {
-            let column = self.lanes.column(process);
-            let inner = process != low && process != high;
-            match targets.get(&process) {
-                Some(&head) => {
+        let (from, label) = (message.from, format!(" {} ", words::said(message.label)));
+        let (origin, size) = (self.lanes.column(from), label.chars().count());
+        let mut fits = true;
+        for rightwards in [true, false] {
+            let side = targets.keys().copied().filter(|&to| (to > from) == rightwards);
+            let (Some(least), Some(most)) = (side.clone().min(), side.max()) else { continue };
+            let (low, high, nearest, head, branch) = match rightwards {
+                true => (from, most, least, marks::RIGHT, style.branch_right),
+                false => (least, from, most, marks::LEFT, style.branch_left),
+            };
+            for column in self.lanes.column(low) + 1..self.lanes.column(high) {
+                line.mark(column, style.line, style.ink);
+            }
+            for process in low..=high {
+                let column = self.lanes.column(process);
+                let target = targets.get(&process).filter(|_| (process > from) == rightwards);
+                if let Some(&is_lost) = target {
                     let before = if rightwards { column - 1 } else { column + 1 };
-                    line.mark(before, head, style.ink);
-                    let branch = if rightwards { style.branch_right } else { style.branch_left };
-                    if inner {
+                    line.mark(before, if is_lost { marks::LOST } else { head }, style.ink);
+                    if process != low && process != high {
                         line.mark(column, branch, style.ink);
                     }
+                } else if !self.gone.contains(&process) {
+                    let mark = if process == from { branch } else { style.crossing };
+                    line.mark(column, mark, style.ink);
                 }
-                None if inner && !self.gone.contains(&process) => {
-                    line.mark(column, style.crossing, style.ink);
-                }
-                None => {}
             }
-        }
-        let label = format!(" {} ", words::said(message.label));
-        let size = label.chars().count();
-        let fits = size + 3 < self.lanes.gap;
-        if fits && message.cause != Some("silence") {
-            let at = self.lanes.column(from);
-            let column = if rightwards { at + 2 } else { at - 1 - size };
-            line.put(column, &label, style.ink);
+            if size + 3 <= room(origin.abs_diff(self.lanes.column(nearest))) {
+                line.put(
+                    if rightwards { origin + 2 } else { origin - 1 - size },
+                    &label,
+                    style.ink,
+                );
+            } else {
+                fits = false;
+            }
         }
         fits
     }

@@ -3,7 +3,6 @@
 //! A message has two marks. Where it is sent, its sender's row says so; where it arrives, an arrow
 //! runs from its sender's lifeline to its receiver's.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -11,11 +10,11 @@ use alloc::vec::Vec;
 use quorate_trace::{Event, What};
 
 use super::{Drawing, ROWS_MAX, marks};
-use crate::canvas::{Ink, Line};
+use crate::canvas::{Ink, Line, paragraph};
 use crate::clock::Clock;
 use crate::fit;
 use crate::scene::{Message, Scene};
-use crate::steps::{Step, round_at, steps, turns};
+use crate::steps::{Border, Step, borders, steps};
 use crate::words;
 
 /// The rows at the end of a run that are drawn even if it is too long.
@@ -66,16 +65,13 @@ fn belong<'a>(scene: &Scene<'a>, row: &[Step<'a>], step: &Step<'a>) -> bool {
     match (&one.what, &other.what) {
         (What::Receive { .. }, What::Receive { .. }) => {
             let known = row.iter().any(|one| one.process == step.process);
-            let message = |event| scene.source(event).and_then(|at| sent(scene, at));
-            let (Some(one), Some(other)) = (message(one), message(other)) else { return false };
+            let (Some(one), Some(other)) = (scene.arriving(one), scene.arriving(other)) else {
+                return false;
+            };
             !known && one.alike(&other) && scene.when(one.at) == scene.when(other.at)
         }
         _ => false,
     }
-}
-
-fn sent<'a>(scene: &Scene<'a>, at: usize) -> Option<Message<'a>> {
-    scene.message(at, scene.trace.events.get(at)?)
 }
 
 impl<'a> Drawing<'a, '_> {
@@ -134,15 +130,15 @@ impl<'a> Drawing<'a, '_> {
 
     /// The lines that a row comes after: of a round, and of what is calm from then on.
     fn borders(&mut self, last: Option<u64>, time: u64, clock: Clock) {
-        let before = |at: u64| last.is_none_or(|last| last < at) && at <= time;
-        if let Some((round, at)) = round_at(self.scene, time).filter(|&(_, at)| before(at)) {
-            let mut line = self.rule(&format!("round {round}"));
-            line.put(0, &self.right(clock, at), Ink::Faint);
-            self.lines.push(line);
-        }
-        for (at, words) in turns(self.scene).into_iter().filter(|&(at, _)| before(at)) {
-            self.margin = self.right(clock, at);
-            self.bar(&words, self.marks.rule, Ink::Good);
+        for Border { at, words, is_round } in borders(self.scene, last, time) {
+            if is_round {
+                let mut line = self.rule(&words);
+                line.put(0, &self.right(clock, at), Ink::Faint);
+                self.lines.push(line);
+            } else {
+                self.margin = self.right(clock, at);
+                self.bar(&words, marks::RULE, Ink::Good);
+            }
         }
     }
 
@@ -163,24 +159,23 @@ impl<'a> Drawing<'a, '_> {
                 What::Lost { .. } => self.arrival(row, event, doings),
                 _ => self.fault_event(step, event, doings),
             },
-            None => self.at(step, self.marks.origin, doings),
+            None => self.at(step, marks::ORIGIN, doings),
         }
         self.outcomes(&row.steps);
     }
 
     /// A row with a mark where something happens that is no message.
     fn fault_event(&mut self, step: &Step<'a>, event: &'a Event, mut doings: Vec<(Ink, String)>) {
-        let marks = self.marks;
         let (mark, ink, meaning, order) = match &event.what {
-            What::Crash { .. } => (marks.crash, Ink::Fault, "crashes", 4),
-            What::Restart { .. } => (marks.up, Ink::Good, "is up again", 9),
-            What::Pause { .. } => (marks.pause, Ink::Fault, "stands still for a while", 10),
-            What::Step { .. } | What::Drift { .. } => (marks.clock, Ink::Fault, "its clock", 11),
-            What::Timer { .. } => (marks.timer, Ink::Plain, "timer", 12),
+            What::Crash { .. } => (marks::CRASH, Ink::Fault, "crashes", 4),
+            What::Restart { .. } => (marks::UP, Ink::Good, "is up again", 9),
+            What::Pause { .. } => (marks::PAUSE, Ink::Fault, "stands still for a while", 10),
+            What::Step { .. } | What::Drift { .. } => (marks::CLOCK, Ink::Fault, "its clock", 11),
+            What::Timer { .. } => (marks::TIMER, Ink::Plain, "timer", 12),
             What::Flip { .. } | What::FlipRecord { .. } => {
-                (marks.flip, Ink::Fault, "a bit flips", 5)
+                (marks::FLIP, Ink::Fault, "a bit flips", 5)
             }
-            _ => (marks.origin, Ink::Strong, "", 0),
+            _ => (marks::ORIGIN, Ink::Strong, "", 0),
         };
         if !meaning.is_empty() {
             self.used.insert(order, (mark.to_string(), meaning));
@@ -212,27 +207,20 @@ impl<'a> Drawing<'a, '_> {
 
     /// A row with the arrow of a message that arrives, or does not.
     fn arrival(&mut self, row: &Row<'a>, event: &'a Event, mut notes: Vec<(Ink, String)>) {
-        let Some(message) = self.scene.source(event).and_then(|at| sent(self.scene, at)) else {
+        let Some(message) = self.scene.arriving(event) else {
             notes.insert(0, (Ink::Fault, words::predicate(self.scene, event)));
-            return self.at(&row.steps[0], self.marks.origin, notes);
+            return self.at(&row.steps[0], marks::ORIGIN, notes);
         };
         let (style, lost, remark) = self.passage(&message, event);
         let mut line = self.lifelines();
-        let label = format!(" {} ", words::said(message.label));
-        let mut fits = true;
-        for rightwards in [true, false] {
-            let to: BTreeSet<u16> = row.steps.iter().map(|step| step.process).collect();
-            let to: BTreeSet<u16> =
-                to.into_iter().filter(|&to| (to > message.from) == rightwards).collect();
-            if !to.is_empty() {
-                fits &= self.flight(&mut line, message.from, &to, &label, (&style, lost));
-            }
-        }
+        let targets = row.steps.iter().map(|step| (step.process, lost)).collect();
+        // The label may stand on lifelines between, but not on the branch to another receiver.
+        let fits = self.shafts(&mut line, &message, &targets, &style, |distance| distance);
         for step in row.steps.iter().filter(|_| !lost && !notes.is_empty()) {
             let broken = notes.iter().any(|(ink, _)| *ink == Ink::Bad);
             let (mark, ink) = match broken {
-                true => (self.marks.expose, Ink::Bad),
-                false => (self.marks.origin, style.ink),
+                true => (marks::EXPOSE, Ink::Bad),
+                false => (marks::ORIGIN, style.ink),
             };
             line.mark(self.lanes.column(step.process), mark, ink);
         }
@@ -249,7 +237,8 @@ impl<'a> Drawing<'a, '_> {
             head.push((Ink::Lie, format!("a lie: {truth}")));
         }
         let long = self.scene.time.map_or(0, |time| time.delay_ticks.saturating_mul(2));
-        let took = self.scene.when(event_at(row)).saturating_sub(self.scene.when(message.at));
+        let took =
+            self.scene.when(row.steps[0].events[0].0).saturating_sub(self.scene.when(message.at));
         if took > long && !lost {
             let clock = Clock::of(&self.scene.trace.header);
             head.push((Ink::Faint, format!("sent {} before", clock.span(took))));
@@ -268,7 +257,7 @@ impl<'a> Drawing<'a, '_> {
         event: &Event,
     ) -> (marks::Shaft, bool, Option<(Ink, String)>) {
         let style = self.style(message);
-        let lost = self.marks.lost;
+        let lost = marks::LOST;
         match &event.what {
             What::Lost { cause, .. } => {
                 self.used.insert(3, (lost.to_string(), "is lost"));
@@ -280,56 +269,13 @@ impl<'a> Drawing<'a, '_> {
                 (style, true, Some((Ink::Fault, "omits to receive it".to_string())))
             }
             What::Again { .. } => {
-                let shaft = self.marks.again;
-                let mark = [shaft.line, shaft.line, self.marks.right].iter().collect();
+                let shaft = marks::AGAIN;
+                let mark = [shaft.line, shaft.line, marks::RIGHT].iter().collect();
                 self.used.insert(13, (mark, "once more"));
                 (shaft, false, Some((Ink::Plain, "once more".to_string())))
             }
             _ => (style, false, None),
         }
-    }
-
-    /// Draw an arrow to one side. Says whether the label had room.
-    fn flight(
-        &self,
-        line: &mut Line,
-        from: u16,
-        to: &BTreeSet<u16>,
-        label: &str,
-        (style, lost): (&marks::Shaft, bool),
-    ) -> bool {
-        let (Some(&least), Some(&most)) = (to.first(), to.last()) else { return true };
-        let rightwards = most > from;
-        let (low, high) = if rightwards { (from, most) } else { (least, from) };
-        let (start, end) = (self.lanes.column(low), self.lanes.column(high));
-        for column in start + 1..end {
-            line.mark(column, style.line, style.ink);
-        }
-        let arrow = if rightwards { self.marks.right } else { self.marks.left };
-        let branch = if rightwards { style.branch_right } else { style.branch_left };
-        for process in low..=high {
-            let column = self.lanes.column(process);
-            if to.contains(&process) {
-                let before = if rightwards { column - 1 } else { column + 1 };
-                line.mark(before, if lost { self.marks.lost } else { arrow }, style.ink);
-                if process != low && process != high {
-                    line.mark(column, branch, style.ink);
-                }
-            } else if !self.gone.contains(&process) {
-                let mark = if process == from { branch } else { style.crossing };
-                line.mark(column, mark, style.ink);
-            }
-        }
-        // The label may stand on lifelines between, but not on the branch to another receiver.
-        let next = if rightwards { to.first() } else { to.last() };
-        let span = next.map_or(0, |&next| usize::from(next.abs_diff(from)) * self.lanes.gap);
-        let size = label.chars().count();
-        let fits = size + 3 <= span;
-        if fits {
-            let at = self.lanes.column(from);
-            line.put(if rightwards { at + 2 } else { at - 1 - size }, label, style.ink);
-        }
-        fits
     }
 
     /// What the processes of a row conclude, each in a box on its lifeline.
@@ -369,8 +315,7 @@ impl<'a> Drawing<'a, '_> {
     /// A bar across the picture where links are cut or carry again.
     fn banner(&mut self, row: &Row<'a>) {
         let cut = matches!(row.steps[0].events[0].1.what, What::Cut { .. });
-        let (mark, ink) =
-            if cut { (self.marks.cut, Ink::Fault) } else { (self.marks.rule, Ink::Good) };
+        let (mark, ink) = if cut { (marks::CUT, Ink::Fault) } else { (marks::RULE, Ink::Good) };
         let words = fit::cut(&row.steps[0].comes(self.scene), BANNER_MAX);
         self.bar(&words, mark, ink);
     }
@@ -432,16 +377,9 @@ impl<'a> Drawing<'a, '_> {
             what.push_str(&format!(", {}", words::number(outcomes as u64, "result")));
         }
         what.push('.');
-        let line = self.lifelines();
-        self.lines.push(line);
-        let lines = fit::wrap(&what, self.width.saturating_sub(self.lanes.left));
-        for part in lines {
-            let mut line = Line::default();
-            line.put(self.lanes.left, &part, Ink::Strong);
-            self.lines.push(line);
-        }
-        let line = self.lifelines();
-        self.lines.push(line);
+        self.lines.push(self.lifelines());
+        self.lines.extend(paragraph(&what, self.lanes.left, self.width, Ink::Strong));
+        self.lines.push(self.lifelines());
     }
 
     /// The end, and what is still on its way then.
@@ -465,8 +403,4 @@ impl<'a> Drawing<'a, '_> {
         let line = self.lifelines();
         self.push_notes(line, &notes);
     }
-}
-
-fn event_at(row: &Row<'_>) -> usize {
-    row.steps[0].events[0].0
 }

@@ -5,13 +5,13 @@ use alloc::vec::Vec;
 
 use quorate_trace::Judged;
 
-use crate::canvas::{Ink, Line};
+use crate::canvas::{Ink, Line, paragraph};
 use crate::fit;
 use crate::scene::{Scene, is_violated};
-use crate::{TextOptions, words};
+use crate::words;
 
 /// How it ended: every requirement, and for a violated one who shows it.
-pub(crate) fn verdict(scene: &Scene<'_>, options: &TextOptions) -> Vec<Line> {
+pub(crate) fn verdict(scene: &Scene<'_>, width: usize) -> Vec<Line> {
     let closing = &scene.trace.closing;
     let mut lines = Vec::new();
     let room = closing.requirements.iter().map(|one| one.name.chars().count()).max().unwrap_or(0);
@@ -21,7 +21,7 @@ pub(crate) fn verdict(scene: &Scene<'_>, options: &TextOptions) -> Vec<Line> {
         let (word, ink) = if bad { ("VIOLATED", Ink::Bad) } else { ("holds", Ink::Good) };
         let word = if bad || judged.verdict == "holds" { word } else { &judged.verdict };
         let column = room + 2 + 10;
-        for (at, part) in fit::wrap(&judged.text, options.width - column).iter().enumerate() {
+        for (at, part) in fit::wrap(&judged.text, width - column).iter().enumerate() {
             let mut line = Line::default();
             if at == 0 {
                 line.put(0, &fit::cut(&judged.name, room), Ink::Strong);
@@ -31,13 +31,13 @@ pub(crate) fn verdict(scene: &Scene<'_>, options: &TextOptions) -> Vec<Line> {
             lines.push(line);
         }
         if bad {
-            lines.extend(witnesses(scene, judged, column, options.width));
+            lines.extend(witnesses(scene, judged, column, width));
         }
     }
     lines.push(Line::of(&words::cost(scene.trace), Ink::Faint));
     for remark in [words::strays(scene), scene.trace.header.reproduce.clone()] {
         if !remark.is_empty() {
-            lines.extend(fit::wrap(&remark, options.width).iter().map(|s| Line::of(s, Ink::Faint)));
+            lines.extend(paragraph(&remark, 0, width, Ink::Faint));
         }
     }
     lines
@@ -58,11 +58,5 @@ fn witnesses(scene: &Scene<'_>, judged: &Judged, column: usize, width: usize) ->
     if judged.events.is_empty() && !judged.witnesses.is_empty() {
         shown.push(format!("witnesses: {}", words::names(judged.witnesses.iter().copied())));
     }
-    let mut lines = Vec::new();
-    for part in shown.iter().flat_map(|one| fit::wrap(one, width - column)) {
-        let mut line = Line::default();
-        line.put(column, &part, Ink::Bad);
-        lines.push(line);
-    }
-    lines
+    shown.iter().flat_map(|one| paragraph(one, column, width, Ink::Bad)).collect()
 }

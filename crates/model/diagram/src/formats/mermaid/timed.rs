@@ -6,32 +6,29 @@ use alloc::vec::Vec;
 
 use quorate_trace::{Event, What};
 
-use super::{Diagram, LABEL_MAX, escape, note};
+use super::{Diagram, LABEL_MAX, escape, note_over};
 use crate::canvas::Ink;
 use crate::clock::Clock;
 use crate::fit;
-use crate::steps::{Step, round_at, steps, turns};
+use crate::steps::{Border, Step, borders, steps};
 use crate::words;
 
 impl<'a> Diagram<'a, '_> {
     /// Every step as an arrow or a note.
     pub(super) fn timed(&mut self) {
         let mut last = None;
-        for (at, event) in self.scene.trace.events.iter().enumerate() {
-            if let What::Input { value } = &event.what
-                && self.scene.sound(event)
-                && self.scene.when(at) == 0
-            {
-                let given = note(&format!("is given {value}"));
-                self.line(&format!("    Note over p{}: {given}", event.process));
-            }
+        for (_, event, value) in self.scene.inputs() {
+            self.line(&note_over(event.process, &format!("is given {value}")));
         }
         for step in steps(self.scene) {
             if self.full() {
                 self.left_out += 1;
                 continue;
             }
-            self.borders(last, step.time);
+            for Border { at, words, is_round } in borders(self.scene, last, step.time) {
+                let time = self.clock().span(at);
+                self.note_across(&[if is_round { words } else { format!("{time}: {words}") }]);
+            }
             last = Some(step.time);
             if let Some((_, event)) = step.cause() {
                 self.cause(&step, event);
@@ -51,17 +48,6 @@ impl<'a> Diagram<'a, '_> {
         }
     }
 
-    fn borders(&mut self, last: Option<u64>, time: u64) {
-        let before = |at: u64| last.is_none_or(|last| last < at) && at <= time;
-        if let Some((round, _)) = round_at(self.scene, time).filter(|&(_, at)| before(at)) {
-            self.note_across(&[format!("round {round}")]);
-        }
-        for (at, words) in turns(self.scene).into_iter().filter(|&(at, _)| before(at)) {
-            let words = format!("{}: {words}", self.clock().span(at));
-            self.note_across(&[words]);
-        }
-    }
-
     fn clock(&self) -> Clock {
         Clock::of(&self.scene.trace.header)
     }
@@ -77,18 +63,16 @@ impl<'a> Diagram<'a, '_> {
             }
             _ => {
                 let words = format!("{time}: {}", words::predicate(self.scene, event));
-                self.line(&format!("    Note over p{}: {}", step.process, note(&words)));
+                self.line(&note_over(step.process, &words));
             }
         }
     }
 
     /// The arrow of a message that arrives, or does not.
     fn passage(&mut self, step: &Step<'a>, event: &'a Event, time: &str) {
-        let events = &self.scene.trace.events;
-        let sent = self.scene.source(event);
-        let Some(message) = sent.and_then(|at| self.scene.message(at, &events[at])) else {
+        let Some(message) = self.scene.arriving(event) else {
             let words = format!("{time}: {}", words::predicate(self.scene, event));
-            return self.line(&format!("    Note over p{}: {}", step.process, note(&words)));
+            return self.line(&note_over(step.process, &words));
         };
         if message.from == message.to {
             return;
@@ -117,7 +101,7 @@ impl<'a> Diagram<'a, '_> {
             .collect();
         lines.extend(step.outcomes().map(|(_, event)| words::predicate(self.scene, event)));
         for line in lines {
-            self.line(&format!("    Note over p{}: {}", step.process, note(&line)));
+            self.line(&note_over(step.process, &line));
         }
     }
 }

@@ -1,44 +1,44 @@
 //! What stands behind the messages: lanes, the axis, rounds and cuts; and what happens at a lane.
 
 use alloc::format;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_trace::{Event, What};
 
-use super::super::paint::key;
-use super::super::pen::{Area, Pen, width};
+use super::super::shapes;
 use super::cuts::Cut;
 use super::plan::{Label, Placed, Plan};
 use crate::clock::Clock;
 use crate::fit;
+use crate::pen::{Area, Pen, width};
 use crate::scene::Scene;
-use crate::steps::{is_given, turns};
+use crate::steps::turns;
 use crate::words;
 
 /// The ground, with what is true of stretches of time.
 pub(super) fn ground(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_>) {
-    let (top, height) = (plan.top - 4, plan.bottom() - plan.top + 8);
-    let start = plan.gutter;
+    let (top, height) = (plan.lanes.top - 4, plan.lanes.bottom() - plan.lanes.top + 8);
+    let start = plan.lanes.gutter;
     pen.rect("band", Area { x: start, y: top, width: plan.end - start, height }, 0);
     cuts(pen, plan);
     let mut free = 0;
     for (round, at) in plan.rounds(scene).into_iter().filter(|&(_, at)| plan.draws(at)) {
         let x = plan.x(at);
-        pen.line("round-line", [x, top, x, top + height], "");
+        pen.line("round-line", [x, top, x, top + height]);
         let caption = format!("round {round}");
         if x >= free {
-            pen.text("round", x + 4, plan.top - 12, &caption);
+            pen.text("round", x + 4, plan.lanes.top - 12, &caption);
             free = x + width(caption.len()) + 12;
         }
     }
     for (at, words) in turns(scene).into_iter().filter(|&(at, _)| plan.draws(at)) {
         let x = plan.x(at);
-        pen.line("calm", [x, top - 8, x, top + height], "");
+        pen.line("calm", [x, top - 8, x, top + height]);
         let room = width(words.len());
         let (class, x) =
             if x + room > plan.end { ("calm-text before", x - 6) } else { ("calm-text", x + 6) };
-        let y = if free > 0 { plan.top - 30 } else { plan.top - 12 };
+        let y = if free > 0 { plan.lanes.top - 30 } else { plan.lanes.top - 12 };
         pen.text(class, x, y, &words);
     }
     for &(from, to) in &plan.scale.breaks {
@@ -57,11 +57,14 @@ fn cuts(pen: &mut Pen, plan: &Plan<'_>) {
         let end = cut.until.map_or(plan.end, |until| plan.x(until.min(plan.until)));
         let caption = fit::cut(&cut.words, 60);
         let row = if x >= free[0] { 0 } else { 1 };
-        let y = plan.top - 12 - 18 * (plan.rows - 1 - row);
-        let area =
-            Area { x, y: plan.top - 4, width: end - x, height: plan.bottom() - plan.top + 8 };
-        pen.open("event", &key(cut.at));
-        pen.title(&cut.words);
+        let y = plan.lanes.top - 12 - 18 * (plan.rows - 1 - row);
+        let area = Area {
+            x,
+            y: plan.lanes.top - 4,
+            width: end - x,
+            height: plan.lanes.bottom() - plan.lanes.top + 8,
+        };
+        shapes::open(pen, cut.at, &cut.words);
         pen.rect("cut", area, 0);
         if x >= free[row as usize] {
             pen.text("cut-text", x + 2, y, &caption);
@@ -75,24 +78,24 @@ fn cuts(pen: &mut Pen, plan: &Plan<'_>) {
 fn broken(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_>, from: u64, to: u64) {
     let (left, right) = (plan.x(from), plan.x(to));
     let middle = left + (right - left) / 2;
-    let y = plan.bottom() + 14;
+    let y = plan.lanes.bottom() + 14;
     for x in [middle - 3, middle + 3] {
-        pen.line("axis", [x - 3, y + 6, x + 3, y - 6], "");
+        pen.line("axis", [x - 3, y + 6, x + 3, y - 6]);
     }
     let quiet = format!("{} pass", Clock::of(&scene.trace.header).span(to - from));
     pen.text("pass", middle, y + 22, &quiet);
 }
 
 fn axis(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_>) {
-    let y = plan.bottom() + 14;
+    let y = plan.lanes.bottom() + 14;
     let start = plan.x(0);
     let mut x = start;
     for &(from, to) in &plan.scale.breaks {
         let middle = plan.x(from) + (plan.x(to) - plan.x(from)) / 2;
-        pen.line("axis", [x, y, middle - 4, y], "");
+        pen.line("axis", [x, y, middle - 4, y]);
         x = middle + 4;
     }
-    pen.line("axis", [x, y, plan.end, y], "");
+    pen.line("axis", [x, y, plan.end, y]);
     let clock = Clock::of(&scene.trace.header);
     let delay = scene.time.map_or(1, |time| time.delay_ticks);
     let quiet: Vec<(i32, i32)> = plan
@@ -105,22 +108,21 @@ fn axis(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_>) {
         })
         .collect();
     for (at, x) in plan.scale.ticks(delay, plan.delay_px) {
-        pen.line("axis", [x, y - 4, x, y + 4], "");
+        pen.line("axis", [x, y - 4, x, y + 4]);
         let name = clock.span(at);
         let half = width(name.chars().count()) / 2 + 6;
         if at > plan.until || quiet.iter().any(|(middle, wide)| (middle - x).abs() < half + wide) {
             continue;
         }
-        pen.line("axis-far", [x, plan.top - 4, x, plan.bottom() + 4], "");
+        pen.line("axis-far", [x, plan.lanes.top - 4, x, plan.lanes.bottom() + 4]);
         pen.text("axis-text", x, y + 22, &name);
     }
 }
 
 /// The lifeline of a process: gone while it is down, hatched while it stands still.
 pub(super) fn lifeline(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_>, process: u16) {
-    let y = plan.y(process);
-    super::super::paint::name(pen, scene, process, y);
-    let mut since = plan.gutter;
+    let y = plan.lanes.y(process);
+    let mut since = plan.lanes.gutter;
     let mut up = true;
     let mut stops: Vec<(&Placed<'_>, &Event)> = Vec::new();
     for placed in plan.steps.iter().filter(|one| one.step.process == process) {
@@ -128,7 +130,7 @@ pub(super) fn lifeline(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_>, proces
             match event.what {
                 What::Crash { .. } | What::Restart { .. } => {
                     let class = if up { "life" } else { "dead" };
-                    pen.line(class, [since, y, placed.x, y], "");
+                    pen.line(class, [since, y, placed.x, y]);
                     (since, up) = (placed.x, matches!(event.what, What::Restart { .. }));
                 }
                 What::Pause { .. } => stops.push((placed, event)),
@@ -136,66 +138,43 @@ pub(super) fn lifeline(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_>, proces
             }
         }
     }
-    pen.line(if up { "life" } else { "dead" }, [since, y, plan.end, y], "");
+    pen.line(if up { "life" } else { "dead" }, [since, y, plan.end, y]);
     for (placed, event) in stops {
         let What::Pause { ticks } = event.what else { continue };
         let end = placed.step.time.saturating_add(ticks).min(plan.until);
         let wide = (plan.x(end) - placed.x).max(6);
-        pen.open("event", &key(placed.step.events[0].0));
-        pen.title(&words::event(scene, placed.step.events[0].0, event));
+        let at = placed.step.events[0].0;
+        shapes::open(pen, at, &words::event(scene, at, event));
         pen.rect("still", Area { x: placed.x, y: y - 6, width: wide, height: 12 }, 2);
-        pen.close();
-    }
-}
-
-/// What the processes are given at the start.
-pub(super) fn inputs(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_>) {
-    let Some(x) = plan.given else { return };
-    pen.text("round", plan.gutter, plan.top - 12, "given");
-    for (at, event) in scene.trace.events.iter().enumerate() {
-        let What::Input { value } = &event.what else { continue };
-        if event.process >= plan.shown || !is_given(scene, at, event) {
-            continue;
-        }
-        let lines = [super::super::layout::short(value)];
-        let class = if scene.guilty.contains(&at) { "guilty" } else { "given" };
-        pen.open("event", &key(at));
-        pen.title(&words::event(scene, at, event));
-        pen.pill(class, Area::around(x, plan.y(event.process), &lines), &lines);
         pen.close();
     }
 }
 
 /// The point of a step on its lane, with all that the process does in it.
 pub(super) fn step(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_>, placed: &Placed<'_>) {
-    let (step, x, y) = (&placed.step, placed.x, plan.y(placed.step.process));
-    if step.process >= plan.shown {
+    let (step, x, y) = (&placed.step, placed.x, plan.lanes.y(placed.step.process));
+    if step.process >= plan.lanes.shown {
         return;
     }
     let has = |wanted: fn(&What) -> bool| step.events.iter().any(|(_, event)| wanted(&event.what));
-    let all: Vec<String> = step.events.iter().map(|(at, _)| at.to_string()).collect();
-    let all = format!("{} data-all=\"{}\"", key(step.events[0].0), all.join(" "));
-    pen.open("event", &all);
-    pen.title(&told(scene, placed));
+    shapes::open_all(pen, step.events.iter().map(|(at, _)| *at), &told(scene, placed));
     if has(|what| matches!(what, What::Crash { .. })) {
         pen.cross("crash", x, y, 7);
     } else if has(|what| matches!(what, What::Restart { .. })) {
-        pen.raw(&format!("<path class=\"rise\" d=\"M{},{y} l-5,8 h10 z\"/>", x));
+        pen.path("rise", &format!("M{x},{y} l-5,8 h10 z"));
     } else if has(|what| matches!(what, What::Timer { .. })) {
-        pen.raw(&format!("<path class=\"timer\" d=\"M{x},{} l6,6 l-6,6 l-6,-6 z\"/>", y - 6));
+        shapes::timer(pen, x, y);
     } else if has(|what| matches!(what, What::Flip { .. } | What::FlipRecord { .. })) {
-        let y = y - 11;
-        let path = format!("M{},{y} l-8,12 h6 l-4,10 l11,-14 h-6 l4,-8 z", x + 2);
-        pen.raw(&format!("<path class=\"tip-flip\" d=\"{path}\"/>"));
+        shapes::bolt(pen, x, y);
     } else if has(|what| matches!(what, What::Step { .. } | What::Drift { .. })) {
-        pen.raw(&format!("<circle class=\"tick\" cx=\"{x}\" cy=\"{y}\" r=\"6\"/>"));
-        pen.raw(&format!("<path class=\"hand\" d=\"M{x},{} v4 h3\"/>", y - 4));
+        pen.circle("tick", x, y, 6);
+        pen.path("hand", &format!("M{x},{} v4 h3", y - 4));
     } else if acts(placed) {
-        pen.raw(&format!("<circle class=\"node\" cx=\"{x}\" cy=\"{y}\" r=\"3\"/>"));
+        pen.circle("node", x, y, 3);
     } else if has(|what| matches!(what, What::State { .. })) {
-        pen.raw(&format!("<circle class=\"tick\" cx=\"{x}\" cy=\"{y}\" r=\"3\"/>"));
+        pen.circle("tick", x, y, 3);
     } else {
-        pen.raw(&format!("<circle class=\"unseen\" cx=\"{x}\" cy=\"{y}\" r=\"5\"/>"));
+        pen.circle("unseen", x, y, 5);
     }
     if has(|what| matches!(what, What::Store { .. })) {
         pen.rect("disk", Area { x: x - 8, y: y + 4, width: 6, height: 6 }, 1);
@@ -236,10 +215,7 @@ fn told(scene: &Scene<'_>, placed: &Placed<'_>) -> String {
 
 /// A label at its lane.
 pub(super) fn label(pen: &mut Pen, scene: &Scene<'_>, placed: &Placed<'_>, label: &Label) {
-    let Some(&at) = label.events.first() else { return };
-    let all: Vec<String> = label.events.iter().map(|at| at.to_string()).collect();
-    pen.open("event", &format!("{} data-all=\"{}\"", key(at), all.join(" ")));
-    pen.title(&told(scene, placed));
+    shapes::open_all(pen, label.events.iter().copied(), &told(scene, placed));
     match label.class {
         "end" => pen.text("crash-text", label.area.x + 4, label.area.y + 13, &label.lines[0]),
         class => pen.pill(class, label.area, &label.lines),

@@ -6,11 +6,10 @@ use alloc::vec::Vec;
 
 use quorate_trace::What;
 
-use super::super::layout::lines;
-use super::super::paint::{key, pill, style, tooltip};
-use super::super::pen::{Area, Pen};
+use super::super::shapes::{self, Flight, lines, pill, point, tooltip};
 use super::plan::{Placed, Plan, along};
 use crate::clock::Clock;
+use crate::pen::{Area, Pen};
 use crate::scene::{Fate, Loss, Message, Scene};
 
 /// The positions of a label along its arrow, in hundredths, best first.
@@ -18,19 +17,10 @@ const PLACES: [i32; 9] = [50, 42, 58, 34, 66, 26, 74, 18, 82];
 /// The labels that a new one may not cover; those before are too far to the left.
 const NEAR: usize = 300;
 
-/// The end of an arrow, and its mark.
-struct End {
-    x: i32,
-    y: i32,
-    /// True if it arrives.
-    tip: bool,
-    cross: bool,
-    data: String,
-}
-
 /// Both ends of a message's whole way, as far as the picture goes.
 fn way(scene: &Scene<'_>, plan: &Plan<'_>, message: &Message<'_>, until: Option<u64>) -> [i32; 4] {
-    let (start, from, to) = (scene.when(message.at), plan.y(message.from), plan.y(message.to));
+    let (start, from, to) =
+        (scene.when(message.at), plan.lanes.y(message.from), plan.lanes.y(message.to));
     let x = plan.x(start);
     let Some(time) = until else { return [x, from, x + 60, from + (to - from) * 2 / 5] };
     if time <= start && matches!(message.fate, Fate::Dropped(..)) {
@@ -54,45 +44,24 @@ fn ended(scene: &Scene<'_>, message: &Message<'_>) -> Option<u64> {
     }
 }
 
-fn end(scene: &Scene<'_>, plan: &Plan<'_>, message: &Message<'_>) -> End {
+fn flight(scene: &Scene<'_>, plan: &Plan<'_>, message: &Message<'_>) -> Flight {
     let time = ended(scene, message);
-    let [x1, y1, x2, y2] = way(scene, plan, message, time);
-    let beyond = time.is_none_or(|time| time > plan.until);
-    let (part, tip, data) = match message.fate {
-        Fate::Received(at) => (100, !beyond, format!(" data-to=\"{at}\"")),
-        Fate::Missed(at) => (88, false, format!(" data-to=\"{at}\"")),
-        Fate::Dropped(at, Loss::Down) => (90, false, format!(" data-to=\"{at}\"")),
-        Fate::Dropped(at, _) => (70, false, format!(" data-to=\"{at}\"")),
-        _ => (100, false, String::from(" data-lost=\"\"")),
+    let arrives = time.is_some_and(|time| time <= plan.until);
+    let part = match message.fate {
+        Fate::Missed(_) if arrives => 88,
+        Fate::Dropped(_, Loss::Down) if arrives => 90,
+        Fate::Dropped(..) if arrives => 70,
+        _ => 100,
     };
-    let part = if beyond { 100 } else { part };
-    let (x, y) = (x1 + (x2 - x1) * part / 100, y1 + (y2 - y1) * part / 100);
-    End { x, y, tip, cross: part < 100, data }
+    Flight { way: way(scene, plan, message, time), part, arrives }
 }
 
 /// The arrow of a message. What was never sent has none.
 pub(super) fn arrow(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_>, message: &Message<'_>) {
-    if message.fate == Fate::Unsent {
-        return;
+    if message.fate != Fate::Unsent {
+        let title = times(scene, message, ended(scene, message));
+        flight(scene, plan, message).paint(pen, message, plan.lanes.shown, &title);
     }
-    let (class, tip, cross) = style(message);
-    let end = end(scene, plan, message);
-    let [x1, y1, ..] = way(scene, plan, message, ended(scene, message));
-    let class = match message.fate {
-        Fate::Flying => format!("{class} flying"),
-        Fate::Dropped(..) => format!("{class} lost"),
-        _ => String::from(class),
-    };
-    let crowd = if plan.shown > 5 { " crowd" } else { "" };
-    pen.open(&format!("event message{crowd}"), &format!("{}{}", key(message.at), end.data));
-    pen.title(&times(scene, message, ended(scene, message)));
-    let more = if end.tip { format!(" marker-end=\"url(#{tip})\"") } else { String::new() };
-    pen.line("hit", [x1, y1, end.x, end.y], "");
-    pen.line(&class, [x1, y1, end.x, end.y], &more);
-    if end.cross {
-        pen.cross(cross, end.x, end.y, 5);
-    }
-    pen.close();
 }
 
 /// What the pointer is told, with the times of sending and arriving.
@@ -112,17 +81,13 @@ fn times(scene: &Scene<'_>, message: &Message<'_>, until: Option<u64>) -> String
 pub(super) fn again(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_>, placed: &Placed<'_>) {
     for &(at, event) in &placed.step.events {
         let What::Again { .. } = event.what else { continue };
-        let sent = scene.source(event);
-        let message = sent.and_then(|at| scene.message(at, &scene.trace.events[at]));
-        let Some(message) = message.filter(|one| one.from < plan.shown && one.to < plan.shown)
-        else {
-            continue;
-        };
+        let is_shown = |one: &Message<'_>| one.from.max(one.to) < plan.lanes.shown;
+        let Some(message) = scene.arriving(event).filter(is_shown) else { continue };
         let ends = way(scene, plan, &message, Some(scene.when(at)));
-        pen.open("event message", &format!("{} data-to=\"{at}\"", key(message.at)));
-        pen.title(&format!("{}\nonce more", times(scene, &message, None)));
-        pen.line("hit", ends, "");
-        pen.line("again", ends, " marker-end=\"url(#tip)\"");
+        let title = format!("{}\nonce more", times(scene, &message, None));
+        pen.open("event message", &format!(" data-at=\"{}\" data-to=\"{at}\"", message.at), &title);
+        pen.line("hit", ends);
+        pen.arrow("again", ends, Some("tip"));
         pen.close();
     }
 }
@@ -150,25 +115,23 @@ fn label(
     taken: &mut Vec<Area>,
 ) {
     let lines = lines(message);
-    let [x1, y1, ..] = way(scene, plan, message, ended(scene, message));
-    let end = end(scene, plan, message);
-    let point = |part: i32| (x1 + (end.x - x1) * part / 100, y1 + (end.y - y1) * part / 100);
+    let ends = flight(scene, plan, message).ends();
+    let points = PLACES.map(|part| point(ends, part));
     let half = Area::around(0, 0, &lines).width / 2;
-    let mut places: Vec<(i32, i32)> = PLACES.map(point).into();
-    places.extend(PLACES.map(point).map(|(x, y)| (x + half, y - 12)));
-    places.extend(PLACES.map(point).map(|(x, y)| (x - half, y + 12)));
+    let mut places: Vec<(i32, i32)> = points.into();
+    places.extend(points.map(|(x, y)| (x + half, y - 12)));
+    places.extend(points.map(|(x, y)| (x - half, y + 12)));
     let near = &taken[taken.len().saturating_sub(NEAR)..];
     let clash = |area: &Area| {
         let covered: i32 = near.iter().map(|one| one.overlap(area)).sum();
-        let aside = (area.x + area.width - plan.end).max(0) + (plan.gutter - area.x).max(0);
-        let outside = aside + (plan.top - area.y).max(0);
+        let aside = (area.x + area.width - plan.end).max(0) + (plan.lanes.gutter - area.x).max(0);
+        let outside = aside + (plan.lanes.top - area.y).max(0);
         covered + outside * 20
     };
     let areas = places.into_iter().map(|(x, y)| Area::around(x, y, &lines));
     let Some(area) = areas.min_by_key(clash) else { return };
     taken.push(area);
-    pen.open("event", &key(message.at));
-    pen.title(&times(scene, message, ended(scene, message)));
+    shapes::open(pen, message.at, &times(scene, message, ended(scene, message)));
     pen.pill(pill(message), area, &lines);
     pen.close();
 }

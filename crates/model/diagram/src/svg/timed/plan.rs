@@ -11,18 +11,16 @@ use alloc::vec::Vec;
 use quorate_trace::What;
 
 use super::super::Room;
-use super::super::layout::{lines, short};
-use super::super::paint::pill;
-use super::super::pen::{Area, width};
+use super::super::lanes::Lanes;
+use super::super::shapes::{lines, pill, short};
 use super::cuts::{Cut, cuts};
 use super::scale::Scale;
 use crate::fit;
+use crate::pen::Area;
 use crate::scene::{Fate, Group, Scene};
-use crate::steps::{Step, is_given, steps, turns};
+use crate::steps::{Step, steps, turns};
 use crate::words;
 
-/// The processes that are drawn.
-const PROCESSES_MAX: u16 = 32;
 /// How wide the picture should be.
 const WIDTH: i32 = 3200;
 /// The width of the bound on delays, tried one after the other, each with how wide the picture may
@@ -70,12 +68,7 @@ pub(super) struct Placed<'a> {
 /// The measures of the picture.
 pub(in super::super) struct Plan<'a> {
     room: Room,
-    pub(super) shown: u16,
-    pub(super) lane: i32,
-    pub(super) top: i32,
-    pub(super) gutter: i32,
-    /// The middle of the inputs, where there are any.
-    pub(super) given: Option<i32>,
+    pub(super) lanes: Lanes,
     pub(super) steps: Vec<Placed<'a>>,
     pub(super) scale: Scale,
     pub(super) cuts: Vec<Cut>,
@@ -103,27 +96,12 @@ struct Taken {
 
 impl<'a> Plan<'a> {
     pub(in super::super) fn new(scene: &Scene<'a>, room: Room) -> Self {
-        let shown = scene.trace.header.n.min(PROCESSES_MAX);
-        let roles = (0..shown).map(|process| {
-            scene.part(process).chars().count().max(scene.fault(process).chars().count())
-        });
-        let gutter = 40 + width(roles.max().unwrap_or(0).clamp(8, 18));
-        let inputs = scene.trace.events.iter().enumerate().filter_map(|(at, event)| {
-            let What::Input { value } = &event.what else { return None };
-            is_given(scene, at, event).then(|| short(value).chars().count())
-        });
-        let given = inputs.max().map(|longest| (width(longest) + 36).max(68));
         let all = steps(scene);
         let cuts = cuts(&all);
         let rows = 1 + i32::try_from(cuts.len().min(2)).unwrap_or(0);
-        let lane = if shown > 10 { 68 } else { 92 };
         let mut plan = Self {
             room,
-            shown,
-            lane,
-            top: 92 + 18 * rows,
-            gutter,
-            given: given.map(|wide| gutter + wide / 2),
+            lanes: Lanes::new(scene, 92 + 18 * rows, [92, 68]),
             steps: Vec::new(),
             scale: Scale::default(),
             cuts,
@@ -135,7 +113,7 @@ impl<'a> Plan<'a> {
             until: scene.over_at(),
             left_out: (0, 0),
         };
-        let start = gutter + given.unwrap_or(0) + 16;
+        let start = plan.lanes.start + 16;
         for (delay_px, width_max) in DELAYS {
             plan.delay_px = delay_px;
             plan.lay(scene, &all, start);
@@ -164,7 +142,7 @@ impl<'a> Plan<'a> {
         self.left_out = (skipped, messages.map(|group| group.len()).sum());
     }
 
-    /// Side every step, as far as there is room.
+    /// Place every step, as far as there is room.
     fn lay(&mut self, scene: &Scene<'a>, all: &[Step<'a>], start: i32) {
         let time = scene.time;
         let delay = time.map_or(1, |time| time.delay_ticks);
@@ -210,7 +188,7 @@ impl<'a> Plan<'a> {
         let mut moments: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
         moments.entry(self.since).or_default();
         for (at, step) in all.iter().enumerate() {
-            let drawn = step.process < self.shown;
+            let drawn = step.process < self.lanes.shown;
             moments.entry(step.time).or_default().extend(drawn.then_some(at));
             if let Some(What::Pause { ticks }) = step.cause().map(|(_, event)| &event.what) {
                 let end = step.time.saturating_add(*ticks).min(scene.over_at());
@@ -232,7 +210,7 @@ impl<'a> Plan<'a> {
     fn place(&self, scene: &Scene<'a>, step: &Step<'a>) -> Placed<'a> {
         let mut sends = step.sends(scene);
         for group in &mut sends {
-            group.retain(|one| one.to < self.shown);
+            group.retain(|one| one.to < self.lanes.shown);
         }
         sends.retain(|group| !group.is_empty());
         let up = |group: &Group<'a>| group.iter().all(|one| one.to < one.from);
@@ -283,7 +261,7 @@ impl<'a> Plan<'a> {
 
     /// Put the labels of a step in their places.
     fn take(&self, placed: &mut Placed<'_>, taken: &mut Taken) {
-        let y = self.y(placed.step.process);
+        let y = self.lanes.y(placed.step.process);
         for label in &mut placed.labels {
             let size = Area::around(0, 0, &label.lines);
             let (edge, start, y) = match label.place {
@@ -298,14 +276,6 @@ impl<'a> Plan<'a> {
                 *edge += 6;
             }
         }
-    }
-
-    pub(super) fn y(&self, process: u16) -> i32 {
-        self.top + i32::from(process) * self.lane + self.lane / 2
-    }
-
-    pub(super) fn bottom(&self) -> i32 {
-        self.top + i32::from(self.shown) * self.lane
     }
 
     /// True if a time is drawn.
