@@ -38,7 +38,7 @@ const FREE_OUTSIDE: &[(&str, &[&str])] = &[
         &["checker", "kernel", "problems", "simulator", "trace", "validator", "semantics"],
     ),
     ("history", &[]),
-    ("prover", &[]),
+    ("prover", &["diagram"]),
     ("raft-trace", &[]),
     ("maelstrom", &["history"]),
     ("distributed-search", &["checker"]),

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::pen::Pen;
+use quorate_diagram::pen::Pen;
+
+use super::look::titled;
 use crate::certificate::{Question, Simplex};
 use crate::scene::Scene;
 
@@ -126,8 +128,7 @@ fn around(border: &[BTreeSet<usize>]) -> Option<Vec<usize>> {
 }
 
 fn drawn(corners: &[Corner], cells: &[[usize; 3]], places: &[(f64, f64)], title: &str) -> String {
-    let mut pen = Pen::new();
-    pen.text("title", 24, 28, title);
+    let mut pen = Pen::default();
     for (line, y) in [
         ("a corner: what a process sees in the end, and the values it has heard of", 50),
         ("a triangle: an execution in which three processes see this", 68),
@@ -152,5 +153,5 @@ fn drawn(corners: &[Corner], cells: &[[usize; 3]], places: &[(f64, f64)], title:
             pen.circle("free", x, y, 3);
         }
     }
-    pen.done(900, 740, title)
+    titled(pen, 900, 740, title)
 }

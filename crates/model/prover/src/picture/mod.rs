@@ -2,7 +2,7 @@
 //! simplices as a triangle.
 
 mod complex;
-mod pen;
+mod look;
 mod ring;
 mod strip;
 mod web;

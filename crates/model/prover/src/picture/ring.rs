@@ -1,6 +1,8 @@
 //! The ring: everybody twice, and the three executions that it is at once.
 
-use super::pen::Pen;
+use quorate_diagram::pen::Pen;
+
+use super::look::titled;
 
 /// Two copies of a group of processes, one with input 0 and one with input 1.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -28,8 +30,7 @@ const PLACES: [(usize, u8, i32, i32); 6] = [
 /// what it comes to.
 #[must_use]
 pub fn ring(groups: &[Copies; 3], scenarios: &[(usize, String); 3], title: &str) -> String {
-    let mut pen = Pen::new();
-    pen.text("title", 24, 28, title);
+    let mut pen = Pen::default();
     for at in 0..6 {
         let (_, _, x1, y1) = PLACES[at];
         let (_, _, x2, y2) = PLACES[(at + 1) % 6];
@@ -72,5 +73,5 @@ pub fn ring(groups: &[Copies; 3], scenarios: &[(usize, String); 3], title: &str)
         y += 22;
     }
     let longest = scenarios.iter().map(|(_, line)| line.chars().count()).max().unwrap_or(0) as i32;
-    pen.done((longest * 8 + 70).max(780), y + 6, title)
+    titled(pen, (longest * 8 + 70).max(780), y + 6, title)
 }

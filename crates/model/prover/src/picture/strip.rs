@@ -1,7 +1,9 @@
 //! A chain as a strip: one space-time diagram below the other, and what changes from each to the
 //! next.
 
-use super::pen::Pen;
+use quorate_diagram::pen::{Area, Pen};
+
+use super::look::{arrow, titled, value};
 use crate::certificate::{Link, Question};
 use crate::draw::{because, told};
 use crate::scene::{Passage, Scene};
@@ -25,8 +27,7 @@ pub fn strip(question: &Question, chain: &[Link], title: &str) -> String {
     let text = end + if question.early.is_empty() { 160 } else { 240 };
     let width = (text + 470).max(820);
     let row = (n * LINE + 44).max(110);
-    let mut pen = Pen::new();
-    pen.text("title", LEFT, 28, title);
+    let mut pen = Pen::default();
     pen.text(
         "quiet",
         LEFT,
@@ -76,7 +77,7 @@ pub fn strip(question: &Question, chain: &[Link], title: &str) -> String {
         y += row.max(line - y + 30);
         above = Some((at, scene));
     }
-    pen.done(width, y, title)
+    titled(pen, width, y, title)
 }
 
 /// Where a diagram stands, and who sees the same on both of its sides until after which round.
@@ -97,7 +98,8 @@ fn diagram(pen: &mut Pen, scene: &Scene, above: Option<&Scene>, place: &Strip) {
         let same: Vec<(u16, usize)> = sides.map(|((_, round), run)| (round, run)).collect();
         let Some(last) = same.iter().map(|(round, _)| *round).max() else { continue };
         let end = START + i32::from(last) * ROUND;
-        pen.band("same", [START - 32, y(p) - 12, end - START + 44, 24]);
+        let band = Area { x: START - 32, y: y(p) - 12, width: end - START + 44, height: 24 };
+        pen.rect("same", band, 5);
         let runs: Vec<String> = same.iter().map(|(_, run)| run.to_string()).collect();
         let by = if last < scene.rounds() { "decided; " } else { "" };
         let same = format!("{by}same in run {}", runs.join(", "));
@@ -132,7 +134,7 @@ fn lifeline(pen: &mut Pen, scene: &Scene, above: Option<&Scene>, p: u16, y: i32,
         pen.line("gone", [x, y, end, y]);
         pen.cross("cross", x, y, 6);
     }
-    pen.value(START - 18, y, scene.input(p));
+    value(pen, START - 18, y, scene.input(p));
     let changed = above.is_some_and(|above| above.input(p) != scene.input(p));
     if changed {
         pen.line("new", [START - 27, y + 12, START - 9, y + 12]);
@@ -143,8 +145,8 @@ fn message(pen: &mut Pen, passage: Passage, changed: bool, [x1, y1, x2, y2]: [i3
     let new = |class| if changed { "new" } else { class };
     match passage {
         Passage::Silent => {}
-        Passage::Heard => pen.arrow(new("says"), [x1, y1, x2, y2]),
-        Passage::Lie(_) => pen.arrow(new("lie"), [x1, y1, x2, y2]),
+        Passage::Heard => arrow(pen, new("says"), [x1, y1, x2, y2]),
+        Passage::Lie(_) => arrow(pen, new("lie"), [x1, y1, x2, y2]),
         Passage::Unheard => {
             // It ends on its way.
             let (x, y) = (x1 + (x2 - x1) * 2 / 5, y1 + (y2 - y1) * 2 / 5);

@@ -1,7 +1,9 @@
 //! The graph of final views: one column for each step from where 0 must be decided, and the
 //! shortest chain through it.
 
-use super::pen::Pen;
+use quorate_diagram::pen::Pen;
+
+use super::look::titled;
 use crate::search::Web;
 
 const COLUMN: i32 = 150;
@@ -10,8 +12,7 @@ const ROW: i32 = 26;
 /// Draws a graph of views as SVG, under a title.
 #[must_use]
 pub fn web(web: &Web, title: &str) -> String {
-    let mut pen = Pen::new();
-    pen.text("title", 24, 28, title);
+    let mut pen = Pen::default();
     pen.text(
         "quiet",
         24,
@@ -55,5 +56,5 @@ pub fn web(web: &Web, title: &str) -> String {
         pen.text("halo", x + 11, y + 4, &view.text);
     }
     let tallest = rows.iter().max().copied().unwrap_or(0);
-    pen.done(COLUMN * columns.max(5) as i32 + 110, 120 + ROW * tallest, title)
+    titled(pen, COLUMN * columns.max(5) as i32 + 110, 120 + ROW * tallest, title)
 }
