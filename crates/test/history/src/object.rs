@@ -4,65 +4,91 @@ use std::borrow::Cow;
 
 use crate::value::Value;
 
-/// An object that many clients use at once.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Object {
+/// Defines [`Object`] from one list, which has the name and the summary of each.
+macro_rules! objects {
+    ($($(#[$doc:meta])* $object:ident = $word:literal, $about:literal;)*) => {
+        /// An object that many clients use at once.
+        #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+        pub enum Object {
+            $($(#[$doc])* $object,)*
+        }
+
+        impl Object {
+            /// All objects. Among those that fit a history equally well, the first is meant.
+            pub const ALL: [Self; 27] = [$(Self::$object),*];
+
+            /// Its name.
+            #[must_use]
+            pub const fn word(self) -> &'static str {
+                [$($word),*][self as usize]
+            }
+
+            /// Its operations and its first value, in a few words.
+            #[must_use]
+            pub const fn about(self) -> &'static str {
+                [$($about),*][self as usize]
+            }
+        }
+    };
+}
+
+objects! {
     /// A register: reads and writes.
-    Register,
+    Register = "register", "A register: read, write; nil at first";
     /// A register that also has compare-and-set.
-    Cas,
+    Cas = "cas", "A register with compare-and-set";
     /// A register whose values have versions: each write and each compare-and-set that succeeds
     /// adds one. A value is a pair `[version value]`, and a version that is nil is not checked.
-    Versioned,
+    Versioned = "versioned-register", "A register whose values are [version value]";
     /// Several registers, read and written in one step: `[[:r x 1] [:w y 2]]`.
-    Registers,
+    Registers = "registers", "Several registers in one step: [[:r x 1] [:w y 2]]";
     /// Several lists, read and appended to in one step: `[[:r x [1]] [:append y 2]]`.
-    Lists,
+    Lists = "lists", "Several lists in one step: [[:r x [1]] [:append y 2]]";
     /// A store by key: read, write, append, compare-and-set. A missing key is the empty string, and
     /// so is nil. Values are strings if anything is appended.
-    Kv,
+    Kv = "kv", "A store: get, put, append, cas; a missing key is the empty string";
     /// A list: append, and reads of the whole. It is empty at first.
-    Log,
+    Log = "log", "A list: append, read all";
     /// A lock that is free at first. Whoever wants can release it.
-    Lock,
+    Lock = "lock", "A lock: acquire, release; free at first";
     /// A lock that only its owner can release.
-    OwnedLock,
+    OwnedLock = "owned-lock", "A lock that only its owner can release";
     /// A lock that its owner can acquire again, and has to release as often.
-    ReentrantLock,
+    ReentrantLock = "reentrant-lock", "A lock that its owner can acquire again";
     /// A lock that gives its owner a token, greater than all before.
-    FencedLock,
+    FencedLock = "fenced-lock", "A lock that gives out growing tokens";
     /// A number of permits to acquire and release.
-    Semaphore,
+    Semaphore = "semaphore", "Permits to acquire and release; --initial is their number";
     /// A queue: first in, first out.
-    Queue,
+    Queue = "queue", "A queue: enqueue, dequeue, drain; first in, first out";
     /// A queue without an order.
-    Bag,
+    Bag = "bag", "A queue without an order";
     /// A stack: last in, first out.
-    Stack,
+    Stack = "stack", "A stack: push, pop";
     /// A set: add, remove, contains, and reads of the whole.
-    Set,
+    Set = "set", "A set: add, remove, contains, read all";
     /// A number to add to and to read. An addition may be answered with the sum.
-    Counter,
+    Counter = "counter", "A number: add, increment, decrement, read; 0 at first";
     /// A counter that answers an addition with the number before it.
-    FetchAndAdd,
+    FetchAndAdd = "fetch-and-add", "A counter whose additions answer with the number before";
     /// The store of etcd: keys with revisions, transactions, leases.
-    Etcd,
+    Etcd = "etcd", "The store of etcd, with revisions";
     /// Messages that reach every node in the end.
-    Broadcast,
+    Broadcast = "broadcast", "Messages that reach all in the end: broadcast, read";
     /// A set that only grows, and is eventually consistent.
-    GSet,
+    GSet = "g-set", "A set that is eventually consistent: add, read";
     /// A counter that is eventually consistent.
-    PnCounter,
+    PnCounter = "pn-counter", "A counter that is eventually consistent: add, read";
     /// Accounts whose total stays the same, and none of which is below 0.
-    Bank,
+    Bank = "bank", "Accounts: transfer, read; --initial is their total";
     /// Accounts whose total stays the same.
-    OverdraftBank,
+    OverdraftBank = "overdraft-bank", "Accounts whose balances may be negative";
     /// Logs whose messages have offsets.
-    Kafka,
+    Kafka = "kafka", "Logs with offsets: send, poll";
     /// A source of ids, no two of which are the same.
-    UniqueIds,
+    UniqueIds = "unique-ids", "Ids that all differ: generate";
     /// A service that answers with what it was told.
-    Echo,
+    Echo = "echo", "Answers that repeat their requests: echo";
 }
 
 /// A name of an operation, and other names that testers give it.
@@ -85,105 +111,6 @@ const INCREMENT: Names = ("increment", &["inc", "incr", "incrby"]);
 const DECREMENT: Names = ("decrement", &["dec", "decr", "decrby"]);
 
 impl Object {
-    /// All objects. Among those that fit a history equally well, the first is meant.
-    pub const ALL: [Self; 27] = [
-        Self::Register,
-        Self::Cas,
-        Self::Versioned,
-        Self::Registers,
-        Self::Lists,
-        Self::Kv,
-        Self::Log,
-        Self::Lock,
-        Self::OwnedLock,
-        Self::ReentrantLock,
-        Self::FencedLock,
-        Self::Semaphore,
-        Self::Queue,
-        Self::Bag,
-        Self::Stack,
-        Self::Set,
-        Self::Counter,
-        Self::FetchAndAdd,
-        Self::Etcd,
-        Self::Broadcast,
-        Self::GSet,
-        Self::PnCounter,
-        Self::Bank,
-        Self::OverdraftBank,
-        Self::Kafka,
-        Self::UniqueIds,
-        Self::Echo,
-    ];
-
-    /// Its name.
-    #[must_use]
-    pub const fn word(self) -> &'static str {
-        match self {
-            Self::Register => "register",
-            Self::Cas => "cas",
-            Self::Versioned => "versioned-register",
-            Self::Registers => "registers",
-            Self::Lists => "lists",
-            Self::Kv => "kv",
-            Self::Log => "log",
-            Self::Lock => "lock",
-            Self::OwnedLock => "owned-lock",
-            Self::ReentrantLock => "reentrant-lock",
-            Self::FencedLock => "fenced-lock",
-            Self::Semaphore => "semaphore",
-            Self::Queue => "queue",
-            Self::Bag => "bag",
-            Self::Stack => "stack",
-            Self::Set => "set",
-            Self::Counter => "counter",
-            Self::FetchAndAdd => "fetch-and-add",
-            Self::Etcd => "etcd",
-            Self::Broadcast => "broadcast",
-            Self::GSet => "g-set",
-            Self::PnCounter => "pn-counter",
-            Self::Bank => "bank",
-            Self::OverdraftBank => "overdraft-bank",
-            Self::Kafka => "kafka",
-            Self::UniqueIds => "unique-ids",
-            Self::Echo => "echo",
-        }
-    }
-
-    /// Its operations and its first value, in a few words.
-    #[must_use]
-    pub const fn about(self) -> &'static str {
-        match self {
-            Self::Register => "A register: read, write; nil at first",
-            Self::Cas => "A register with compare-and-set",
-            Self::Versioned => "A register whose values are [version value]",
-            Self::Registers => "Several registers in one step: [[:r x 1] [:w y 2]]",
-            Self::Lists => "Several lists in one step: [[:r x [1]] [:append y 2]]",
-            Self::Kv => "A store: get, put, append, cas; a missing key is the empty string",
-            Self::Log => "A list: append, read all",
-            Self::Lock => "A lock: acquire, release; free at first",
-            Self::OwnedLock => "A lock that only its owner can release",
-            Self::ReentrantLock => "A lock that its owner can acquire again",
-            Self::FencedLock => "A lock that gives out growing tokens",
-            Self::Semaphore => "Permits to acquire and release; --initial is their number",
-            Self::Queue => "A queue: enqueue, dequeue, drain; first in, first out",
-            Self::Bag => "A queue without an order",
-            Self::Stack => "A stack: push, pop",
-            Self::Set => "A set: add, remove, contains, read all",
-            Self::Counter => "A number: add, increment, decrement, read; 0 at first",
-            Self::FetchAndAdd => "A counter whose additions answer with the number before",
-            Self::Etcd => "The store of etcd, with revisions",
-            Self::Broadcast => "Messages that reach all in the end: broadcast, read",
-            Self::GSet => "A set that is eventually consistent: add, read",
-            Self::PnCounter => "A counter that is eventually consistent: add, read",
-            Self::Bank => "Accounts: transfer, read; --initial is their total",
-            Self::OverdraftBank => "Accounts whose balances may be negative",
-            Self::Kafka => "Logs with offsets: send, poll",
-            Self::UniqueIds => "Ids that all differ: generate",
-            Self::Echo => "Answers that repeat their requests: echo",
-        }
-    }
-
     /// The name of what it promises, if that is an invariant and no level of consistency.
     #[must_use]
     pub const fn invariant(self) -> Option<&'static str> {

@@ -101,29 +101,18 @@ fn unknown(history: &History, names: &[&str]) -> BadHistory {
     let strange = names.iter().find(|name| !has(name));
     let all = || history.operations.iter().chain(&history.failed);
     let named = |name: &str| all().find(|one| one.call.name == name).map_or(1, |one| one.line);
-    match strange {
-        Some(name) if name.parse::<u32>().is_ok() => BadHistory {
-            line: named(name),
-            column: None,
-            what: format!(
-                "the operation is the number {name}: name the numbers from 0 on, as in \
-                 --operations get,put,append"
-            ),
-        },
-        Some(name) => BadHistory {
-            line: named(name),
-            column: None,
-            what: format!(
-                "no known object has an operation {name}; a model of your own can have it \
-                 (docs/testers.md)"
-            ),
-        },
-        None => BadHistory {
-            line: names.last().map_or(1, |name| named(name)),
-            column: None,
-            what: format!("no known object has all of these operations: {}", names.join(", ")),
-        },
-    }
+    let what = match strange {
+        Some(name) if name.parse::<u32>().is_ok() => format!(
+            "the operation is the number {name}: name the numbers from 0 on, as in \
+             --operations get,put,append"
+        ),
+        Some(name) => format!(
+            "no known object has an operation {name}; a model of your own can have it \
+             (docs/testers.md)"
+        ),
+        None => format!("no known object has all of these operations: {}", names.join(", ")),
+    };
+    BadHistory { line: strange.or(names.last()).map_or(1, |name| named(name)), column: None, what }
 }
 
 /// The values that tell one object from another.

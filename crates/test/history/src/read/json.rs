@@ -4,15 +4,16 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use serde::de::{Deserialize, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde::Deserialize;
+use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
-use crate::event::{BadHistory, Event, Recording};
+use crate::event::{BadHistory, Event};
 use crate::read::edn::DEPTH_MAX;
 use crate::read::fields::{Fields, Said};
 use crate::read::lines;
-use crate::read::maps::{cut_off, shortened};
-use crate::read::order::{Sink, Unordered};
+use crate::read::maps::shortened;
+use crate::read::order::Sink;
 use crate::read::places::Places;
 use crate::value::Value;
 
@@ -46,29 +47,8 @@ impl<'de> Deserialize<'de> for Object<'de> {
 }
 
 /// A string that is copied only if it has escapes.
-struct Name<'t>(Cow<'t, str>);
-
-impl<'de> Deserialize<'de> for Name<'de> {
-    fn deserialize<D: Deserializer<'de>>(reader: D) -> Result<Self, D::Error> {
-        struct Letters;
-        impl<'de> Visitor<'de> for Letters {
-            type Value = Name<'de>;
-
-            fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-                out.write_str("a string")
-            }
-
-            fn visit_borrowed_str<E>(self, text: &'de str) -> Result<Self::Value, E> {
-                Ok(Name(Cow::Borrowed(text)))
-            }
-
-            fn visit_str<E>(self, text: &str) -> Result<Self::Value, E> {
-                Ok(Name(Cow::Owned(text.into())))
-            }
-        }
-        reader.deserialize_str(Letters)
-    }
-}
+#[derive(Deserialize)]
+struct Name<'t>(#[serde(borrow)] Cow<'t, str>);
 
 /// Takes the elements of a list, each as it is written, up to where the list is wrong.
 struct Elements<'a, 't>(&'a mut Vec<&'t RawValue>);
@@ -171,15 +151,6 @@ fn said_by(error: &serde_json::Error) -> String {
     let what = error.to_string();
     let what = what.rsplit_once(" at line ").map_or(&*what, |(what, _)| what);
     format!("this is no JSON: {what}")
-}
-
-/// Reads a history in JSON.
-pub(super) fn read(text: &str) -> Result<Recording, BadHistory> {
-    let mut found = Unordered::default();
-    let cut = read_into(text, 1, &mut found)?;
-    let mut recording = found.ordered()?;
-    recording.notes.extend(cut.map(cut_off));
-    Ok(recording)
 }
 
 /// Reads the events of a text that begins in a line. Returns the line of one that the text ends in.

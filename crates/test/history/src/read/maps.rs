@@ -1,20 +1,11 @@
 //! Histories in EDN: a map for each event, one after the other or in one list.
 
-use crate::event::{BadHistory, Recording};
+use crate::event::BadHistory;
 use crate::read::edn::{Mistake, Reader};
 use crate::read::fields::Fields;
-use crate::read::order::{Sink, Unordered};
+use crate::read::order::Sink;
 use crate::read::places::Places;
 use crate::value::Value;
-
-/// Reads a history in EDN.
-pub(super) fn read(text: &str) -> Result<Recording, BadHistory> {
-    let mut found = Unordered::default();
-    let cut = read_into(text, 1, &mut found)?;
-    let mut recording = found.ordered()?;
-    recording.notes.extend(cut.map(cut_off));
-    Ok(recording)
-}
 
 /// Reads the events of a text that begins in a line. Returns the line of one that the text ends in.
 pub(super) fn read_into(

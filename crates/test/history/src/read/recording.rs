@@ -8,7 +8,8 @@ use crate::brief::brief;
 use crate::event::{BadHistory, Recording};
 use crate::read::edn::Reader;
 use crate::read::fields::Fields;
-use crate::read::maps::shortened;
+use crate::read::maps::{cut_off, shortened};
+use crate::read::order::{Sink, Unordered};
 use crate::read::{etcd, json, lines, maps, sessions};
 
 /// A format of histories.
@@ -73,8 +74,8 @@ pub fn recording(text: &str, format: Option<Format>) -> Result<Recording, BadHis
     let found = format.unwrap_or_else(|| recognised(&text));
     let recording = match found {
         Format::JepsenLog => lines::read(&text),
-        Format::Edn => maps::read(&text),
-        Format::Json => json::read(&text),
+        Format::Edn => whole(&text, maps::read_into),
+        Format::Json => whole(&text, json::read_into),
         Format::Dbcop => sessions::dbcop(&text),
         Format::Plume => sessions::plume(&text),
         Format::EtcdOperations => etcd::etcd_operations(&[("", &text)]),
@@ -253,4 +254,16 @@ fn is_event(text: &str) -> bool {
         return false;
     }
     pairs.into_iter().all(|(name, value)| fields.add(name, value).is_ok()) && fields.is_event()
+}
+
+/// Collects the events that `read` finds in a text, and puts them in order.
+fn whole(
+    text: &str,
+    read: impl Fn(&str, u32, &mut dyn Sink) -> Result<Option<u32>, BadHistory>,
+) -> Result<Recording, BadHistory> {
+    let mut found = Unordered::default();
+    let cut = read(text, 1, &mut found)?;
+    let mut recording = found.ordered()?;
+    recording.notes.extend(cut.map(cut_off));
+    Ok(recording)
 }

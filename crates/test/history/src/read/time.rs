@@ -1,5 +1,7 @@
 //! Times of events, which are only compared.
 
+use time::{Date, Month};
+
 use crate::value::Value;
 
 /// A time, in the smallest fraction that is kept of the file's own unit.
@@ -49,7 +51,9 @@ fn fraction_of(digits: &str) -> Option<Moment> {
 /// Reads `2025-06-23T13:09:52.409+02:00`, in seconds since 1970.
 fn date(text: &str) -> Option<Moment> {
     let (day, rest) = text.split_once(['T', 't', ' '])?;
-    let day = days(&numbers(day, '-')?);
+    let [year, month, day] = numbers(day, '-')?;
+    let month = Month::try_from(u8::try_from(month).ok()?).ok()?;
+    let date = Date::from_calendar_date(year as i32, month, u8::try_from(day).ok()?).ok()?;
     let clock = rest.find(|c: char| !c.is_ascii_digit() && c != ':').unwrap_or(rest.len());
     let [hour, minute, second] = numbers(&rest[..clock], ':')?;
     let rest = &rest[clock..];
@@ -57,9 +61,8 @@ fn date(text: &str) -> Option<Moment> {
         Some(rest) => rest.split_at(rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len())),
         None => ("", rest),
     };
-    let (hours, minutes) = (24, 60);
-    let minute = (day * hours + hour) * minutes + minute - offset(zone.trim())?;
-    let seconds = minute * minutes + second;
+    let minutes = 60 * hour + minute - offset(zone.trim())?;
+    let seconds = date.midnight().assume_utc().unix_timestamp() + 60 * minutes + second;
     Some(Moment::from(seconds) * UNIT + fraction_of(fraction)?)
 }
 
@@ -85,13 +88,4 @@ fn offset(zone: &str) -> Option<i64> {
     let clock: i64 = digits.get(..4)?.parse().ok()?;
     let (hundred, minutes) = (100, 60);
     Some(sign * (clock / hundred * minutes + clock % hundred))
-}
-
-/// The days since 1970 in the Gregorian calendar, counted from March so that leap days come last.
-fn days(&[year, month, day]: &[i64; 3]) -> i64 {
-    const DAYS_OF_FIVE_MONTHS: i64 = 153;
-    const DAYS_BEFORE_1970: i64 = 719_468;
-    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    let leaps = year / 4 - year / 100 + year / 400;
-    year * 365 + leaps + (DAYS_OF_FIVE_MONTHS * month + 2) / 5 + day - 1 - DAYS_BEFORE_1970
 }

@@ -19,7 +19,7 @@ mod witnesses;
 mod workloads;
 
 use quorate_history::{BadHistory, History, Judgement, Limits, Object, Verdict, Witness};
-use quorate_history::{judge, recording};
+use quorate_history::{Operation, judge, recording};
 
 fn read(text: &str, object: Option<Object>) -> Result<History, BadHistory> {
     History::new(recording(text, None)?, object)
@@ -45,4 +45,31 @@ fn witness(history: &History) -> Option<Witness> {
         Verdict::Holds => None,
         Verdict::Inconclusive(spent) => panic!("no limit was set, and {spent:?} was spent"),
     }
+}
+
+/// The states that an operation can lead to from a state, with the answer that it gave.
+type Next<'n, S> = &'n dyn Fn(&S, &Operation) -> Vec<S>;
+
+/// Tries out the definition of linearizability: true if some order explains every answer.
+fn has_order<S>(all: &[Operation], start: &S, next: Next<'_, S>) -> bool {
+    completes(all, start, next, &mut vec![false; all.len()])
+}
+
+fn completes<S>(all: &[Operation], state: &S, next: Next<'_, S>, done: &mut [bool]) -> bool {
+    let owed = |at: usize, done: &[bool]| !done[at] && all[at].returned.is_some();
+    if !(0..all.len()).any(|at| owed(at, done)) {
+        return true;
+    }
+    for (at, one) in all.iter().enumerate() {
+        let waits = |other| owed(other, done) && all[other].returned < Some(one.invoked);
+        if done[at] || (0..all.len()).any(waits) {
+            continue;
+        }
+        done[at] = true;
+        if next(state, one).iter().any(|after| completes(all, after, next, done)) {
+            return true;
+        }
+        done[at] = false;
+    }
+    false
 }

@@ -7,7 +7,7 @@ use quorate_history::{
 };
 
 use crate::random::Draw;
-use crate::witness;
+use crate::{has_order, witness};
 
 const SEEDS: u64 = 3000;
 
@@ -146,26 +146,6 @@ fn registers(state: &State, one: &Operation, output: Option<&Value>) -> Vec<Stat
     vec![now]
 }
 
-/// The definition, tried out: some order of the operations explains every answer.
-fn explained(object: Object, all: &[Operation], state: &State, done: &mut [bool]) -> bool {
-    let owed = |at: usize, done: &[bool]| !done[at] && all[at].returned.is_some();
-    if !(0..all.len()).any(|at| owed(at, done)) {
-        return true;
-    }
-    for (at, one) in all.iter().enumerate() {
-        let waits = |other| owed(other, done) && all[other].returned < Some(one.invoked);
-        if done[at] || (0..all.len()).any(waits) {
-            continue;
-        }
-        done[at] = true;
-        if next(object, state, one).iter().any(|next| explained(object, all, next, done)) {
-            return true;
-        }
-        done[at] = false;
-    }
-    false
-}
-
 fn call(draw: &mut Draw, object: Object, fresh: u64) -> Call {
     let (first, small) = (draw.below(2) == 0, draw.below(3));
     let call = |name, input, output| Call { output: Some(output), ..Call::new(name, input) };
@@ -229,7 +209,7 @@ fn call(draw: &mut Draw, object: Object, fresh: u64) -> Call {
 
 /// A history of three processes. A process whose request is not answered asks nothing more.
 fn drawn(seed: u64, object: Object, longest: u64) -> History {
-    let mut draw = Draw(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1);
+    let mut draw = Draw::spread(seed);
     let count = 2 + draw.below(longest - 1) as usize;
     let (is_unique, mode) = (draw.below(2) == 0, draw.below(3));
     let mut operations: Vec<Operation> = Vec::new();
@@ -285,7 +265,7 @@ fn locks_containers_and_counters_are_judged_by_their_definitions() {
             let longest = if object == Object::Versioned { 4 } else { 7 };
             let history = drawn(seed, object, longest);
             let all = &history.operations;
-            let explained = explained(object, all, &Vec::new(), &mut vec![false; all.len()]);
+            let explained = has_order(all, &Vec::new(), &|state, one| next(object, state, one));
             let holds = match object {
                 Object::Registers => is_strictly_serializable(&history),
                 _ => witness(&history).is_none(),

@@ -8,6 +8,11 @@ use crate::{brute, witness};
 pub(crate) struct Draw(pub(crate) u64);
 
 impl Draw {
+    /// A generator whose numbers are unrelated to those of nearby seeds.
+    pub(crate) fn spread(seed: u64) -> Self {
+        Self(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1)
+    }
+
     pub(crate) fn below(&mut self, end: u64) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
@@ -65,7 +70,7 @@ fn drawn(seed: u64, object: Object) -> History {
 }
 
 fn history_of(seed: u64, object: Object, longest: u64, processes: usize) -> History {
-    let mut draw = Draw(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1);
+    let mut draw = Draw::spread(seed);
     let set = draw.below(2) as usize;
     let count = 1 + draw.below(longest) as usize;
     let mut operations: Vec<Operation> = Vec::new();

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_history::{History, Limits, Object, Operation, Value, Verdict, judge, recording};
 
 use crate::random::Draw;
-use crate::witness;
+use crate::{has_order, witness};
 
 /// A record of `operations.json`.
 fn record(client: u32, from: u32, until: u32, input: &str, output: &str) -> String {
@@ -324,7 +324,7 @@ fn drawn_request(draw: &mut Draw, old_reads: bool) -> Value {
 /// A run of clients that ask the plain store, which answers each somewhere between its two events.
 /// One answer in five is lost, and one in most histories is that of another moment.
 fn drawn(seed: u64, longest: u64, old_reads: bool) -> History {
-    let mut draw = Draw(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1);
+    let mut draw = Draw::spread(seed);
     let count = 2 + draw.below(longest) as usize;
     let (mut store, mut operations) = (Plain::new(), Vec::<Operation>::new());
     let mut open: Vec<usize> = Vec::new();
@@ -370,28 +370,13 @@ fn drawn(seed: u64, longest: u64, old_reads: bool) -> History {
     History { object: Object::Etcd, operations, failed: Vec::new() }
 }
 
-/// The definition, tried out: some order of the operations gives every answer.
-fn explained(all: &[Operation], store: &Plain, done: &mut [bool]) -> bool {
-    let owed = |at: usize, done: &[bool]| !done[at] && all[at].returned.is_some();
-    if !(0..all.len()).any(|at| owed(at, done)) {
-        return true;
-    }
-    for (at, one) in all.iter().enumerate() {
-        let waits = |other| owed(other, done) && all[other].returned < Some(one.invoked);
-        if done[at] || (0..all.len()).any(waits) {
-            continue;
-        }
+/// True if some order of the operations gives every answer in a plain store.
+fn explained(all: &[Operation]) -> bool {
+    has_order(all, &Plain::new(), &|store, one| {
         let mut next = store.clone();
-        if next.ask(&one.call.input) != one.call.output && one.call.output.is_some() {
-            continue;
-        }
-        done[at] = true;
-        if explained(all, &next, done) {
-            return true;
-        }
-        done[at] = false;
-    }
-    false
+        let fits = next.ask(&one.call.input) == one.call.output || one.call.output.is_none();
+        if fits { vec![next] } else { Vec::new() }
+    })
 }
 
 #[test]
@@ -400,7 +385,7 @@ fn histories_of_etcd_are_judged_as_a_plain_store_behaves() {
     for seed in 1..=4000 {
         let history = drawn(seed, 6, false);
         let all = &history.operations;
-        let explained = explained(all, &Plain::new(), &mut vec![false; all.len()]);
+        let explained = explained(all);
         let holds = witness(&history).is_none();
         assert_eq!(holds, explained, "{seed}: {all:#?}");
         violated += u32::from(!explained);
@@ -434,7 +419,7 @@ fn witnesses_are_not_explained_whenever_the_others_took_effect() {
                 (one.invoked, one.returned) = (0, made_one(one).then_some(u32::MAX));
             }
         }
-        let explained = explained(&all, &Plain::new(), &mut vec![false; all.len()]);
+        let explained = explained(&all);
         assert!(!explained, "{seed}: {:?} of {all:#?}", witness.operations);
     }
 }
@@ -444,7 +429,7 @@ fn no_history_of_a_plain_store_is_called_wrong() {
     for seed in 1..=4000 {
         let history = drawn(seed, 7, true);
         let all = &history.operations;
-        if explained(all, &Plain::new(), &mut vec![false; all.len()]) {
+        if explained(all) {
             let verdict = judge(&history, Limits::NONE).verdict;
             assert_eq!(verdict, Verdict::Holds, "{seed}: {all:#?}");
         }

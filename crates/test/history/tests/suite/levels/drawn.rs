@@ -70,7 +70,7 @@ fn drawn(seed: u64, object: Object) -> History {
 }
 
 fn drawn_of(seed: u64, object: Object, longest: u64) -> History {
-    let mut draw = Draw(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1);
+    let mut draw = Draw::spread(seed);
     let count = 2 + draw.below(longest - 1) as usize;
     let mut operations: Vec<Operation> = Vec::new();
     let mut open: [Option<usize>; 3] = [None; 3];
