@@ -19,6 +19,6 @@ mod workload;
 
 pub use moment::{Happened, Moment};
 pub use plan::{Cut, Fate, Fates, Options, Outage, OutageKind, Plan, Request, Sent};
-pub use run::{Outcome, Program, run};
+pub use run::{Outcome, Program, RunError, run};
 pub use shrink::shrink;
 pub use workload::{Verdict, Workload, Wrong};

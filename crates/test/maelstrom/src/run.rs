@@ -127,13 +127,28 @@ struct Run<'p> {
     used_timers: bool,
 }
 
+/// The reason why a run has no outcome.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum RunError {
+    /// The plan is not valid.
+    #[error("{0}")]
+    Plan(String),
+    /// A node cannot be started, ends, or prints what is no message.
+    #[error("{0}")]
+    Node(String),
+}
+
 /// Makes a run.
 ///
 /// # Errors
 ///
-/// A node that cannot be started, ends, or prints what is no message: a sentence.
-pub fn run(program: &Program, plan: &Plan) -> Result<Outcome, String> {
-    let promise = plan.validate()?;
+/// If the plan is not valid, or a node does not follow Maelstrom's protocol.
+pub fn run(program: &Program, plan: &Plan) -> Result<Outcome, RunError> {
+    let promise = plan.validate().map_err(RunError::Plan)?;
+    execute(program, plan, promise).map_err(RunError::Node)
+}
+
+fn execute(program: &Program, plan: &Plan, promise: Promise) -> Result<Outcome, String> {
     let mut run = Run::new(program, plan);
     (0..plan.nodes).try_for_each(|at| run.spawn(at))?;
     run.greet()?;

@@ -18,6 +18,6 @@ mod violation;
 pub use checker::{Checker, Summary};
 pub use event::{Body, Event, Line, Message, Node, Nodes, Role, State, What};
 pub use names::{MOST_NODES, Names};
-pub use read::lines::Lines;
-pub use read::{Bad, Outcome, Source, judge};
+pub use read::lines::{Bad, Lines};
+pub use read::{Outcome, Source, judge};
 pub use violation::{Rule, Violation, describe, said};

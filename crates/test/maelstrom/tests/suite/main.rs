@@ -123,7 +123,7 @@ fn what_is_no_node_is_named() {
         ("ls /no/such/file", "/no/such/file"),
         ("sort", "n0 does not answer `init`"),
     ] {
-        let said = run(&program(words), &plan).expect_err(words);
+        let said = run(&program(words), &plan).expect_err(words).to_string();
         assert!(said.contains(why), "{words}: {said}");
     }
 }
@@ -229,5 +229,5 @@ fn a_damaged_plan_is_refused() {
     let mut plan = Plan::new(&Options { crashes: 1, ..options(Workload::Echo) });
     plan.outages[0].node = 3;
     let said = run(&Program { command: vec!["true".into()], log: None }, &plan);
-    assert!(said.is_err_and(|why| why.contains("impossible node")));
+    assert!(said.is_err_and(|why| why.to_string().contains("impossible node")));
 }

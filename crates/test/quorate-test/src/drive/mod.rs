@@ -50,7 +50,8 @@ pub(crate) fn drive(args: &DriveArgs) -> Result<u8, Failure> {
     let program = Program { command: args.command.clone(), log: args.log.clone() };
     let mut options = options(args)?;
     let (began, mut runs) = (Instant::now(), 1);
-    let mut outcome = run(&program, &Plan::new(&options)).map_err(Failure::file)?;
+    let mut outcome =
+        run(&program, &Plan::new(&options)).map_err(|why| Failure::file(why.to_string()))?;
     let is_short = began.elapsed() < SHORT;
     while runs < args.runs && outcome.verdict == Verdict::Holds {
         (runs, options.seed) = (runs + 1, options.seed.wrapping_add(1));
@@ -160,7 +161,7 @@ pub(crate) fn replay(args: &ReplayArgs) -> Result<u8, Failure> {
     }
     let command = if args.command.is_empty() { &saved.command } else { &args.command };
     let program = Program { command: command.clone(), log: None };
-    let outcome = run(&program, &saved.plan).map_err(Failure::file)?;
+    let outcome = run(&program, &saved.plan).map_err(|why| Failure::file(why.to_string()))?;
     let repeats = if outcome.used_timers { Repeats::Timers } else { Repeats::NotTried };
     let (origin, reproduce) = (None, String::new());
     let shown = Shown { command, outcome: &outcome, runs: 1, repeats, origin, reproduce };

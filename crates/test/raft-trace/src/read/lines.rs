@@ -9,6 +9,16 @@ use crate::read::scan::Scan;
 use crate::read::voters::Voters;
 use crate::read::{ccf, plain};
 
+/// A file that cannot be judged.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("line {}: {why}", line.number)]
+pub struct Bad {
+    /// The file and the line.
+    pub line: Line,
+    /// The reason.
+    pub why: String,
+}
+
 /// Reads the lines of one log, in order.
 #[derive(Clone, Debug, Default)]
 pub struct Lines {
@@ -23,6 +33,15 @@ impl Lines {
     ///
     /// The reason why the line is damaged.
     pub fn read(
+        &mut self,
+        text: &[u8],
+        line: Line,
+        names: &mut Names,
+    ) -> Result<Option<Event>, Bad> {
+        self.event(text, line, names).map_err(|why| Bad { line, why })
+    }
+
+    fn event(
         &mut self,
         text: &[u8],
         line: Line,

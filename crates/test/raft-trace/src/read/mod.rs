@@ -7,7 +7,6 @@ mod plain;
 mod scan;
 mod voters;
 
-use std::fmt;
 use std::io::{BufRead, BufReader, Read};
 
 use flate2::bufread::MultiGzDecoder;
@@ -16,7 +15,7 @@ use memchr::memchr;
 use crate::checker::{Checker, Summary};
 use crate::event::{Event, Line, Node};
 use crate::names::Names;
-use crate::read::lines::Lines;
+use crate::read::lines::{Bad, Lines};
 use crate::violation::Violation;
 
 /// The size of the buffer from which lines are read, in bytes.
@@ -39,21 +38,6 @@ pub struct Source {
     events: u64,
     /// The node that had the last event.
     node: Option<Node>,
-}
-
-/// A file that cannot be judged.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Bad {
-    /// The file and the line.
-    pub line: Line,
-    /// The reason.
-    pub why: String,
-}
-
-impl fmt::Display for Bad {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "line {}: {}", self.line.number, self.why)
-    }
 }
 
 /// The events and nodes in the logs of a run.
@@ -107,7 +91,7 @@ impl Source {
             let event = self.lines.read(text, self.line, names);
             self.input.consume(size);
             self.begun.clear();
-            if let Some(event) = event.map_err(|why| Bad { line: self.line, why })? {
+            if let Some(event) = event? {
                 self.events += 1;
                 self.node = Some(event.node);
                 return Ok(Some(event));

@@ -19,7 +19,9 @@ fn read(line: &Value) -> Result<Option<Event>, String> {
 }
 
 fn read_text(line: &str) -> Result<Option<Event>, String> {
-    Lines::default().read(line.as_bytes(), Line::default(), &mut Names::default())
+    Lines::default()
+        .read(line.as_bytes(), Line::default(), &mut Names::default())
+        .map_err(|bad| bad.why)
 }
 
 /// A line with every field of the schema.
