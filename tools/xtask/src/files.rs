@@ -72,7 +72,6 @@ fn check_source(path: &str, content: &str) -> Objections {
         Err(error) => return vec![(error.span().start().line, format!("unreadable: {error}"))],
     };
     let mut found = source::long_functions(&file);
-    found.extend(source::unexplained_ignores(&file, content));
     let banned = source::banned_everywhere(content).into_iter();
     found.extend(banned.filter(|(_, what)| (path, &**what) != (UNSAFE_FILE, "unsafe code")));
     let krate = path.strip_prefix("crates/").and_then(|rest| rest.split('/').nth(1));

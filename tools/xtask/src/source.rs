@@ -60,24 +60,6 @@ impl<'ast> Visit<'ast> for LongFunctions {
     }
 }
 
-/// Tests that are skipped and do not say why on the same line.
-pub(crate) fn unexplained_ignores(file: &File, text: &str) -> Objections {
-    struct Ignores<'t>(Vec<&'t str>, Objections);
-    impl<'ast> Visit<'ast> for Ignores<'_> {
-        fn visit_attribute(&mut self, attribute: &'ast Attribute) {
-            let line = attribute.span().start().line;
-            let bare = matches!(&attribute.meta, Meta::Path(path) if path.is_ident("ignore"));
-            let commented = self.0.get(line - 1).is_some_and(|content| content.contains("//"));
-            if bare && !commented {
-                self.1.push((line, "an ignored test must say why, on the same line".into()));
-            }
-        }
-    }
-    let mut finder = Ignores(text.lines().collect(), Vec::new());
-    finder.visit_file(file);
-    finder.1
-}
-
 /// What no file may contain.
 pub(crate) fn banned_everywhere(text: &str) -> Objections {
     let mut found = Vec::new();

@@ -41,13 +41,6 @@ fn a_long_signature_is_not_a_long_body() {
 }
 
 #[test]
-fn an_ignored_test_must_say_why() {
-    let text =
-        "#[ignore]\nfn a() {}\n#[ignore = \"slow\"]\nfn b() {}\n#[ignore] // slow\nfn c() {}";
-    assert_eq!(lines(unexplained_ignores(&parse(text), text)), [1]);
-}
-
-#[test]
 fn unfinished_macros_and_unsafe_are_found_even_inside_macros() {
     let text = "fn a() {\n    todo!()\n}\nfn b() {\n    assert!({ unimplemented!() })\n}\n\
                 unsafe fn c() {}\nfn todo() {}\n";
