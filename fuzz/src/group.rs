@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_kernel::{Group, Process};
+use quorate_mvcc::Command;
 use quorate_replication::{Log, Pulse};
 use quorate_runtime::{Backlog, Fate, Node, Owner, ProcessSetup, Storage};
 use quorate_server::{Ask, Kv};
-use quorate_mvcc::Command;
 use quorate_wal::Settings;
 use quorate_wal::memory::Memory;
 use tokio::sync::oneshot;
@@ -40,7 +40,8 @@ impl<L: Log> Member<L> {
         let pulse = Pulse { beat: Duration::from_millis(1), election: Duration::from_millis(4) };
         let mut settings = vec![("snapshot".into(), "6".into())];
         settings.extend(L::DEFAULTS.iter().map(|(key, _)| ((*key).into(), "0".into())));
-        let config = L::configure("", group, pulse, &settings).expect("the settings are valid");
+        let config =
+            L::configure_store("", group, pulse, &settings).expect("the settings are valid");
         let owner = Owner { cluster: 7, process: me, log: 1 + u64::from(me.0) };
         let found = Storage::open::<L>(disk.clone(), SETTINGS, owner, (&config, MEMBERS)).ok()?;
         let (fate, kv) = (Fate::seeded(me.0.into(), 7), Kv::new(me, MEMBERS, Arc::default(), 0));

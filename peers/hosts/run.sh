@@ -11,8 +11,8 @@
 set -eu
 program=$(realpath "${1:-$(dirname "$0")/../../target/release/quorate}")
 question=("${@:2}")
-((${#question[@]})) || question=(paxos -n 7 --inputs 0,-,-,-,-,-,- --set start=all --timers 0
-    --timing asynchronous --crashes 0 --no-reduction --no-symmetry)
+((${#question[@]})) || question=(paxos -n 7 --inputs 0,-,-,-,-,-,- --set start=all --max-timeouts 0
+    --timing asynchronous --max-crashes 0 --no-reduction --no-symmetry)
 work=$(mktemp -d)
 name=quorate-$$
 trap 'for k in 0 1 2 3 4; do ip netns del "$name-$k"; done; rm -rf "$work"' EXIT

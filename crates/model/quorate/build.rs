@@ -6,7 +6,10 @@ use std::path::Path;
 /// The folders of these files: links to those of the project, so that a package has them too.
 const FOLDERS: [&str; 2] = ["scenarios", "exercises"];
 
+#[allow(clippy::print_stdout)]
 fn main() -> Result<(), Box<dyn std::error::Error>> {
+    // The engines are dependencies as this crate is, and are optimised if it is.
+    println!("cargo::rustc-env=QUORATE_OPT_LEVEL={}", std::env::var("OPT_LEVEL")?);
     FOLDERS.into_iter().try_for_each(include)
 }
 

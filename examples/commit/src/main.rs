@@ -1,26 +1,31 @@
-//! Atomic commitment, asked from tests: two-phase commit blocks, three-phase commit cannot stand a
-//! network that is cut.
+//! Atomic commitment, asked from tests: two-phase commit blocks, and three-phase commit does not
+//! tolerate a partition.
 //!
 //! `cargo test` asks; `cargo run` shows the two runs.
 
+use quorate::Result;
 use quorate::prelude::*;
-use quorate::protocols::commitment::three_phase::ThreePhaseCommit;
-use quorate::protocols::commitment::two_phase::TwoPhaseCommit;
 
-/// All vote yes, and the coordinator crashes before it has told anybody what it decided.
-fn blocked() -> Answer {
-    protocol::<TwoPhaseCommit>().ask("run -n 3 -f 1 --lots plain --delay 10ms --crash p0@15ms")
+/// Three processes vote yes, and each message takes 10 ms.
+fn voting(protocol: &str) -> Question {
+    let (lots, delay) = (vec!["plain".into()], Some("10ms".into()));
+    Question { lots, delay, ..Question::new(3, 1).protocol(protocol) }
 }
 
-/// All vote yes, and the coordinator is cut off before anybody has heard that all did.
-fn parted() -> Answer {
-    protocol::<ThreePhaseCommit>().ask(
-        "run -n 3 -f 1 --lots plain --delay 10ms --timing partial --partition p0|p1,p2@25ms..500ms",
-    )
+/// The coordinator crashes before it has told anybody what it decided.
+fn blocked() -> Result<Verdict> {
+    quorate::run(&Question { crash: vec!["p0@15ms".into()], ..voting("two-phase-commit") })
 }
 
-fn main() {
-    println!("{}\n{}", blocked(), parted());
+/// The coordinator is cut off before anybody has heard that all voted yes.
+fn parted() -> Result<Verdict> {
+    let partition = vec!["p0|p1,p2@25ms..500ms".into()];
+    quorate::run(&Question { partition, ..voting("three-phase-commit").timing(Timing::Partial) })
+}
+
+fn main() -> Result<()> {
+    println!("{}\n{}", blocked()?, parted()?);
+    Ok(())
 }
 
 #[cfg(test)]
@@ -28,25 +33,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_phase_commit_blocks_without_its_coordinator() {
-        assert_eq!(blocked().violated(), ["termination"], "{}", blocked());
+    fn two_phase_commit_blocks_without_its_coordinator() -> Result<()> {
+        assert_eq!(blocked()?.violated(), ["termination"]);
+        Ok(())
     }
 
     #[test]
-    fn two_phase_commit_never_parts() {
-        let question = "check -n 3 -f 1 --inputs commit,commit,abort --require uniform-agreement";
-        let answer = protocol::<TwoPhaseCommit>().ask(question);
-        assert!(answer.has_no_violation(), "{answer}");
+    fn two_phase_commit_never_parts() -> Result<()> {
+        let question = Question::new(3, 1).protocol("two-phase-commit");
+        let question = question.inputs("commit,commit,abort").require("uniform-agreement");
+        quorate::check(&question)?.assert_no_violation();
+        Ok(())
     }
 
     #[test]
-    fn three_phase_commit_goes_on_without_its_coordinator() {
-        let answer = protocol::<ThreePhaseCommit>().ask("sweep -n 3 -f 2 --runs 1000");
-        assert!(answer.has_no_violation(), "{answer}");
+    fn three_phase_commit_goes_on_without_its_coordinator() -> Result<()> {
+        let question = Question::new(3, 2).protocol("three-phase-commit");
+        quorate::sweep(&question, 1000)?.assert_no_violation();
+        Ok(())
     }
 
     #[test]
-    fn three_phase_commit_parts_when_the_network_is_cut() {
-        assert!(parted().violated().contains(&"uniform-agreement"), "{}", parted());
+    fn three_phase_commit_parts_when_the_network_is_cut() -> Result<()> {
+        parted()?.assert_violated("uniform-agreement");
+        Ok(())
     }
 }

@@ -21,21 +21,22 @@ fn stocks(commands: impl Iterator<Item = Value>, checked: bool) -> impl Iterator
 }
 
 /// Raft, with the requirement that no process ever has less than nothing in stock.
-fn shop(checked: bool) -> quorate::Subject<ReplicatedLog> {
-    let judge = move |ledger: &LogLedger, end: &End| {
+fn shop<const CHECKED: bool>() -> quorate::Subject<Raft, ReplicatedLog> {
+    let judge = |ledger: &LogLedger, end: &End| {
         for p in end.group.processes() {
-            if let Some(stock) = stocks(ledger.commands(p).copied(), checked).find(|s| *s < 0) {
+            if let Some(stock) = stocks(ledger.commands(p).copied(), CHECKED).find(|s| *s < 0) {
                 let text = format!("{p} has {stock} items in stock");
                 return Err(Breach { witnesses: vec![p], text });
             }
         }
         Ok(())
     };
-    protocol::<Raft>().invariant("stock", "nobody has less than nothing in stock", judge)
+    let text = "nobody has less than nothing in stock";
+    protocol::<Raft>().require(Requirement::new("stock", text, Class::Safety, judge))
 }
 
 fn main() -> ExitCode {
-    Program::new().with(shop(true)).run()
+    Program::new().with(shop::<true>()).run()
 }
 
 #[cfg(test)]
@@ -43,14 +44,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_checked_stock_never_falls_below_zero() {
-        let answer = shop(true).ask("sweep --require stock --runs 2000");
-        assert!(answer.has_no_violation(), "{answer}");
+    fn a_checked_stock_never_falls_below_zero() -> quorate::Result<()> {
+        shop::<true>().sweep(&Question::default().require("stock"), 2000)?.assert_no_violation();
+        Ok(())
     }
 
     #[test]
-    fn an_unchecked_one_does() {
-        let answer = shop(false).ask("sweep --require stock --runs 2000");
-        assert_eq!(answer.violated(), ["stock"], "{answer}");
+    fn an_unchecked_one_does() -> quorate::Result<()> {
+        shop::<false>()
+            .sweep(&Question::default().require("stock"), 2000)?
+            .assert_violated("stock");
+        Ok(())
     }
 }

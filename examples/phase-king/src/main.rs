@@ -12,13 +12,11 @@ fn enough(n: usize, f: usize) -> usize {
     n / 2 + f + 1
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 struct MyKing {
     value: Value,
     keeps: bool,
 }
-
-inspect!(MyKing { value, keeps });
 
 impl Rounds for MyKing {
     type Problem = Consensus;
@@ -28,10 +26,6 @@ impl Rounds for MyKing {
     /// Two rounds for each of f + 1 kings.
     fn rounds(group: Group, _: &Domain) -> u16 {
         2 * (group.f + 1)
-    }
-
-    fn domain(domain: &Domain) -> Domain {
-        *domain
     }
 
     fn start(input: Option<Value>, _: &View<'_, Domain>) -> Self {
@@ -59,31 +53,25 @@ impl Rounds for MyKing {
         }
         (round == view.last).then_some(self.value)
     }
-}
 
-fn king(round: u16) -> Process {
-    Process((round - 1) / 2)
-}
-
-impl Traitor for MyKing {
     /// A traitor says 0 to one process and 1 to another, or nothing.
     fn vocabulary<'a>(liar: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Value> {
         Vocabulary::one_of(liar.config.values().collect())
     }
-}
 
-impl Listed for MyKing {
-    const NAME: &'static str = "my-king";
-    const TITLE: &'static str = "Phase King with a threshold of my own";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::QUARTER;
-    const PROMISES: &'static [&'static str] = &["agreement", "validity-all", "termination"];
-}
-
-impl Catalogued for MyKing {
-    fn configure(setup: &Setup<'_>) -> Result<Domain, String> {
-        Ok(setup.domain)
+    fn describe() -> Description {
+        Description {
+            title: "Phase King with a threshold of my own",
+            faults: Faults::Byzantine,
+            bound: Bound::QUARTER,
+            promises: &["agreement", "validity-all", "termination"],
+            ..Description::new("my-king")
+        }
     }
+}
+
+fn king(round: u16) -> Process {
+    Process((round - 1) / 2)
 }
 
 fn main() -> ExitCode {
@@ -95,14 +83,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn five_agree_in_spite_of_one_traitor() {
-        let answer = rounds::<MyKing>().check(5, 1);
-        assert!(answer.is_proved(), "{answer}");
+    fn five_agree_in_spite_of_one_traitor() -> quorate::Result<()> {
+        rounds::<MyKing>().check(&Question::new(5, 1))?.assert_proved();
+        Ok(())
     }
 
     #[test]
-    fn four_do_not() {
-        let answer = rounds::<MyKing>().check(4, 1);
-        assert!(answer.violated().contains(&"agreement"), "{answer}");
+    fn four_do_not() -> quorate::Result<()> {
+        rounds::<MyKing>().check(&Question::new(4, 1))?.assert_violated("agreement");
+        Ok(())
     }
 }

@@ -13,9 +13,8 @@ mod board;
 use alloc::vec::Vec;
 
 use board::{Board, Damaged};
-use quorate_kernel::{Domain, Group, Process, Rounds, Value};
+use quorate_kernel::{Domain, Group, Process, Rounds, Setup, Value};
 use quorate_protocols::generals::om::Om;
-use quorate_protocols::{Catalogued, Setup};
 
 const GROUP: Group = Group { n: 4, f: 1 };
 /// The order of the first board, the commander.

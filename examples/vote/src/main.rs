@@ -21,33 +21,15 @@ mutants! {
 }
 
 /// A message.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 enum Word {
     Ask,
     Vote(Value),
     Result(Value),
 }
 
-inspect!(
-    enum Word {
-        Ask,
-        Vote(value),
-        Result(value),
-    }
-);
-
-impl Message for Word {}
-
-/// The configuration, which is the same for all processes.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Config {
-    domain: Domain,
-    /// The bound on the delay of a message, in ticks. A tick is a microsecond.
-    delay_ticks: u64,
-}
-
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 struct Votes {
     own: Option<Value>,
     /// The votes that have come to the chair.
@@ -55,8 +37,6 @@ struct Votes {
     closed: bool,
     decided: bool,
 }
-
-inspect!(Votes { own, all, closed, decided });
 
 const CHAIR: Process = Process(0);
 
@@ -78,15 +58,11 @@ impl Votes {
 
 impl Protocol for Votes {
     type Problem = AtomicCommitment;
-    type Config = Config;
+    type Config = Setup;
     type Message = Word;
     /// There is one timer, so that it needs no name.
     type Timer = ();
     type Stable = ();
-
-    fn domain(config: &Config) -> Domain {
-        config.domain
-    }
 
     fn start(_: &mut Context<'_, Self>) -> Self {
         Self::default()
@@ -127,36 +103,19 @@ impl Protocol for Votes {
     fn on_timer(&mut self, (): (), cx: &mut Context<'_, Self>) {
         self.close(cx);
     }
-}
 
-impl Deceit for Votes {}
-
-impl Listed for Votes {
-    const NAME: &'static str = "vote";
-    const TITLE: &'static str = "the chair counts votes, and waits as long as answers can take";
-    const NOTES: &'static str = "If the chair crashes, the others wait for ever.";
-    /// Every message takes `delay_ticks` at most.
-    const TIMING: Timing = Timing::Synchronous;
-    const FAULTS: Faults = Faults::Crash;
-    const PROMISES: &'static [&'static str] =
-        &["uniform-agreement", "irrevocability", "commit-validity", "abort-validity"];
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-}
-
-impl Hosted for Votes {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        Ok(Config { domain: setup.domain, delay_ticks: setup.delay_ticks })
-    }
-
-    fn requests(_: &Setup<'_>, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        Request::at_once(inputs.iter().copied())
+    fn describe() -> Description {
+        Description {
+            title: "the chair counts votes, and waits as long as answers can take",
+            notes: "If the chair crashes, the others wait for ever.",
+            // Every message takes `delay_ticks` at most.
+            timing: Timing::Synchronous,
+            faults: Faults::Crash,
+            promises: &["uniform-agreement", "irrevocability", "commit-validity", "abort-validity"],
+            rules: RULES.to_vec(),
+            mutants: MUTANTS.to_vec(),
+            ..Description::new("vote")
+        }
     }
 }
 
@@ -169,27 +128,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_it_promises_holds_in_many_runs() {
-        let answer = protocol::<Votes>().ask("sweep --runs 5000");
-        assert!(answer.has_no_violation(), "{answer}");
+    fn what_it_promises_holds_in_many_runs() -> quorate::Result<()> {
+        protocol::<Votes>().sweep(&Question::default(), 5000)?.assert_no_violation();
+        Ok(())
     }
 
     /// `check` knows no times, and a proof would say more than it has seen.
     #[test]
-    fn it_is_sampled_and_never_proved() {
-        let answer = quorate::check::<Votes>(3, 1);
-        assert!(!answer.is_proved() && answer.has_no_violation(), "{answer}");
+    fn it_is_sampled_and_never_proved() -> quorate::Result<()> {
+        let verdict = protocol::<Votes>().check(&Question::new(3, 1))?;
+        assert_eq!(verdict.outcome(), Outcome::NoViolation, "{verdict}");
+        Ok(())
     }
 
     #[test]
-    fn a_hasty_chair_aborts_although_all_are_for_it() {
-        let answer = protocol::<Votes>().ask("sweep --runs 5000 --inputs 1,1,1 --mutant hasty");
-        assert_eq!(answer.violated(), ["abort-validity"], "{answer}");
+    fn a_hasty_chair_aborts_although_all_are_for_it() -> quorate::Result<()> {
+        let question = Question::default().inputs([1, 1, 1]).mutant("hasty");
+        assert_eq!(protocol::<Votes>().sweep(&question, 5000)?.violated(), ["abort-validity"]);
+        Ok(())
     }
 
     #[test]
-    fn without_its_chair_nobody_decides() {
-        let answer = protocol::<Votes>().ask("sweep --runs 5000 --require termination");
-        assert_eq!(answer.violated(), ["termination"], "{answer}");
+    fn without_its_chair_nobody_decides() -> quorate::Result<()> {
+        let question = Question::default().require("termination");
+        protocol::<Votes>().sweep(&question, 5000)?.assert_violated("termination");
+        Ok(())
     }
 }

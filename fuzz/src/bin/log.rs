@@ -4,8 +4,8 @@
 
 use quorate_fuzz::group::{Member, SETTINGS, run};
 use quorate_fuzz::{parts, run_until_stopped, write_seeds};
-use quorate_replication::{Item, Log};
 use quorate_protocols::log::{multi_paxos::MultiPaxos, raft::Raft};
+use quorate_replication::{Item, Log};
 use quorate_wal::memory::Memory;
 use quorate_wal::{Disk, Wal};
 

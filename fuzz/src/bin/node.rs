@@ -4,8 +4,8 @@
 
 use quorate_fuzz::group::{MEMBERS, Member, run};
 use quorate_fuzz::{parts, run_until_stopped, write_seeds};
-use quorate_replication::{Item, Log};
 use quorate_protocols::log::{multi_paxos::MultiPaxos, raft::Raft};
+use quorate_replication::{Item, Log};
 use quorate_wal::memory::Memory;
 
 fn seeds<L: Log>(protocol: u8) -> impl Iterator<Item = Vec<Vec<u8>>> {

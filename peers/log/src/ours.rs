@@ -4,11 +4,10 @@ use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
 
 use quorate_kernel::{
-    Context, Domain, Effects, Group, Margin, Oracle, Process, Protocol, Value, engine,
+    Context, Domain, Effects, Group, Margin, Oracle, Process, Protocol, Setup, Value, engine,
 };
 use quorate_problems::{Applied, Call, ReplicatedLog};
 use quorate_protocols::log::{multi_paxos, raft};
-use quorate_protocols::{Hosted, Setup};
 
 use crate::bytes::Bytes;
 use crate::{DROP, Log};
@@ -36,12 +35,12 @@ impl<const N: usize> Machine<N> for raft::Raft<Bytes<N>> {
 }
 
 /// The configuration of the catalogue does not depend on what commands say.
-fn configured<P: Hosted>(batch: u64, more: &[(&str, u64)]) -> P::Config {
+fn configured<P: Protocol>(batch: u64, more: &[(&str, u64)]) -> P::Config {
     // A slot or an entry holds a batch.
     let set = [("batch", batch), ("snapshot", DROP / batch)];
     let words = |(key, value): &(&str, u64)| (key.to_string(), value.to_string());
     let settings: Vec<_> = set.iter().chain(more).map(words).collect();
-    let setup = Setup { settings: &settings, ..Setup::of(GROUP, Domain::BINARY) };
+    let setup = Setup { settings, ..Setup::of(GROUP, Domain::BINARY) };
     P::configure(&setup).expect("a sound configuration")
 }
 

@@ -20,7 +20,8 @@ const USAGE: &str = "\
 usage: cargo xtask tidy [--sources]   formatting, clippy, the project's own rules (or these alone)
        cargo xtask guide              every command of the guides in docs/ and README.md
        cargo xtask lab                the program for a browser
-       cargo xtask new-protocol NAME  a program with a protocol of your own, in examples/NAME";
+       cargo xtask new-protocol NAME  a program with a protocol of your own, in examples/NAME;
+                                      with a path as NAME, a crate outside this repository";
 
 fn main() -> ExitCode {
     let words: Vec<String> = std::env::args().skip(1).collect();
@@ -33,7 +34,10 @@ fn main() -> ExitCode {
         ["new-protocol", name] => match new_protocol::write(&root(), name) {
             Ok(folder) => {
                 let folder = folder.canonicalize().unwrap_or(folder);
-                println!("wrote {}: change src/main.rs, and try cargo test", folder.display());
+                println!(
+                    "wrote {}: change src/main.rs, and try cargo run -- list",
+                    folder.display()
+                );
                 true
             }
             Err(why) => {

@@ -6,11 +6,21 @@ use std::path::{Path, PathBuf};
 /// The example that is copied.
 const PATTERN: &str = "roll-call";
 
-/// Writes `examples/NAME`, and tells where it is.
+/// What a crate outside this workspace needs besides. Without it Cargo would not optimise the
+/// engines in `cargo run` and `cargo test`.
+const STANDALONE: &str = "
+[profile.dev.package.\"*\"]
+opt-level = 3
+
+[workspace]
+";
+
+/// Writes a crate, and tells where it is: `examples/NAME` for a name, or else at the path given.
 ///
 /// # Errors
 /// If the name does not do, or there is such a folder already.
-pub(crate) fn write(root: &Path, name: &str) -> Result<PathBuf, String> {
+pub(crate) fn write(root: &Path, place: &str) -> Result<PathBuf, String> {
+    let name = place.rsplit(std::path::is_separator).next().unwrap_or_default();
     let word = |part: &str| {
         part.starts_with(|c: char| c.is_ascii_lowercase())
             && part.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit())
@@ -21,15 +31,20 @@ pub(crate) fn write(root: &Path, name: &str) -> Result<PathBuf, String> {
         ));
     }
     let examples = root.join("examples");
-    let folder = examples.join(name);
+    let is_example = name == place;
+    let folder = if is_example { examples.join(name) } else { place.into() };
     if folder.exists() {
         return Err(format!("{} is there already", folder.display()));
     }
     let made = || -> std::io::Result<()> {
         fs::create_dir_all(folder.join("src"))?;
         for file in ["Cargo.toml", "src/main.rs"] {
-            let text = fs::read_to_string(examples.join(PATTERN).join(file))?;
-            fs::write(folder.join(file), renamed(&text, name))?;
+            let mut text = renamed(&fs::read_to_string(examples.join(PATTERN).join(file))?, name);
+            if !is_example && file == "Cargo.toml" {
+                let root = root.canonicalize()?.display().to_string().replace('\\', "/");
+                text = text.replace("../..", &root) + STANDALONE;
+            }
+            fs::write(folder.join(file), text)?;
         }
         Ok(())
     };
@@ -59,15 +74,27 @@ mod tests {
             Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/roll-call/src/main.rs");
         let text = fs::read_to_string(path).expect("the example is there");
         let other = renamed(&text, "my-vote");
-        assert!(other.contains("struct MyVote") && other.contains("\"my-vote\""));
+        assert!(other.contains("struct MyVote"));
         assert!(!other.contains("RollCall") && !other.contains("roll-call"));
         assert_eq!(renamed(&other, "my-vote"), other);
     }
 
     #[test]
+    fn a_crate_outside_has_optimised_engines() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        let place = std::env::temp_dir().join(format!("quorate-{}/my-vote", std::process::id()));
+        let folder = write(&root, &place.display().to_string()).expect("it can be written");
+        let manifest = fs::read_to_string(folder.join("Cargo.toml")).expect("it is there");
+        fs::remove_dir_all(folder.parent().expect("it has one")).expect("it can be removed");
+        let library = manifest.split('"').find(|word| word.ends_with("model/quorate"));
+        assert!(library.map(Path::new).is_some_and(|path| path.is_absolute() && path.is_dir()));
+        assert!(manifest.contains("name = \"my-vote\"") && manifest.contains("opt-level = 3"));
+    }
+
+    #[test]
     fn a_name_is_made_of_small_letters() {
         let nowhere = Path::new("/nowhere");
-        for name in ["", "My", "a--b", "a/b", "-a", "ä"] {
+        for name in ["", "My", "a--b", "a/", "-a", "ä"] {
             assert!(write(nowhere, name).is_err_and(|why| why.contains("is no name")), "{name}");
         }
     }

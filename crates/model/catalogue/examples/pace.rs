@@ -5,8 +5,7 @@ use std::time::Instant;
 
 use quorate_catalogue::{Configured, entry};
 use quorate_kernel::any::{AnyConfig, AnyDatum, AnyProtocol};
-use quorate_kernel::{Domain, Faults, Flaw, Group, Links, Process, Timing, Value};
-use quorate_protocols::Setup;
+use quorate_kernel::{Domain, Faults, Flaw, Group, Links, Process, Setup, Timing, Value};
 use quorate_semantics::Conditions;
 use quorate_simulator::{EVENTS_MAX, Instance, Runner, Said, Swarm, Workload};
 
@@ -34,7 +33,7 @@ fn main() {
         ("phase-king", 5, 1, Faults::Byzantine, Timing::Synchronous),
     ] {
         let group = Group { n, f };
-        let one = entry(name).expect("it is listed").code;
+        let one = entry(name).expect("it is listed").code.clone();
         let protocol = (one.configure)(&Setup::of(group, Domain::BINARY)).expect("it fits");
         let conditions = Conditions::of(group, timing, Links::Reliable, faults);
         let swarm = Swarm {

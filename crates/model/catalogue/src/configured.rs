@@ -1,36 +1,35 @@
 //! A protocol with its configuration.
 
 use quorate_kernel::any::{AnyConfig, AnyDatum};
-use quorate_kernel::{Group, RecordOf, Value};
-use quorate_protocols::{Cost, Formed, Hosted, Request, Setup, Tail};
+use quorate_kernel::{Cost, Group, Protocol, RecordOf, Request, Setup, Tail, Timing, Value};
 
-/// A protocol with its configuration, without its type: see [`Hosted`].
+/// A protocol with its configuration, without its type: see [`Protocol`].
 pub trait Configured: Send + Sync {
     /// The configuration.
     fn config(&self) -> &AnyConfig;
 
-    /// See [`Hosted::requests`].
-    fn requests(&self, setup: &Setup<'_>, inputs: &[Option<Value>]) -> Vec<Request<AnyDatum>>;
+    /// See [`Protocol::requests`].
+    fn requests(&self, setup: &Setup, inputs: &[Option<Value>]) -> Vec<Request<AnyDatum>>;
 
-    /// See [`Hosted::calm_ticks`].
+    /// See [`Protocol::calm_ticks`].
     fn calm_ticks(&self, group: Group) -> u64;
 
-    /// See [`Hosted::cost`].
+    /// See [`Protocol::cost`].
     fn cost(&self, group: Group, inputs: &[Option<Value>]) -> Option<Cost>;
 
-    /// See [`Hosted::deadline_ticks`].
+    /// See [`Protocol::deadline_ticks`].
     fn deadline_ticks(&self, group: Group) -> Option<u64>;
 
-    /// See [`Hosted::tail`].
+    /// See [`Protocol::tail`].
     fn tail(&self, group: Group, inputs: &[Option<Value>], round: u32) -> Option<Tail>;
 
-    /// See [`Hosted::round_ticks`].
+    /// See [`Protocol::round_ticks`].
     fn round_ticks(&self) -> Option<u64>;
 
-    /// See [`Hosted::begins_together`].
+    /// See [`Protocol::begins_together`].
     fn begins_together(&self) -> bool;
 
-    /// See [`Hosted::per_sender`].
+    /// See [`Protocol::per_sender`].
     fn per_sender(&self) -> &'static [&'static str];
 
     /// True if its processes store anything that survives a crash.
@@ -38,30 +37,25 @@ pub trait Configured: Send + Sync {
 }
 
 /// A configuration that knows its protocol.
-struct Of<P: Hosted> {
+struct Of<P: Protocol> {
     config: P::Config,
     any: AnyConfig,
-}
-
-/// Configures a protocol.
-///
-/// # Errors
-/// A sentence that says what does not fit and what would.
-pub(crate) fn configure<F: Formed>(setup: &Setup<'_>) -> Result<Box<dyn Configured>, String> {
-    F::settle(setup).map(with::<F::Protocol>)
+    timing: Timing,
 }
 
 /// A protocol with this configuration.
-fn with<P: Hosted>(config: P::Config) -> Box<dyn Configured> {
-    Box::new(Of::<P> { any: AnyConfig::of::<P>(config.clone()), config })
+pub(crate) fn with<P: Protocol>(config: P::Config, timing: Timing) -> Box<dyn Configured> {
+    // A protocol that lacks its own `domain` says so here, where that is an error and no defect.
+    P::domain(&config);
+    Box::new(Of::<P> { any: AnyConfig::of::<P>(config.clone()), config, timing })
 }
 
-impl<P: Hosted> Configured for Of<P> {
+impl<P: Protocol> Configured for Of<P> {
     fn config(&self) -> &AnyConfig {
         &self.any
     }
 
-    fn requests(&self, setup: &Setup<'_>, inputs: &[Option<Value>]) -> Vec<Request<AnyDatum>> {
+    fn requests(&self, setup: &Setup, inputs: &[Option<Value>]) -> Vec<Request<AnyDatum>> {
         let all = P::requests(setup, &self.config, inputs).into_iter();
         let any = |Request { at_ticks, process, input }| {
             let input = AnyDatum::new(input);
@@ -91,7 +85,8 @@ impl<P: Hosted> Configured for Of<P> {
     }
 
     fn begins_together(&self) -> bool {
-        P::begins_together(&self.config)
+        let is_timed = self.timing == Timing::Synchronous || self.round_ticks().is_some();
+        is_timed || P::begins_together(&self.config)
     }
 
     fn per_sender(&self) -> &'static [&'static str] {

@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use quorate_kernel::any::{AnyConfig, AnyDatum, AnyProtocol};
-use quorate_kernel::{Group, Process, Value};
-use quorate_protocols::Setup;
+use quorate_kernel::{Group, Process, Setup, Value};
 use quorate_simulator::Workload;
 
 use crate::configured::Configured;
@@ -23,18 +22,18 @@ pub enum Inputs {
 /// What processes propose, and the requests that a protocol makes of it.
 ///
 /// It is asked for every run, so it is compiled with the engines.
-pub struct Proposals<'e> {
+pub struct Proposals {
     /// The protocol.
     pub protocol: Arc<dyn Configured>,
     /// The setup of the protocol.
-    pub setup: Setup<'e>,
+    pub setup: Setup,
     /// The values.
     pub inputs: Inputs,
     /// Requests beside those that the values lead to.
     pub beside: Vec<(u64, Process, AnyDatum)>,
 }
 
-impl Workload<AnyProtocol> for Proposals<'_> {
+impl Workload<AnyProtocol> for Proposals {
     fn inputs(&self, seed: u64) -> Vec<Option<Value>> {
         let Setup { group, domain, .. } = self.setup;
         match &self.inputs {
@@ -53,7 +52,7 @@ impl Workload<AnyProtocol> for Proposals<'_> {
 /// The requests that a protocol makes of the values of its processes: when, to whom, and what.
 pub fn requests(
     protocol: &dyn Configured,
-    setup: &Setup<'_>,
+    setup: &Setup,
     inputs: &[Option<Value>],
 ) -> Vec<(u64, Process, AnyDatum)> {
     let made = protocol.requests(setup, inputs);

@@ -2,16 +2,16 @@
 
 use quorate_checker::{Answer, Progress, Question};
 use quorate_kernel::any::{AnyDatum, AnyRounds, AnyRoundsConfig};
-use quorate_kernel::{Group, ProcessSet, Value};
-use quorate_protocols::{Catalogued, Cost, Setup};
+use quorate_kernel::{Cost, Group, ProcessSet, Setup, Value};
+use quorate_protocols::Catalogued;
 use quorate_semantics::{Adversary, Arena, Finished, Model, Recorder};
 
-/// A synchronous protocol with its configuration, without its type: see [`Catalogued`].
+/// A synchronous protocol with its configuration, without its type: see `Rounds`.
 pub trait ConfiguredRounds: Send + Sync {
     /// The configuration.
     fn config(&self) -> &AnyRoundsConfig;
 
-    /// See [`Catalogued::cost`].
+    /// See `Rounds::cost`.
     fn cost(&self, group: Group, inputs: &[Option<Value>]) -> Option<Cost>;
 }
 
@@ -25,10 +25,10 @@ struct Of<R: Catalogued> {
 ///
 /// # Errors
 /// A sentence that says what does not fit and what would.
-pub(crate) fn configure<R: Catalogued>(
-    setup: &Setup<'_>,
-) -> Result<Box<dyn ConfiguredRounds>, String> {
+pub(crate) fn configure<R: Catalogued>(setup: &Setup) -> Result<Box<dyn ConfiguredRounds>, String> {
     let config = R::configure(setup)?;
+    // A protocol that lacks its own `domain` says so here, where that is an error and no defect.
+    R::domain(&config);
     Ok(Box::new(Of::<R> { any: AnyRoundsConfig::of::<R>(config.clone()), config }))
 }
 

@@ -1,8 +1,8 @@
 //! A synchronous protocol on a network with delays: in timed rounds.
 
 use quorate_kernel::any::{AnyConfig, AnyDatum, AnyRounds, AnyRoundsConfig};
-use quorate_kernel::{Group, Lockstep, LockstepConfig, Rounds, Value};
-use quorate_protocols::{Catalogued, Cost, Request, Setup, Tail};
+use quorate_kernel::{Cost, Group, Lockstep, LockstepConfig, Request, Rounds, Setup, Tail, Value};
+use quorate_protocols::Catalogued;
 
 use crate::configured::Configured;
 use crate::rounds::{self, ConfiguredRounds};
@@ -18,11 +18,11 @@ struct Timed {
 ///
 /// # Errors
 /// A sentence that says what does not fit and what would.
-pub(crate) fn configure<R: Catalogued>(setup: &Setup<'_>) -> Result<Box<dyn Configured>, String> {
+pub(crate) fn configure<R: Catalogued>(setup: &Setup) -> Result<Box<dyn Configured>, String> {
     rounds::configure::<R>(setup).map(|protocol| in_time(setup, protocol))
 }
 
-fn in_time(setup: &Setup<'_>, protocol: Box<dyn ConfiguredRounds>) -> Box<dyn Configured> {
+fn in_time(setup: &Setup, protocol: Box<dyn ConfiguredRounds>) -> Box<dyn Configured> {
     let rounds = protocol.config().clone();
     let last = setup.rounds.unwrap_or_else(|| AnyRounds::rounds(setup.group, &rounds));
     // A message of a round may take the whole bound; the round ends one tick later.
@@ -36,7 +36,7 @@ impl Configured for Timed {
         &self.any
     }
 
-    fn requests(&self, _: &Setup<'_>, inputs: &[Option<Value>]) -> Vec<Request<AnyDatum>> {
+    fn requests(&self, _: &Setup, inputs: &[Option<Value>]) -> Vec<Request<AnyDatum>> {
         // The inner one is what the synchronous protocol is given.
         let given = |value: Value| AnyDatum::new(AnyDatum::new(value));
         Request::at_once(inputs.iter().map(|input| input.map(given)))

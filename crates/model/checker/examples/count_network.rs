@@ -12,7 +12,7 @@ use std::time::Instant;
 
 use quorate_checker::Progress;
 use quorate_checker::network::{Findings, Inquiry, explore};
-use quorate_kernel::Deceit;
+use quorate_kernel::Protocol;
 
 #[path = "../tests/suite/models/mod.rs"]
 mod models;
@@ -40,7 +40,7 @@ const MODELS: &[&str] = &[
 /// How to search: on how many threads, and whether states that differ in names only are one.
 type How = (usize, bool);
 
-fn count<P: Deceit>(mut inquiry: Inquiry<'_, P>, (threads, symmetry): How) -> Findings {
+fn count<P: Protocol>(mut inquiry: Inquiry<'_, P>, (threads, symmetry): How) -> Findings {
     inquiry.scope.symmetry = symmetry;
     explore(&inquiry, threads, &Progress::default())
 }

@@ -7,9 +7,9 @@ use std::time::Instant;
 
 use indexmap::IndexMap;
 use indexmap::map::Entry;
-use quorate_kernel::{End, Faults, Process, ProcessSet, Traitor};
+use quorate_kernel::{End, Faults, Process, ProcessSet, Rounds};
 use quorate_semantics::{
-    before_decision, ending, exempt, outputs_to_try, prefix, tested, time_to_decide,
+    UNBOUNDED, before_decision, ending, exempt, outputs_to_try, prefix, tested, time_to_decide,
 };
 use rustc_hash::FxBuildHasher;
 
@@ -29,7 +29,10 @@ pub(crate) struct Node {
     /// The number of those that stopped because they detected an error in their state.
     pub(crate) stopped: u16,
     pub(crate) ledger: u32,
+    /// See [`Setting::flips_left`].
     pub(crate) flips_left: u16,
+    /// True if lossy links have lost a message.
+    pub(crate) lost: bool,
     pub(crate) knowledge: u32,
     /// The requirements that an earlier round has violated: bit k for the k-th.
     pub(crate) violated: u64,
@@ -101,7 +104,7 @@ pub(crate) struct Outcome {
 }
 
 /// Searches cases, one after another, with tables that they share.
-pub(crate) struct Worker<'q, 'a, R: Traitor> {
+pub(crate) struct Worker<'q, 'a, R: Rounds> {
     pub(crate) question: &'q Question<'a, R>,
     pub(crate) tables: Tables<'a, R>,
     pub(crate) chooser: Chooser,
@@ -119,7 +122,7 @@ pub(crate) struct Worker<'q, 'a, R: Traitor> {
 /// One state in the search of a later round needs about so many bytes besides its numbers.
 const NODE_BYTES: u64 = 120;
 
-impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
+impl<'q, 'a, R: Rounds> Worker<'q, 'a, R> {
     pub(crate) fn new(
         question: &'q Question<'a, R>,
         limit: u32,
@@ -127,7 +130,7 @@ impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
         deadline: Option<Instant>,
     ) -> Self {
         let tables = Tables::new(question.arena, question.model.protection);
-        let chooser = Chooser::new(question.model.faults, limit);
+        let chooser = Chooser::new(&question.model, limit);
         let watch = Watch::new(progress, deadline, &question.budget);
         Self {
             question,
@@ -189,15 +192,16 @@ impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
 
     fn root(&mut self, case: &Case<R>) -> Layer {
         let group = self.question.arena.group;
-        let states = group
+        let states: Box<[u32]> = group
             .processes()
             .map(|p| self.tables.start(p, case.inputs[p.index()].as_ref()))
             .collect();
         let ledger = self.tables.open(&case.inputs);
         self.opened = ledger;
-        let flips_left = self.question.model.flips_max;
-        let node =
-            Node { states, crashed: 0, stopped: 0, ledger, flips_left, knowledge: 0, violated: 0 };
+        let ledger = self.stepped(ledger, &states);
+        let flips_left = self.question.model.transient_max();
+        let (crashed, stopped, knowledge, violated, lost) = Default::default();
+        let node = Node { states, crashed, stopped, ledger, flips_left, knowledge, violated, lost };
         let reached = Reached { price: Price::FREE, parent: 0, runs: 1, itself: None };
         std::iter::once((node, reached)).collect()
     }
@@ -269,12 +273,16 @@ impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
                 ledger = self.tables.observe(ledger, round, who, choice.landing.output);
             }
         }
+        let (model, ledger) = (&self.question.model, self.stepped(ledger, &states));
+        let lost = node.lost || model.is_lossy() && flips > 0;
+        let flips = if model.losses_max == UNBOUNDED { 0 } else { flips };
         let over = round >= self.question.arena.last;
         let crashed = node.crashed | way.opening.setting.crashing | stopped;
-        let violated = if over { 0 } else { self.violated_after(round, ledger, crashed) };
+        let violated = if over { 0 } else { self.violated_after(round, (ledger, lost), crashed) };
         Node {
             violated: node.violated | violated,
             states: states.into(),
+            lost,
             crashed,
             stopped: node.stopped + stopped.count_ones() as u16,
             ledger,
@@ -283,8 +291,16 @@ impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
         }
     }
 
+    /// The ledger after it has seen the states of all but the traitors, if it judges states.
+    fn stepped(&mut self, ledger: u32, states: &[u32]) -> u32 {
+        let has_traitors = self.question.model.faults == Faults::Byzantine;
+        let is_hidden = |at| has_traitors && self.chooser.is_faulty(Process(at));
+        let seen = states.iter().zip(0..).map(|(state, at)| if is_hidden(at) { 0 } else { *state });
+        self.tables.stepped(ledger, seen)
+    }
+
     /// The requirements, of those that are not standard, that the prefix up to a round violates.
-    fn violated_after(&self, round: u16, ledger: u32, crashed: u64) -> u64 {
+    fn violated_after(&self, round: u16, (ledger, lost): (u32, bool), crashed: u64) -> u64 {
         let Question { arena, model, requirements, .. } = self.question;
         if requirements.iter().all(|one| one.is_standard()) {
             return 0;
@@ -293,7 +309,7 @@ impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
             |is: &dyn Fn(Process) -> bool| arena.group.processes().filter(|p| is(*p)).collect();
         let (faulty, crashed) =
             (set(&|p| self.chooser.is_faulty(p)), set(&|p| crashed >> p.0 & 1 == 1));
-        let end = prefix(ending(arena, model, &faulty, &crashed), round);
+        let end = prefix(ending(arena, model, (&faulty, &crashed), lost), round);
         let ledger = self.tables.ledgers.at(ledger);
         let all = requirements.iter().enumerate();
         let violated =
@@ -375,7 +391,7 @@ impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
             out.runs = out.runs.saturating_add(reached.runs);
             let crashed = question.arena.group.processes();
             let crashed: ProcessSet = crashed.filter(|p| node.crashed >> p.0 & 1 == 1).collect();
-            let end = ending(&question.arena, &question.model, &case.faulty, &crashed);
+            let end = ending(&question.arena, &question.model, (&case.faulty, &crashed), node.lost);
             self.note_tested(case, node.ledger, &end);
             let ledger = self.tables.ledgers.at(node.ledger);
             if let Some(round) = time_to_decide(&question.arena, ledger, &end) {
@@ -401,7 +417,7 @@ impl<'q, 'a, R: Traitor> Worker<'q, 'a, R> {
     }
 }
 
-impl<R: Traitor> Worker<'_, '_, R> {
+impl<R: Rounds> Worker<'_, '_, R> {
     /// Notes the requirements that runs with this end could have broken, by one other decision.
     fn note_tested(&mut self, case: &Case<R>, ledger: u32, end: &End) {
         let requirements = &self.question.requirements;

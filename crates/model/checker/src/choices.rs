@@ -2,7 +2,8 @@
 
 use std::rc::Rc;
 
-use quorate_kernel::{Faults, Process, Traitor};
+use quorate_kernel::{Faults, Process, Rounds};
+use quorate_semantics::{Model, UNBOUNDED};
 use rustc_hash::FxHashMap;
 
 use crate::question::{Price, Stop, Watch};
@@ -14,7 +15,7 @@ pub(crate) struct Setting {
     pub(crate) round: u16,
     /// The processes that crash in this round.
     pub(crate) crashing: u64,
-    /// The number of bits that may still flip.
+    /// The number of bits that may still flip; on lossy links, of messages that may still be lost.
     pub(crate) flips_left: u16,
     /// What traitors have seen, this round included.
     pub(crate) knowledge: u32,
@@ -67,6 +68,8 @@ type Key = (u64, u16, u16, u32, u64, u16, u32, u32);
 /// The choices of every receiver, each found once.
 pub(crate) struct Chooser {
     faults: Faults,
+    /// See [`Model::losses_max`].
+    losses_max: u16,
     traitors: Vec<Process>,
     mask: u64,
     /// The most faults that a run may have in this search.
@@ -76,9 +79,10 @@ pub(crate) struct Chooser {
 }
 
 impl Chooser {
-    pub(crate) fn new(faults: Faults, limit: u32) -> Self {
+    pub(crate) fn new(model: &Model, limit: u32) -> Self {
         let (found, words) = Default::default();
-        Self { faults, traitors: Vec::new(), mask: 0, limit, found, words }
+        let Model { faults, losses_max, .. } = *model;
+        Self { faults, losses_max, traitors: Vec::new(), mask: 0, limit, found, words }
     }
 
     /// About how many bytes the choices take that were found.
@@ -102,7 +106,7 @@ impl Chooser {
     }
 
     /// The distinct landings of `who`, which is in `state` and would receive `inbox`.
-    pub(crate) fn choices<R: Traitor>(
+    pub(crate) fn choices<R: Rounds>(
         &mut self,
         tables: &mut Tables<'_, R>,
         watch: &mut Watch<'_>,
@@ -129,7 +133,7 @@ impl Chooser {
         let mut found: Vec<Choice> = Vec::new();
         let mut places: FxHashMap<(Transition, u16), usize> = FxHashMap::default();
         let free = Choice { landing: NOWHERE, price: Price::FREE, flips: 0, ways: 1 };
-        let mut walk = Walk { limit: self.limit, flips_left: setting.flips_left, points: &points };
+        let mut walk = self.walk(setting, &points);
         walk.go(0, &mut inbox.to_vec(), free, &mut Vec::new(), &mut |inbox, so_far, _| {
             stopped = watch.look();
             if stopped.is_err() {
@@ -152,7 +156,7 @@ impl Chooser {
     }
 
     /// The deeds of one cheapest way to a choice, by sender.
-    pub(crate) fn deeds<R: Traitor>(
+    pub(crate) fn deeds<R: Rounds>(
         &mut self,
         tables: &mut Tables<'_, R>,
         setting: &Setting,
@@ -163,7 +167,7 @@ impl Chooser {
         let points = self.points(tables, setting, who, inbox)?;
         let mut deeds = Vec::new();
         let free = Choice { landing: NOWHERE, price: Price::FREE, flips: 0, ways: 1 };
-        let mut walk = Walk { limit: self.limit, flips_left: setting.flips_left, points: &points };
+        let mut walk = self.walk(setting, &points);
         walk.go(0, &mut inbox.to_vec(), free, &mut Vec::new(), &mut |inbox, so_far, taken| {
             let fits = so_far.price == wanted.price
                 && so_far.flips == wanted.flips
@@ -177,7 +181,13 @@ impl Chooser {
         Ok(deeds)
     }
 
-    fn points<R: Traitor>(
+    fn walk<'p>(&self, setting: &Setting, points: &'p [Point]) -> Walk<'p> {
+        // Where losses have no bound, it matters only whether there was one.
+        let counted_max = if self.losses_max == UNBOUNDED { 1 } else { u16::MAX };
+        Walk { limit: self.limit, flips_left: setting.flips_left, counted_max, points }
+    }
+
+    fn points<R: Rounds>(
         &mut self,
         tables: &mut Tables<'_, R>,
         setting: &Setting,
@@ -210,7 +220,11 @@ impl Chooser {
             } else {
                 self.losses(from, who, honest, &mut alternatives);
             }
-            if setting.flips_left > 0 && honest != 0 {
+            let is_exposed = setting.flips_left > 0 && honest != 0;
+            if is_exposed && self.losses_max > 0 {
+                let (price, deed) = (Price::FAULT, Deed::Miss);
+                alternatives.push(Alternative { message: 0, price, flips: 1, ways: 1, deed });
+            } else if is_exposed {
                 for hit in tables.flipped_messages(honest, setting.flips_left)? {
                     let (flips, ways, message) = (hit.flips(), hit.ways, hit.becomes);
                     let price = Price { faults: flips.into(), lost: 0 };
@@ -244,7 +258,7 @@ impl Chooser {
     }
 
     /// All that a traitor may say instead of the truth, one alternative for each distinct message.
-    fn lies<R: Traitor>(
+    fn lies<R: Rounds>(
         &mut self,
         tables: &mut Tables<'_, R>,
         setting: &Setting,
@@ -304,6 +318,7 @@ type Leaf<'l> = dyn FnMut(&[u32], Choice, &[usize]) -> bool + 'l;
 struct Walk<'p> {
     limit: u32,
     flips_left: u16,
+    counted_max: u16,
     points: &'p [Point],
 }
 
@@ -323,7 +338,7 @@ impl Walk<'_> {
             let next = Choice {
                 landing: NOWHERE,
                 price: so_far.price.plus(alternative.price),
-                flips: so_far.flips + alternative.flips,
+                flips: (so_far.flips + alternative.flips).min(self.counted_max),
                 ways: so_far.ways.saturating_mul(alternative.ways),
             };
             if next.flips > self.flips_left || next.price.faults > self.limit {

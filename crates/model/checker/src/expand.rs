@@ -4,7 +4,7 @@
 use std::ops::ControlFlow;
 use std::rc::Rc;
 
-use quorate_kernel::{Faults, Process, Traitor};
+use quorate_kernel::{Faults, Process, Rounds};
 
 use crate::case::{Node, Opening, Way, Worker};
 use crate::choices::{Choice, Setting};
@@ -23,7 +23,7 @@ fn flips_of(flips: &[(Process, Hit)]) -> u16 {
     flips.iter().map(|(_, hit)| hit.flips()).sum()
 }
 
-impl<R: Traitor> Worker<'_, '_, R> {
+impl<R: Rounds> Worker<'_, '_, R> {
     /// Calls `each` for every way on from a state that keeps within the limit.
     pub(crate) fn expand(
         &mut self,
@@ -85,7 +85,7 @@ impl<R: Traitor> Worker<'_, '_, R> {
     /// The sets of bits of states that may flip at the beginning of a round.
     fn state_flips(&mut self, node: &Node, live: &[usize]) -> Result<Vec<Flips>, Stop> {
         let mut sets: Vec<Flips> = vec![Vec::new()];
-        if node.flips_left == 0 {
+        if node.flips_left == 0 || self.question.model.is_lossy() {
             return Ok(sets);
         }
         for &at in live {

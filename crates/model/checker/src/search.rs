@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
-use quorate_kernel::{Faults, Rounds, Traitor};
+use quorate_kernel::{Faults, Rounds};
 use quorate_simulator::at_once;
 
 use crate::case::{Broken, Outcome, Worker, slower};
@@ -19,7 +19,7 @@ const FIRST_LIMITS: [u32; 2] = [1, 2];
 ///
 /// Runs with few faults come first. Once a violation is found the search goes on, for as long as
 /// [`crate::Budget::after_violation`] says, to judge the other requirements too.
-pub fn search<R: Traitor>(
+pub fn search<R: Rounds>(
     question: &Question<'_, R>,
     threads: usize,
     progress: &Progress,
@@ -62,7 +62,7 @@ fn worth_deepening<R: Rounds>(question: &Question<'_, R>) -> bool {
 type Entry<R> = (usize, Case<R>, Outcome);
 
 /// One search of all cases, with at most `limit` faults a run.
-fn pass<R: Traitor>(
+fn pass<R: Rounds>(
     question: &Question<'_, R>,
     limit: u32,
     threads: usize,
@@ -119,7 +119,7 @@ fn pass<R: Traitor>(
     }
 }
 
-fn one<R: Traitor>(worker: &mut Worker<'_, '_, R>, case: &Case<R>) -> Result<Outcome, Stop> {
+fn one<R: Rounds>(worker: &mut Worker<'_, '_, R>, case: &Case<R>) -> Result<Outcome, Stop> {
     let mut outcome = Outcome::default();
     let layers = worker.layers(case, &mut outcome)?;
     if let Some(last) = layers.last() {
@@ -144,7 +144,7 @@ fn total<R: Rounds>(question: &Question<'_, R>, entries: &[Entry<R>]) -> Work {
 }
 
 /// For every requirement that is broken, the cheapest run that breaks it.
-fn findings<R: Traitor>(
+fn findings<R: Rounds>(
     question: &Question<'_, R>,
     limit: u32,
     progress: &Progress,
@@ -176,7 +176,7 @@ fn findings<R: Traitor>(
 }
 
 /// The run of a case that ends at a place of its last layer.
-fn shown<R: Traitor>(
+fn shown<R: Rounds>(
     question: &Question<'_, R>,
     limit: u32,
     progress: &Progress,
@@ -193,7 +193,7 @@ fn shown<R: Traitor>(
 type Latest<'c, R> = (&'c Case<R>, (u16, Price, usize));
 
 /// For every number of failures, the run that decides last.
-fn slowest<R: Traitor>(
+fn slowest<R: Rounds>(
     question: &Question<'_, R>,
     limit: u32,
     progress: &Progress,

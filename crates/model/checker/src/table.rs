@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use indexmap::IndexSet;
 use quorate_kernel::{
-    Flaw, Inbox, Ledger, Liar, Margin, Outgoing, Pen, Problem, Process, RoundInput, Seen, Traitor,
+    Flaw, Inbox, Ledger, Liar, Margin, Outgoing, Pen, Problem, Process, RoundInput, Rounds, Seen,
     engine,
 };
 use quorate_semantics::{Arena, Protection};
@@ -99,7 +99,7 @@ impl<M: Clone + Hash + Eq> Opened<M> {
 }
 
 /// The tables of one worker.
-pub(crate) struct Tables<'a, R: Traitor> {
+pub(crate) struct Tables<'a, R: Rounds> {
     pub(crate) arena: Arena<'a, R>,
     pub(crate) states: Numbered<R>,
     pub(crate) messages: Numbered<R::Message>,
@@ -123,7 +123,7 @@ pub(crate) struct Tables<'a, R: Traitor> {
 /// The most words of one vocabulary that are enumerated.
 pub(crate) const WORDS_MAX: u64 = 1 << 20;
 
-impl<'a, R: Traitor> Tables<'a, R> {
+impl<'a, R: Rounds> Tables<'a, R> {
     pub(crate) fn new(arena: Arena<'a, R>, protection: Protection) -> Self {
         Self {
             arena,
@@ -222,7 +222,8 @@ impl<'a, R: Traitor> Tables<'a, R> {
         let output = engine::receive(&mut next, round, &inbox, &view);
         self.cited |= self.margin.take_cited();
         // After the last round only decisions count: the state is forgotten.
-        let state = if round >= self.arena.last { 0 } else { self.states.number(next) };
+        let is_over = round >= self.arena.last && !R::is_observed(self.arena.config);
+        let state = if is_over { 0 } else { self.states.number(next) };
         let output = output.map_or(0, |decided| self.outputs.number(decided));
         let landing = Transition { state, output };
         self.steps.insert(key, landing);
@@ -243,6 +244,17 @@ impl<'a, R: Traitor> Tables<'a, R> {
         let after = self.ledgers.number(entry);
         self.observed.insert(key, after);
         after
+    }
+
+    /// The ledger after it has seen the states of a round; 0 stands for one that it may not see.
+    pub(crate) fn stepped(&mut self, ledger: u32, states: impl Iterator<Item = u32>) -> u32 {
+        if !R::is_observed(self.arena.config) {
+            return ledger;
+        }
+        let states: Vec<Option<R>> = states.map(|state| self.states.get(state).cloned()).collect();
+        let mut entry = self.ledgers.at(ledger).clone();
+        entry.stepped(Process(0), &states);
+        self.ledgers.number(entry)
     }
 
     /// The ledger after some processes crashed in `round`: bit k stands for process k.

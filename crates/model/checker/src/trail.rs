@@ -2,14 +2,14 @@
 
 use std::ops::ControlFlow;
 
-use quorate_kernel::{Process, ProcessSet, Traitor};
+use quorate_kernel::{Process, ProcessSet, Rounds};
 use quorate_semantics::{Fault, Script};
 
 use crate::case::{Layer, Node, Way, Worker, node_at};
 use crate::choices::Deed;
 use crate::question::{FaultOf, Stop};
 
-impl<R: Traitor> Worker<'_, '_, R> {
+impl<R: Rounds> Worker<'_, '_, R> {
     /// The faults of a cheapest run that ends at `place` of the last layer.
     pub(crate) fn trail(
         &mut self,

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use quorate_catalogue::{ConfiguredRounds, entry, run, search};
 use quorate_checker::{Answer, Budget, Progress, Question, Shown};
 use quorate_kernel::any::{AnyDatum, AnyProblem, AnyRounds};
-use quorate_kernel::{Domain, Faults, Flaw, Group, Process, Requirement, Rounds, Value};
-use quorate_protocols::{Card, Setup};
+use quorate_kernel::{Domain, Faults, Flaw, Group, Process, Requirement, Rounds, Setup, Value};
+use quorate_protocols::Card;
 use quorate_semantics::{Arena, Model};
 
 /// The groups at which the suite tries a protocol: all with n up to 4, and the smallest that the
@@ -63,8 +63,8 @@ impl Bench {
         domain: Domain,
         settings: &[(String, String)],
     ) -> Result<Self, String> {
-        let setup = Setup { settings, ..Setup::of(group, domain) };
-        let configure = entry(card.name).and_then(|entry| entry.code.in_rounds);
+        let setup = Setup { settings: settings.to_vec(), ..Setup::of(group, domain) };
+        let configure = entry(card.name).and_then(|entry| entry.code.in_rounds.clone());
         let missing = || format!("{} is not in the catalogue in rounds", card.name);
         let protocol = configure.ok_or_else(missing)?(&setup)?;
         let last = AnyRounds::rounds(group, protocol.config());

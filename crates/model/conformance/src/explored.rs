@@ -1,6 +1,6 @@
 //! A protocol on a network, with all its runs within bounds.
 
-use quorate_checker::network::{Order, Orders, Scope, Told, all_inputs, ask};
+use quorate_checker::network::{Orders, Scope, Told, all_inputs, ask};
 use quorate_checker::{Budget, Progress};
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::{Faults, Process, Protocol, Timing, Value};
@@ -47,20 +47,10 @@ pub fn explored(
     let watching = instance.workload.card.watches_crashes;
     let faulty = scope.failing(instance.group, conditions, watching);
     let budget = Budget { memory_bytes: depth.memory_bytes, ..Budget::default() };
-    let (order, wide, threads) = (Order::Breadth, false, 2);
+    let (wide, threads) = (false, 2);
     let values = AnyProtocol::domain(&instance.config).values().collect();
-    let orders = Orders {
-        scope,
-        inputs,
-        values,
-        faulty,
-        budget,
-        wide,
-        threads,
-        order,
-        keep: None,
-        hosts: None,
-    };
+    let orders =
+        Orders { scope, inputs, values, faulty, budget, wide, threads, keep: None, hosts: None };
     let mut instance = instance.cast();
     instance.swarm.late_requests = false;
     Some(ask(&instance, &orders, None, &Progress::default()))

@@ -4,8 +4,11 @@ use std::collections::BTreeMap;
 
 use quorate_catalogue::{Code, Configured, entry};
 use quorate_kernel::any::{AnyConfig, AnyDatum, AnyProtocol};
-use quorate_kernel::{Domain, Faults, Flaw, Group, Links, Process, Protocol, Timing, Value};
-use quorate_protocols::{Card, Claim, Request, Setup, Weaker};
+use quorate_kernel::{
+    Claim, Domain, Faults, Flaw, Group, Links, Process, Protocol, Request, Setup, Timing, Value,
+    Weaker,
+};
+use quorate_protocols::Card;
 use quorate_semantics::Conditions;
 use quorate_simulator::{EVENTS_MAX, Progress, Runner, Said, Swarm, Sweep, Swept, Workload};
 
@@ -32,13 +35,8 @@ pub struct Binary {
 }
 
 /// The setup of a group.
-fn setup(
-    group: Group,
-    domain: Domain,
-    settings: &[(String, String)],
-    delay_ticks: u64,
-) -> Setup<'_> {
-    Setup { settings, delay_ticks, ..Setup::of(group, domain) }
+fn setup(group: Group, domain: Domain, settings: &[(String, String)], delay_ticks: u64) -> Setup {
+    Setup { settings: settings.to_vec(), delay_ticks, ..Setup::of(group, domain) }
 }
 
 impl Workload<AnyProtocol> for Binary {
@@ -71,7 +69,7 @@ impl Workload<AnyProtocol> for Binary {
 
 /// The functions of a protocol of the catalogue.
 fn code_of(card: &Card) -> Result<Code, String> {
-    let known = entry(card.name).map(|entry| entry.code);
+    let known = entry(card.name).map(|entry| entry.code.clone());
     known.ok_or_else(|| format!("the catalogue lists {} and lacks it", card.name))
 }
 

@@ -7,7 +7,6 @@
 mod bench;
 mod explored;
 mod hosted;
-pub mod museum;
 mod naive;
 mod vocabulary;
 

@@ -24,7 +24,11 @@ pub(crate) fn heading(header: &Header) -> String {
     let signed = if header.model.signed { ", signed" } else { "" };
     let faults = match header.model.faults.as_str() {
         "none" => "no faults".to_string(),
-        kind => format!("{kind} faults"),
+        "none+loss" => "lossy links".to_string(),
+        kind => match kind.strip_suffix("+loss") {
+            Some(kind) => format!("{kind} faults, lossy links"),
+            None => format!("{kind} faults"),
+        },
     };
     let Header { n, f, .. } = header;
     let settings: Vec<String> =

@@ -1,11 +1,15 @@
 //! The bits and the named fields of states and messages.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::Debug;
+use core::marker::PhantomData;
 
-use crate::{Domain, Process, ProcessSet, Renamed, Value};
+use crate::coded::zero;
+use crate::{Coded, Domain, Process, ProcessSet, Renamed, Value};
 
 /// Data as bits in memory or on a wire, so that a single event upset can flip one of them.
 ///
@@ -43,126 +47,6 @@ pub trait Bits: Renamed {
 pub trait Fields {
     /// Calls `each` with the name and the content of every field.
     fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug));
-}
-
-/// Implements [`Bits`], [`Fields`], [`Renamed`] and [`Coded`](crate::Coded) for a struct by listing
-/// its fields.
-///
-/// ```
-/// # use quorate_kernel::{inspect, Value};
-/// struct State { estimate: Value, early: bool }
-/// inspect!(State { estimate, early });
-/// ```
-///
-/// Fields after a semicolon say nothing, as `PhantomData` does: they are only begun with.
-///
-/// For an enum, lists the variants with a name for each field: then it implements [`Bits`],
-/// [`Renamed`] and [`Coded`](crate::Coded), and which variant it is counts as a header that does
-/// not flip.
-///
-/// ```
-/// # use quorate_kernel::{inspect, Value};
-/// enum Message { Ask, Tell(Value), Vote { round: u32, value: Value } }
-/// inspect!(enum Message { Ask, Tell(value), Vote { round, value } });
-/// ```
-#[macro_export]
-macro_rules! inspect {
-    (enum $name:ident $(<$($param:ident : $bound:path),+>)? {
-        $($variant:ident $(($($place:ident),+ $(,)?))? $({$($field:ident),+ $(,)?})?),* $(,)?
-    }) => {
-        $crate::coded!(enum $name $(<$($param: $bound),+>)? {
-            $($variant $(($($place),+))? $({$($field),+})?),*
-        });
-
-        impl $(<$($param: $bound),+>)? $crate::Bits for $name $(<$($param),+>)? {
-            fn bits(&self, domain: $crate::Domain) -> u32 {
-                let _ = domain;
-                match self {
-                    $(
-                        Self::$variant $(($($place),+))? $({$($field),+})? => {
-                            0 $($(+ $crate::Bits::bits($place, domain))+)?
-                                $($(+ $crate::Bits::bits($field, domain))+)?
-                        }
-                    )*
-                }
-            }
-
-            fn flip(&mut self, bit: u32, domain: $crate::Domain) {
-                let _ = (bit, domain);
-                match self {
-                    $(
-                        Self::$variant $(($($place),+))? $({$($field),+})? => {
-                            $crate::inspect!(@flip bit, domain
-                                $($(, $place)+)? $($(, $field)+)?);
-                        }
-                    )*
-                }
-            }
-        }
-
-        impl $(<$($param: $bound),+>)? $crate::Renamed for $name $(<$($param),+>)? {
-            fn rename(&mut self, by: &$crate::Renaming) {
-                let _ = by;
-                match self {
-                    $(
-                        Self::$variant $(($($place),+))? $({$($field),+})? => {
-                            $($( $crate::Renamed::rename($place, by); )+)?
-                            $($( $crate::Renamed::rename($field, by); )+)?
-                        }
-                    )*
-                }
-            }
-        }
-    };
-    (@flip $bit:ident, $domain:ident $(, $part:ident)*) => {
-        let bit = $bit;
-        $(
-            let width = $crate::Bits::bits($part, $domain);
-            if bit < width {
-                return $crate::Bits::flip($part, bit, $domain);
-            }
-            let bit = bit - width;
-        )*
-        let _ = bit;
-    };
-    ($name:ident $(<$($param:ident : $bound:path),+>)? {
-        $($field:ident),* $(; $($silent:ident),+)? $(,)?
-    }) => {
-        $crate::coded!($name $(<$($param: $bound),+>)? { $($field),* $(; $($silent),+)? });
-
-        impl $(<$($param: $bound),+>)? $crate::Bits for $name $(<$($param),+>)? {
-            fn bits(&self, domain: $crate::Domain) -> u32 {
-                let _ = domain;
-                0 $(+ $crate::Bits::bits(&self.$field, domain))*
-            }
-
-            fn flip(&mut self, bit: u32, domain: $crate::Domain) {
-                let _ = (bit, domain);
-                $(
-                    let width = $crate::Bits::bits(&self.$field, domain);
-                    if bit < width {
-                        return $crate::Bits::flip(&mut self.$field, bit, domain);
-                    }
-                    let bit = bit - width;
-                )*
-                let _ = bit;
-            }
-        }
-
-        impl $(<$($param: $bound),+>)? $crate::Fields for $name $(<$($param),+>)? {
-            fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn core::fmt::Debug)) {
-                let _ = &each;
-                $( each(stringify!($field), &self.$field); )*
-            }
-        }
-
-        impl $(<$($param: $bound),+>)? $crate::Renamed for $name $(<$($param),+>)? {
-            fn rename(&mut self, by: &$crate::Renaming) {
-                let _ = by;
-                $( $crate::Renamed::rename(&mut self.$field, by); )*
-            }
-        }
-    };
 }
 
 impl Fields for () {
@@ -226,7 +110,38 @@ macro_rules! numbers {
     };
 }
 
-numbers!(u8 u16 u32 u64);
+numbers!(u8 u16 u32 u64 usize i8 i16 i32 i64 isize);
+
+impl<T> Bits for PhantomData<T> {
+    fn bits(&self, _: Domain) -> u32 {
+        0
+    }
+
+    fn flip(&mut self, _: u32, _: Domain) {}
+}
+
+/// The seven lowest bits: whichever of them flips, it is a character still.
+impl Bits for char {
+    fn bits(&self, _: Domain) -> u32 {
+        7
+    }
+
+    fn flip(&mut self, bit: u32, _: Domain) {
+        *self = Self::from_u32(u32::from(*self) ^ 1 << bit).unwrap_or(*self);
+    }
+}
+
+impl Bits for String {
+    fn bits(&self, domain: Domain) -> u32 {
+        self.chars().map(|letter| letter.bits(domain)).sum()
+    }
+
+    fn flip(&mut self, bit: u32, domain: Domain) {
+        let mut letters: Vec<char> = self.chars().collect();
+        letters.flip(bit, domain);
+        *self = letters.into_iter().collect();
+    }
+}
 
 impl Bits for Process {
     fn bits(&self, _: Domain) -> u32 {
@@ -252,22 +167,8 @@ impl Bits for ProcessSet {
     }
 }
 
-impl<A: Bits, B: Bits> Bits for (A, B) {
-    fn bits(&self, domain: Domain) -> u32 {
-        self.0.bits(domain) + self.1.bits(domain)
-    }
-
-    fn flip(&mut self, bit: u32, domain: Domain) {
-        let width = self.0.bits(domain);
-        if bit < width {
-            self.0.flip(bit, domain);
-        } else {
-            self.1.flip(bit - width, domain);
-        }
-    }
-}
-
-impl<T: Bits + Default> Bits for Option<T> {
+/// One bit says that there is a value. If it flips to 1, all other bits are 0.
+impl<T: Bits + Coded> Bits for Option<T> {
     fn bits(&self, domain: Domain) -> u32 {
         1 + self.as_ref().map_or(0, |inner| inner.bits(domain))
     }
@@ -276,7 +177,7 @@ impl<T: Bits + Default> Bits for Option<T> {
         match self {
             Some(inner) if bit > 0 => inner.flip(bit - 1, domain),
             Some(_) => *self = None,
-            None => *self = Some(T::default()),
+            None => *self = zero(),
         }
     }
 }
@@ -292,13 +193,31 @@ fn flip_within<'a, T: Bits + 'a>(parts: impl Iterator<Item = &'a mut T>, bit: u3
     }
 }
 
-impl<T: Bits> Bits for Vec<T> {
+macro_rules! sequences {
+    ($($sequence:ty $(, $length:ident)?;)*) => {
+        $(
+            impl<T: Bits $(, const $length: usize)?> Bits for $sequence {
+                fn bits(&self, domain: Domain) -> u32 {
+                    self.iter().map(|part| part.bits(domain)).sum()
+                }
+
+                fn flip(&mut self, bit: u32, domain: Domain) {
+                    flip_within(self.iter_mut(), bit, domain);
+                }
+            }
+        )*
+    };
+}
+
+sequences!(Vec<T>; VecDeque<T>; [T; N], N;);
+
+impl<T: Bits> Bits for Box<T> {
     fn bits(&self, domain: Domain) -> u32 {
-        self.iter().map(|part| part.bits(domain)).sum()
+        self.as_ref().bits(domain)
     }
 
     fn flip(&mut self, bit: u32, domain: Domain) {
-        flip_within(self.iter_mut(), bit, domain);
+        self.as_mut().flip(bit, domain);
     }
 }
 

@@ -5,7 +5,9 @@
 //! encoding, so that whatever is decoded is encoded to the same bytes. Nothing tells where a datum
 //! begins, what it is or whether it is whole: that is a frame's business.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::any::Any;
@@ -218,75 +220,9 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Implements [`Coded`] as [`inspect!`](crate::inspect) does with the rest: by listing the fields
-/// of a struct, or the variants of an enum with a name for each field.
-#[macro_export]
-macro_rules! coded {
-    (enum $name:ident $(<$($param:ident : $bound:path),+>)? {
-        $($variant:ident $(($($place:ident),+ $(,)?))? $({$($field:ident),+ $(,)?})?),* $(,)?
-    }) => {
-        impl $(<$($param: $bound + $crate::Coded),+>)? $crate::Coded for $name $(<$($param),+>)? {
-            fn encode(&self, to: &mut $crate::Writer<'_>) {
-                let variant = 0;
-                $(
-                    if let Self::$variant $(($($place),+))? $({$($field),+})? = self {
-                        to.number(variant);
-                        $($( $crate::Coded::encode($place, to); )+)?
-                        $($( $crate::Coded::encode($field, to); )+)?
-                        return;
-                    }
-                    let variant = variant + 1;
-                )*
-                let _ = variant;
-            }
-
-            fn decode(from: &mut $crate::Reader<'_>) -> Result<Self, $crate::Garbled> {
-                let variant = from.number()?;
-                let at = 0;
-                $(
-                    if variant == at {
-                        $($( let $place = $crate::Coded::decode(from)?; )+)?
-                        $($( let $field = $crate::Coded::decode(from)?; )+)?
-                        return Ok(Self::$variant $(($($place),+))? $({$($field),+})?);
-                    }
-                    let at = at + 1;
-                )*
-                let _ = at;
-                Err($crate::Garbled)
-            }
-        }
-    };
-    ($name:ident $(<$($param:ident : $bound:path),+>)? ($($place:ident),+)) => {
-        impl $(<$($param: $bound + $crate::Coded),+>)? $crate::Coded for $name $(<$($param),+>)? {
-            fn encode(&self, to: &mut $crate::Writer<'_>) {
-                let Self($($place),+) = self;
-                $( $crate::Coded::encode($place, to); )+
-            }
-
-            fn decode(from: &mut $crate::Reader<'_>) -> Result<Self, $crate::Garbled> {
-                $( let $place = $crate::Coded::decode(from)?; )+
-                Ok(Self($($place),+))
-            }
-        }
-    };
-    ($name:ident $(<$($param:ident : $bound:path),+>)? {
-        $($field:ident),* $(; $($silent:ident),+)? $(,)?
-    }) => {
-        impl $(<$($param: $bound + $crate::Coded),+>)? $crate::Coded for $name $(<$($param),+>)? {
-            fn encode(&self, to: &mut $crate::Writer<'_>) {
-                let _ = &to;
-                $( $crate::Coded::encode(&self.$field, to); )*
-            }
-
-            fn decode(from: &mut $crate::Reader<'_>) -> Result<Self, $crate::Garbled> {
-                let _ = &from;
-                Ok(Self {
-                    $( $field: $crate::Coded::decode(from)?, )*
-                    $( $( $silent: core::default::Default::default(), )+ )?
-                })
-            }
-        }
-    };
+/// The value whose encoding is all zeros, if there is one: the first variant, with empty fields.
+pub(crate) fn zero<T: Coded>() -> Option<T> {
+    T::decode(&mut Reader { bytes: &[0; 1024], n: 1, notary: None, decoder: None }).ok()
 }
 
 macro_rules! numbers {
@@ -316,6 +252,49 @@ impl Coded for usize {
 
     fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
         from.number()?.try_into().map_err(|_| Garbled)
+    }
+}
+
+/// Signed numbers are zigzag encoded, as in protobuf: 0, -1, 1, -2, ...
+macro_rules! signed {
+    ($($number:ty)*) => {
+        $(
+            impl Coded for $number {
+                fn encode(&self, to: &mut Writer<'_>) {
+                    let number = *self as i64;
+                    to.number((number << 1 ^ number >> 63) as u64);
+                }
+
+                fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+                    let number = from.number()?;
+                    ((number >> 1) as i64 ^ -((number & 1) as i64)).try_into().map_err(|_| Garbled)
+                }
+            }
+        )*
+    };
+}
+
+signed!(i8 i16 i32 i64 isize);
+
+impl Coded for char {
+    fn encode(&self, to: &mut Writer<'_>) {
+        u32::from(*self).encode(to);
+    }
+
+    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+        Self::from_u32(u32::decode(from)?).ok_or(Garbled)
+    }
+}
+
+impl Coded for String {
+    fn encode(&self, to: &mut Writer<'_>) {
+        self.len().encode(to);
+        to.raw(self.as_bytes());
+    }
+
+    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+        let length = from.length()?;
+        str::from_utf8(from.raw(length)?).map(Into::into).map_err(|_| Garbled)
     }
 }
 
@@ -392,29 +371,6 @@ impl Coded for ProcessSet {
     }
 }
 
-impl<A: Coded, B: Coded> Coded for (A, B) {
-    fn encode(&self, to: &mut Writer<'_>) {
-        self.0.encode(to);
-        self.1.encode(to);
-    }
-
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
-        Ok((A::decode(from)?, B::decode(from)?))
-    }
-}
-
-impl<A: Coded, B: Coded, C: Coded> Coded for (A, B, C) {
-    fn encode(&self, to: &mut Writer<'_>) {
-        self.0.encode(to);
-        self.1.encode(to);
-        self.2.encode(to);
-    }
-
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
-        Ok((A::decode(from)?, B::decode(from)?, C::decode(from)?))
-    }
-}
-
 impl<T: Coded> Coded for Option<T> {
     fn encode(&self, to: &mut Writer<'_>) {
         self.is_some().encode(to);
@@ -435,6 +391,37 @@ impl<T: Coded> Coded for Vec<T> {
 
     fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
         from.all()
+    }
+}
+
+impl<T: Coded> Coded for VecDeque<T> {
+    fn encode(&self, to: &mut Writer<'_>) {
+        to.all(self.iter());
+    }
+
+    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+        from.all().map(Into::into)
+    }
+}
+
+impl<T: Coded, const N: usize> Coded for [T; N] {
+    fn encode(&self, to: &mut Writer<'_>) {
+        self.iter().for_each(|one| one.encode(to));
+    }
+
+    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+        let all: Result<Vec<T>, _> = (0..N).map(|_| T::decode(from)).collect();
+        all?.try_into().map_err(|_| Garbled)
+    }
+}
+
+impl<T: Coded> Coded for Box<T> {
+    fn encode(&self, to: &mut Writer<'_>) {
+        self.as_ref().encode(to);
+    }
+
+    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+        T::decode(from).map(Self::new)
     }
 }
 

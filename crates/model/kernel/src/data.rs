@@ -5,8 +5,30 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug, Display};
 use core::hash::Hash;
+use core::ops::{Add, AddAssign, Sub};
+
+pub use quorate_derive::Data;
 
 /// Plain data: compared, hashed and copied as a value, so that engines may intern and replay it.
+///
+/// `#[derive(Clone, Data)]` gives a struct or an enum all that a state, a message, a timer or a
+/// record needs: `Eq`, `Ord`, `Hash`, `Debug`, [`Bits`](crate::Bits), [`Fields`](crate::Fields),
+/// [`Renamed`](crate::Renamed), [`Coded`](crate::Coded) and [`Message`](crate::Message). To write
+/// some of them by hand, name them: `#[data(except(Debug, Message))]`.
+///
+/// A field can be an integer, `bool`, `char`, `String`, [`Process`], [`ProcessSet`], [`Value`],
+/// [`Round`], another derived type, or a tuple, array, `Option`, `Box`, `Arc`, `Vec`, `VecDeque`,
+/// `BTreeSet` or `BTreeMap` of such. Hash maps have no fixed order, and floats no equality.
+///
+/// ```
+/// # use std::collections::BTreeMap;
+/// # use quorate_kernel::{Data, Process, Round, Value};
+/// #[derive(Clone, Data)]
+/// enum Vote { Abstain, For { round: Round, value: Value } }
+///
+/// #[derive(Clone, Default, Data)]
+/// struct Voter { votes: BTreeMap<Process, Vote>, last: Option<Vote>, balance: i64 }
+/// ```
 pub trait Data: Clone + Eq + Hash + Debug + Send + Sync + 'static {}
 
 impl<T: Clone + Eq + Hash + Debug + Send + Sync + 'static> Data for T {}
@@ -222,6 +244,60 @@ pub fn named(text: &str, name: &dyn Fn(Value) -> String) -> String {
 impl Display for Value {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         Debug::fmt(self, out)
+    }
+}
+
+/// A round, ballot, term or view number. Round 0 comes before the first.
+///
+/// A search can shift all rounds of a state together, and so finds runs that come back with higher
+/// rounds: see [`Protocol::ROUND_INVARIANT`](crate::Protocol::ROUND_INVARIANT).
+#[derive(Clone, Copy, Default, Data)]
+#[data(except(Debug, Renamed, Message))]
+pub struct Round(pub u32);
+
+impl Round {
+    /// Round 1.
+    pub const FIRST: Self = Self(1);
+
+    /// The process that leads this round if all take turns, p0 in the first.
+    pub fn leader(self, group: Group) -> Process {
+        Process((self.0.saturating_sub(1) % u32::from(group.n)) as u16)
+    }
+}
+
+/// So many rounds later; the last round stays.
+impl Add<u32> for Round {
+    type Output = Self;
+
+    fn add(self, rounds: u32) -> Self {
+        Self(self.0.saturating_add(rounds))
+    }
+}
+
+impl AddAssign<u32> for Round {
+    fn add_assign(&mut self, rounds: u32) {
+        *self = *self + rounds;
+    }
+}
+
+/// So many rounds earlier; round 0 stays.
+impl Sub<u32> for Round {
+    type Output = Self;
+
+    fn sub(self, rounds: u32) -> Self {
+        Self(self.0.saturating_sub(rounds))
+    }
+}
+
+impl Debug for Round {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}", self.0)
+    }
+}
+
+impl Display for Round {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}", self.0)
     }
 }
 

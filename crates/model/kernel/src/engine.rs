@@ -6,7 +6,8 @@ use alloc::vec::Vec;
 
 use crate::{
     Coded, Context, Effects, Garbled, Group, Inbox, InputOf, Margin, Notary, Oracle, Outgoing, Pen,
-    Process, Protocol, Reader, Renaming, RoundInput, RoundOutput, Rounds, Value, View, Writer,
+    Process, Protocol, Reader, Renamed, Renaming, RoundInput, RoundOutput, Rounds, Value, View,
+    Writer,
 };
 
 /// What can happen to a process.
@@ -20,6 +21,35 @@ pub enum Occurrence<P: Protocol> {
     Message(Process, P::Message),
     /// A timer goes off.
     Timer(P::Timer),
+}
+
+/// What a step has changed, for properties of states. A boot and a crash are steps too.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Step<P: Protocol> {
+    /// The message that it took out of the network, with its sender.
+    pub received: Option<(Process, P::Message)>,
+    /// The messages that it put into the network, with their receivers.
+    pub sent: Vec<(Process, P::Message)>,
+    /// The state after it; `None` if the process is down or Byzantine.
+    pub state: Option<P>,
+    /// The stable state after it; `None` if the process is Byzantine.
+    pub stable: Option<P::Stable>,
+}
+
+impl<P: Protocol> Step<P> {
+    /// The boot of a Byzantine process, of which nothing is seen.
+    pub fn hidden() -> Self {
+        Self { received: None, sent: Vec::new(), state: None, stable: None }
+    }
+}
+
+impl<P: Protocol> Renamed for Step<P> {
+    fn rename(&mut self, by: &Renaming) {
+        self.received.rename(by);
+        self.sent.rename(by);
+        self.state.rename(by);
+        self.stable.rename(by);
+    }
 }
 
 /// The pen of a process. An engine gives each process its own, and a traitor those of traitors.

@@ -6,13 +6,14 @@ use alloc::vec::Vec;
 use core::fmt::Debug;
 
 use crate::{
-    Bits, Context, Deceit, Decoder, Domain, Fields, Group, Inbox, InputOf, LedgerOf, Liar, Message,
-    Outgoing, Pen, Process, Protocol, Renamed, Renaming, Requirement, Rounds, Traitor, Turncoat,
-    Value, View, Vocabulary, coded, engine,
+    Bits, Context, Data, Decoder, Domain, Fields, Group, Inbox, InputOf, LedgerOf, Liar, Message,
+    Outgoing, Pen, Process, Protocol, Renamed, Renaming, Requirement, Rounds, Turncoat, Value,
+    View, Vocabulary, engine,
 };
 
 /// A message of the synchronous protocol, with the round in which it was sent.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Renamed, Message))]
 pub struct InRound<M> {
     /// The round.
     pub round: u16,
@@ -29,8 +30,6 @@ impl<M: Message> Bits for InRound<M> {
         self.message.flip(bit, domain);
     }
 }
-
-coded!(InRound<M: Message> { round, message });
 
 impl<M: Message> Renamed for InRound<M> {
     fn rename(&mut self, by: &Renaming) {
@@ -253,9 +252,7 @@ impl<R: Rounds> Protocol for Lockstep<R> {
             self.send(cx);
         }
     }
-}
 
-impl<R: Traitor> Deceit for Lockstep<R> {
     fn lies<'a>(
         liar: Turncoat<'a, Self>,
         to: Process,

@@ -3,6 +3,7 @@
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::any::Any;
 use core::fmt::{self, Debug};
 
 use crate::{Data, Group, Process, ProcessSet, Renamed};
@@ -35,7 +36,9 @@ pub trait Problem: Data + Sized {
     fn requirements() -> &'static [Requirement<Self>];
 
     /// An output, for people.
-    fn show(output: &Self::Output, name: &dyn Fn(crate::Value) -> String) -> String;
+    fn show(output: &Self::Output, name: &dyn Fn(crate::Value) -> String) -> String {
+        crate::worded(output, name)
+    }
 
     /// True if an output stands for a panic of a handler. Only [`crate::any`] has such outputs.
     #[doc(hidden)]
@@ -75,6 +78,13 @@ pub trait Ledger<P: Problem>: Data + Ord + Renamed {
         let _ = (who, at);
     }
 
+    /// Enters a [`Step`](crate::engine::Step) on a network, or the states after a round as a
+    /// `Vec<Option<_>>`. Engines call it only for a ledger that judges states.
+    #[doc(hidden)]
+    fn stepped(&mut self, who: Process, step: &dyn Any) {
+        let _ = (who, step);
+    }
+
     /// True if everybody who is owed something has all that will ever be owed to it: then a run
     /// may end. A problem with no such moment says no.
     fn complete(&self, owed: &dyn Fn(Process) -> bool) -> bool {
@@ -82,8 +92,11 @@ pub trait Ledger<P: Problem>: Data + Ord + Renamed {
         false
     }
 
-    /// What `who` handed out first, and when.
-    fn decision(&self, who: Process) -> Option<(P::Output, u64)>;
+    /// What `who` handed out first, and when, for the table of a report.
+    fn decision(&self, who: Process) -> Option<(P::Output, u64)> {
+        let _ = who;
+        None
+    }
 }
 
 /// How a run ended.
@@ -209,6 +222,16 @@ impl<P: Problem> Debug for Requirement<P> {
 }
 
 impl<P: Problem> Requirement<P> {
+    /// A requirement with a name, one sentence, and a judge of the ledger.
+    pub const fn new(
+        name: &'static str,
+        text: &'static str,
+        class: Class,
+        judge: fn(&P::Ledger, &End) -> Result<(), Breach>,
+    ) -> Self {
+        Self { name, aliases: &[], text, source: "", class, judge: Judge::Plain(judge) }
+    }
+
     /// Objects if the run broke it.
     ///
     /// # Errors

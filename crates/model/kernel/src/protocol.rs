@@ -3,10 +3,13 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
+use core::ops::Deref;
 
+use crate::setup::standard_domain;
 use crate::{
-    Bits, Cite, Coded, Data, Decoder, Domain, Fields, Flaw, Group, Ledger, Margin, Message, Pen,
-    Problem, Process, Renamed, Requirement, Signed,
+    Bits, Cite, Coded, Cost, Data, Decoder, Description, Domain, Fields, Flaw, Group, Ledger,
+    Margin, Message, Pen, Problem, Process, Renamed, Request, Requirement, Setup, Signed, Tail,
+    Value, Vocabulary,
 };
 
 /// What a process of `P` may be given.
@@ -24,91 +27,37 @@ pub const OWN_MESSAGES_MAX: usize = 32;
 
 /// One process of a protocol: a deterministic state machine, compared and hashed as a value.
 ///
+/// Derive [`Data`](macro@crate::Data) for the state, name five types, and write three handlers.
+/// All else has a safe default: nothing is assumed that could hide a run.
+///
 /// A handler is a function of the state, the event and the engine's answers to
 /// [`Context::choose`] and [`Context::common_coin`]: it reads no clock and keeps nothing
 /// outside the state, so that an engine may run it once for each distinct case.
+#[allow(unused_variables)]
 pub trait Protocol: Data + Bits + Fields {
-    /// What is to be solved.
+    /// What is to be solved. It has the types of inputs and outputs, and the requirements.
     type Problem: Problem;
-    /// What never changes in a run.
-    type Config: Data;
     /// What is sent.
     type Message: Message;
-    /// What a timer is told apart by.
+    /// What never changes in a run. Take [`Setup`]; any other type needs [`Protocol::configure`]
+    /// and [`Protocol::domain`].
+    type Config: Data;
+    /// What a timer is told apart by; `()` if there is at most one.
     type Timer: Data + Ord + Renamed;
-    /// What survives a crash; `()` if nothing does.
+    /// What survives a crash: `()`, a [`Stored`] value, or a [`Stable`] of its own.
     type Stable: Stable;
 
-    /// True if messages carry signatures: then a traitor's words depend on what traitors saw.
+    /// True if messages carry signatures: then a traitor's lies depend on what traitors saw.
     const SIGNED: bool = false;
 
     /// True if [`Protocol::is_past`] says so of any message.
     const PAST: bool = false;
 
-    /// True if every `u32` in states, messages, timers and records is a round, ballot or phase,
-    /// and handlers do the same if all are higher by a multiple of n. Then a run that comes back
-    /// with higher rounds counts as a loop. A search tests this on each step that it uses, with
-    /// rounds higher by n and by 1,000 n; a bound such as "give up in round 20" escapes that test.
+    /// True if handlers do the same when every [`Round`](crate::Round) in states, messages, timers
+    /// and records is higher by a multiple of n. Then a run that comes back with higher rounds
+    /// counts as a loop. A search tests this on each step that it uses, with rounds higher by n and
+    /// by 1,000 n; a bound such as "give up in round 20" escapes that test.
     const ROUND_INVARIANT: bool = false;
-
-    /// [`Protocol::SIGNED`], for an engine.
-    ///
-    /// An engine asks this and the functions below, and not the types: of a protocol
-    /// [without its type](crate::any) only the configuration knows the answer. No other protocol
-    /// needs an answer of its own.
-    #[inline]
-    fn is_signed(config: &Self::Config) -> bool {
-        let _ = config;
-        Self::SIGNED
-    }
-
-    /// [`Protocol::PAST`], for an engine.
-    #[inline]
-    fn has_past(config: &Self::Config) -> bool {
-        let _ = config;
-        Self::PAST
-    }
-
-    /// [`Protocol::ROUND_INVARIANT`], for an engine.
-    fn is_round_invariant(config: &Self::Config) -> bool {
-        let _ = config;
-        Self::ROUND_INVARIANT
-    }
-
-    /// What a process has stored before it first boots.
-    #[inline]
-    fn blank(config: &Self::Config) -> Self::Stable {
-        let _ = config;
-        Self::Stable::default()
-    }
-
-    /// The ledger before anything happened.
-    #[inline]
-    fn ledger(config: &Self::Config, group: Group) -> LedgerOf<Self> {
-        let _ = config;
-        LedgerOf::<Self>::open(group)
-    }
-
-    /// Every requirement that somebody has stated for the problem.
-    fn requirements(config: &Self::Config) -> Vec<Requirement<Self::Problem>> {
-        let _ = config;
-        Self::Problem::requirements().to_vec()
-    }
-
-    /// The decoder of data whose type is known to the configuration only.
-    fn decoder(config: &Self::Config) -> Option<&dyn Decoder> {
-        let _ = config;
-        None
-    }
-
-    /// The values that may be proposed, sent, carried.
-    fn domain(config: &Self::Config) -> Domain;
-
-    /// The round, ballot or phase that the process is in, for pictures and statistics; 0 if the
-    /// protocol has none.
-    fn round(&self) -> u32 {
-        0
-    }
 
     /// First boot and every reboot alike: what survived is in [`Context::stable`].
     fn start(cx: &mut Context<'_, Self>) -> Self;
@@ -119,16 +68,171 @@ pub trait Protocol: Data + Bits + Fields {
     /// A message from a process, possibly itself.
     fn on_message(&mut self, from: Process, message: Self::Message, cx: &mut Context<'_, Self>);
 
+    /// A timer that has fired.
+    fn on_timer(&mut self, timer: Self::Timer, cx: &mut Context<'_, Self>) {}
+
+    /// Name, source, model, promises and rules. By default it has the name of its type, is
+    /// asynchronous, and is held to every requirement of its problem while processes crash.
+    fn describe() -> Description {
+        Description::of::<Self>()
+    }
+
+    /// The configuration for a setup. The default accepts the parameters of the description.
+    ///
+    /// # Errors
+    /// A sentence that says what does not fit and what would.
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        setup.standard(Self::describe().parameters)
+    }
+
+    /// The values that may be proposed, sent and carried.
+    fn domain(config: &Self::Config) -> Domain {
+        standard_domain(config)
+    }
+
+    /// The requests in a run in which processes propose these values, by process. By default each
+    /// is given its value once, at any time. That needs inputs of type [`Value`].
+    fn requests(
+        setup: &Setup,
+        config: &Self::Config,
+        inputs: &[Option<Value>],
+    ) -> Vec<Request<InputOf<Self>>> {
+        Request::cast(Request::at_once(inputs.iter().copied()))
+    }
+
+    /// All that a traitor may send to `to` in place of `honest`, or at any time if that is `None`.
+    ///
+    /// By default a traitor sends what honest processes send in a sample of runs, with any value,
+    /// and nothing is proved against it.
+    fn lies<'a>(
+        liar: Turncoat<'a, Self>,
+        to: Process,
+        honest: Option<&Self::Message>,
+    ) -> Vocabulary<'a, Self::Message> {
+        Vocabulary::none()
+    }
+
+    /// The round, ballot or phase that the process is in, for bounds, pictures and statistics; 0 if
+    /// the protocol has none.
+    fn round(&self) -> u32 {
+        0
+    }
+
     /// True if this process ignores a message from now on, whatever comes before it: as it does
-    /// with a vote that comes after all were counted. A search need not keep such a message on its
-    /// way; it checks, in every state that it finds, what is said here.
+    /// with a vote that comes after all were counted. A search need not keep such a message in
+    /// flight; it checks, in every state that it finds, what is said here.
     fn is_past(&self, from: Process, message: &Self::Message) -> bool {
-        let _ = (from, message);
         false
     }
 
-    /// A timer that went off.
-    fn on_timer(&mut self, timer: Self::Timer, cx: &mut Context<'_, Self>);
+    /// The process whose multicast a message belongs to, if the protocol has such instances.
+    ///
+    /// A search of one sender's multicasts leaves out the lies about those of the others.
+    fn origin(&self, message: &Self::Message) -> Option<Process> {
+        None
+    }
+
+    /// The requirements that a search may check for one sender at a time (decision 0040).
+    ///
+    /// Name them only if senders are independent: each step reads and changes what belongs to one
+    /// sender's requests, and sends only messages about these. For a protocol of your own, a small
+    /// question is searched without this, and the verdict on a large one says that it was assumed.
+    fn per_sender(config: &Self::Config) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// True if its promises hold only when all are asked before any message arrives. Synchronous
+    /// timing and timed rounds imply that. Otherwise a request can come at any time.
+    fn begins_together(config: &Self::Config) -> bool {
+        false
+    }
+
+    /// The time after the last fault by which every promise is kept, in ticks: 1,000 are a
+    /// millisecond. By default a run is given up after a second, but not before 5,000 events.
+    fn calm_ticks(group: Group, config: &Self::Config) -> u64 {
+        Setup::CALM_TICKS
+    }
+
+    /// The longest time to an answer while all bounds hold, in ticks: the
+    /// [`End::deadline`](crate::End::deadline) of a run in time.
+    fn deadline_ticks(group: Group, config: &Self::Config) -> Option<u64> {
+        None
+    }
+
+    /// The length of a round in ticks, for a protocol whose timers make synchronous rounds.
+    fn round_ticks(config: &Self::Config) -> Option<u64> {
+        None
+    }
+
+    /// The exact cost of a run without failures and with all delays equal; `None` if there is no
+    /// formula for these inputs.
+    fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        None
+    }
+
+    /// For a randomised protocol, the probability that a correct process is undecided after `round`
+    /// rounds, if nobody fails and the processes are given these values.
+    fn tail(
+        group: Group,
+        config: &Self::Config,
+        inputs: &[Option<Value>],
+        round: u32,
+    ) -> Option<Tail> {
+        None
+    }
+
+    // Engines ask the functions below, and not the types. Of a protocol without its type
+    // (`crate::any`), only the configuration knows the answers. No other protocol overrides them.
+
+    #[doc(hidden)]
+    #[inline]
+    fn is_signed(config: &Self::Config) -> bool {
+        Self::SIGNED
+    }
+
+    #[doc(hidden)]
+    #[inline]
+    fn has_past(config: &Self::Config) -> bool {
+        Self::PAST
+    }
+
+    #[doc(hidden)]
+    fn is_round_invariant(config: &Self::Config) -> bool {
+        Self::ROUND_INVARIANT
+    }
+
+    /// What a process has stored before it first boots.
+    #[doc(hidden)]
+    #[inline]
+    fn blank(config: &Self::Config) -> Self::Stable {
+        Self::Stable::default()
+    }
+
+    /// The ledger before anything happened.
+    #[doc(hidden)]
+    #[inline]
+    fn ledger(config: &Self::Config, group: Group) -> LedgerOf<Self> {
+        LedgerOf::<Self>::open(group)
+    }
+
+    /// Every requirement that somebody has stated for the problem.
+    #[doc(hidden)]
+    fn requirements(config: &Self::Config) -> Vec<Requirement<Self::Problem>> {
+        Self::Problem::requirements().to_vec()
+    }
+
+    /// The decoder of data whose type is known to the configuration only.
+    #[doc(hidden)]
+    fn decoder(config: &Self::Config) -> Option<&dyn Decoder> {
+        None
+    }
+
+    /// True if the ledger wants to see each [`Step`](crate::engine::Step).
+    #[doc(hidden)]
+    #[inline]
+    fn is_observed(config: &Self::Config) -> bool {
+        false
+    }
 }
 
 /// What survives a crash: the sum of the records that were stored.
@@ -147,6 +251,34 @@ impl Stable for () {
     type Record = ();
 
     fn apply(&mut self, (): &()) {}
+}
+
+/// A value that survives a crash. [`Context::persist`] replaces it as a whole, and
+/// [`Context::stable`] reads it. At first it is the default.
+#[derive(Clone, Default, Data)]
+#[data(except(Fields))]
+pub struct Stored<T>(pub T);
+
+impl<T> Deref for Stored<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.0
+    }
+}
+
+impl<T: Debug> Fields for Stored<T> {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+        each("stored", &self.0);
+    }
+}
+
+impl<T: Data + Default + Bits + Coded> Stable for Stored<T> {
+    type Record = T;
+
+    fn apply(&mut self, record: &T) {
+        self.0.clone_from(record);
+    }
 }
 
 /// A change of a timer that a handler asks for.
@@ -453,3 +585,34 @@ impl<'a, P: Protocol> Context<'a, P> {
         Pen::of(self.me).countersign(signed)
     }
 }
+
+/// What a traitor has at hand outside the synchronous model.
+#[derive(Debug)]
+pub struct Turncoat<'a, P: Protocol> {
+    /// The traitor that speaks.
+    pub me: Process,
+    /// How many we are.
+    pub group: Group,
+    /// The configuration; it never changes.
+    pub config: &'a P::Config,
+    /// For a word in place of another, what the honest machine's state would be, had it received
+    /// what the traitor received. Out of turn, the state of the process that is lied to: the
+    /// adversary sees everything, and times its words by it.
+    pub state: &'a P,
+    /// The last round that anybody can enter; a word about later ones matters to nobody.
+    /// The search knows it and a run that is made again does not, so that words about later rounds
+    /// must come after all others: a word is told by its reading.
+    pub last: u32,
+    /// The pens of all traitors, who share what they know.
+    pub pens: &'a [Pen],
+    /// Everything that a traitor has been sent. Kept for signed protocols only.
+    pub seen: &'a [P::Message],
+}
+
+impl<P: Protocol> Clone for Turncoat<'_, P> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<P: Protocol> Copy for Turncoat<'_, P> {}

@@ -1,12 +1,15 @@
 //! What becomes of data if processes and values exchange their names.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::Cell;
 use core::convert::Infallible;
+use core::marker::PhantomData;
 
-use crate::{Process, ProcessSet, Value};
+use crate::{Process, ProcessSet, Round, Value};
 
 /// A permutation of processes, and one of values; or other numbers for rounds.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -119,28 +122,13 @@ macro_rules! nameless {
     ($($plain:ty)*) => { $( impl Renamed for $plain {} )* };
 }
 
-nameless!(() bool u8 u16 u64 usize Infallible);
+nameless!(() bool char u8 u16 u32 u64 usize i8 i16 i32 i64 isize String Infallible);
 
-/// A number of 32 bits is a round where a protocol declares that: see
-/// [`Protocol::ROUND_INVARIANT`](crate::Protocol::ROUND_INVARIANT). No other is asked to lower it.
-impl Renamed for u32 {
-    fn rename(&mut self, by: &Renaming) {
-        *self = by.round(*self);
-    }
-}
+impl<T> Renamed for PhantomData<T> {}
 
-impl<A: Renamed, B: Renamed> Renamed for (A, B) {
+impl Renamed for Round {
     fn rename(&mut self, by: &Renaming) {
-        self.0.rename(by);
-        self.1.rename(by);
-    }
-}
-
-impl<A: Renamed, B: Renamed, C: Renamed> Renamed for (A, B, C) {
-    fn rename(&mut self, by: &Renaming) {
-        self.0.rename(by);
-        self.1.rename(by);
-        self.2.rename(by);
+        self.0 = by.round(self.0);
     }
 }
 
@@ -155,6 +143,24 @@ impl<T: Renamed> Renamed for Option<T> {
 impl<T: Renamed> Renamed for Vec<T> {
     fn rename(&mut self, by: &Renaming) {
         self.iter_mut().for_each(|part| part.rename(by));
+    }
+}
+
+impl<T: Renamed> Renamed for VecDeque<T> {
+    fn rename(&mut self, by: &Renaming) {
+        self.iter_mut().for_each(|part| part.rename(by));
+    }
+}
+
+impl<T: Renamed, const N: usize> Renamed for [T; N] {
+    fn rename(&mut self, by: &Renaming) {
+        self.iter_mut().for_each(|part| part.rename(by));
+    }
+}
+
+impl<T: Renamed> Renamed for Box<T> {
+    fn rename(&mut self, by: &Renaming) {
+        self.as_mut().rename(by);
     }
 }
 

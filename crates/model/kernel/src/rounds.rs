@@ -1,12 +1,14 @@
 //! The synchronous model in the textbook's form.
 
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::any::Any;
 
+use crate::setup::standard_domain;
 use crate::{
-    Bits, Cite, Coded, Data, Decoder, Domain, Flaw, Group, Ledger, Margin, Pen, Problem, Process,
-    Requirement, Signed, Value, worded,
+    Bits, Cite, Coded, Cost, Data, Decoder, Description, Domain, Flaw, Group, Ledger, Margin, Pen,
+    Problem, Process, ProcessSet, Requirement, Round, Setup, Signed, Value, Vocabulary, worded,
 };
 
 /// What a process may be given to propose.
@@ -18,7 +20,7 @@ pub type RoundOutput<R> = <<R as Rounds>::Problem as Problem>::Output;
 /// can read. The list is made once for all receivers.
 pub type Gathered = Option<alloc::boxed::Box<dyn Any>>;
 
-/// A message of the synchronous model.
+/// A message. [`Data`](macro@crate::Data) derives this with its defaults.
 pub trait Message: Data + Ord + Bits + Coded {
     /// What an arrow in a picture says, values by name.
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -60,26 +62,33 @@ pub trait Message: Data + Ord + Bits + Coded {
     }
 }
 
-impl Message for Value {}
-
-impl Message for u16 {}
-
-impl<A, B> Message for (A, B)
-where
-    A: Data + Ord + Bits + Coded,
-    B: Data + Ord + Bits + Coded,
-{
+macro_rules! messages {
+    ($($plain:ty),*; $(<$($part:ident),*> $whole:ty),*) => {
+        $(impl Message for $plain {})*
+        $(impl<$($part: Data + Ord + Bits + Coded),*> Message for $whole {})*
+    };
 }
+
+messages!(
+    (), bool, char, u8, u16, u32, u64, usize, i8, i16, i32, i64, isize, String, Value, Process,
+    ProcessSet, Round;
+    <A> Option<A>, <A> Vec<A>, <A> BTreeSet<A>, <A, B> BTreeMap<A, B>, <A, B> (A, B),
+    <A, B, C> (A, B, C), <A, B, C, D> (A, B, C, D)
+);
+
+impl<T: Data + Ord + Bits + Coded, const N: usize> Message for [T; N] {}
 
 /// A synchronous protocol: one process, as a deterministic function of what it receives.
 ///
 /// Round k = 1, 2, ...: every live process sends from its state at the end of round k-1; the
 /// survivors receive, change their state, and may decide. All randomness and all faults are the
 /// engine's. A state is a value: two processes with equal states behave equally.
+#[allow(unused_variables)]
 pub trait Rounds: Data + Bits + crate::Fields {
     /// What is to be solved.
     type Problem: Problem;
-    /// What never changes in a run.
+    /// What never changes in a run. Take [`Setup`]; any other type needs [`Rounds::configure`] and
+    /// [`Rounds::domain`].
     type Config: Data;
     /// What is sent.
     type Message: Message;
@@ -91,50 +100,8 @@ pub trait Rounds: Data + Bits + crate::Fields {
     /// states and changes nothing else.
     const ANONYMOUS: bool = false;
 
-    /// [`Rounds::SIGNED`], for an engine: see [`Protocol::is_signed`](crate::Protocol::is_signed).
-    #[inline]
-    fn is_signed(config: &Self::Config) -> bool {
-        let _ = config;
-        Self::SIGNED
-    }
-
-    /// [`Rounds::ANONYMOUS`], for an engine.
-    #[inline]
-    fn is_anonymous(config: &Self::Config) -> bool {
-        let _ = config;
-        Self::ANONYMOUS
-    }
-
-    /// The ledger before anything happened.
-    fn ledger(config: &Self::Config, group: Group) -> <Self::Problem as Problem>::Ledger {
-        let _ = config;
-        <Self::Problem as Problem>::Ledger::open(group)
-    }
-
-    /// Every requirement that somebody has stated for the problem.
-    fn requirements(config: &Self::Config) -> Vec<Requirement<Self::Problem>> {
-        let _ = config;
-        Self::Problem::requirements().to_vec()
-    }
-
-    /// See [`Protocol::decoder`](crate::Protocol::decoder).
-    fn decoder(config: &Self::Config) -> Option<&dyn Decoder> {
-        let _ = config;
-        None
-    }
-
-    /// What everybody was sent in a round, if the protocol wants to read it with other types.
-    #[inline]
-    fn gather(config: &Self::Config, common: &[Option<Self::Message>]) -> Gathered {
-        let _ = (config, common);
-        None
-    }
-
     /// The number of rounds that the protocol asks for.
     fn rounds(group: Group, config: &Self::Config) -> u16;
-
-    /// The values that may be proposed.
-    fn domain(config: &Self::Config) -> Domain;
 
     /// The state at the end of round 0. `input` is `None` at a process that proposes nothing.
     fn start(input: Option<RoundInput<Self>>, view: &View<'_, Self::Config>) -> Self;
@@ -150,9 +117,45 @@ pub trait Rounds: Data + Bits + crate::Fields {
         view: &View<'_, Self::Config>,
     ) -> Option<RoundOutput<Self>>;
 
+    /// Name, source, faults, promises and rules. By default it has the name of its type, and is
+    /// held to every requirement of its problem while processes crash.
+    fn describe() -> Description {
+        Description::of::<Self>()
+    }
+
+    /// The configuration for a setup. The default accepts the parameters of the description.
+    ///
+    /// # Errors
+    /// A sentence that says what does not fit and what would.
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        setup.standard(Self::describe().parameters)
+    }
+
+    /// The values that may be proposed.
+    fn domain(config: &Self::Config) -> Domain {
+        standard_domain(config)
+    }
+
+    /// All that a traitor may send to `to` in `round`. Silence is the engine's to add.
+    ///
+    /// For every message that some receiver could tell from all others, it must have one that no
+    /// receiver can tell from that. By default a traitor sends what honest processes send in a
+    /// sample of runs, with any value, and nothing is proved against it.
+    fn vocabulary<'a>(
+        liar: Liar<'a, Self>,
+        round: u16,
+        to: Process,
+    ) -> Vocabulary<'a, Self::Message> {
+        Vocabulary::none()
+    }
+
+    /// The exact cost of a run without failures, with these inputs; `None` if there is no formula.
+    fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        None
+    }
+
     /// The round by whose end every correct process has decided if `failures` really fail.
     fn deadline(group: Group, config: &Self::Config, failures: u16) -> u16 {
-        let _ = failures;
         Self::rounds(group, config)
     }
 
@@ -161,8 +164,52 @@ pub trait Rounds: Data + Bits + crate::Fields {
     /// For a protocol of your own, a small question is searched without this and without
     /// [`Rounds::ANONYMOUS`]. The verdict on a large one says that symmetry was assumed.
     fn alike(a: Process, b: Process, group: Group, config: &Self::Config) -> bool {
-        let _ = (group, config);
         a == b
+    }
+
+    // Engines ask the functions below, and not the types: see the end of `Protocol`.
+
+    #[doc(hidden)]
+    #[inline]
+    fn is_signed(config: &Self::Config) -> bool {
+        Self::SIGNED
+    }
+
+    #[doc(hidden)]
+    #[inline]
+    fn is_anonymous(config: &Self::Config) -> bool {
+        Self::ANONYMOUS
+    }
+
+    /// The ledger before anything happened.
+    #[doc(hidden)]
+    fn ledger(config: &Self::Config, group: Group) -> <Self::Problem as Problem>::Ledger {
+        <Self::Problem as Problem>::Ledger::open(group)
+    }
+
+    /// Every requirement that somebody has stated for the problem.
+    #[doc(hidden)]
+    fn requirements(config: &Self::Config) -> Vec<Requirement<Self::Problem>> {
+        Self::Problem::requirements().to_vec()
+    }
+
+    #[doc(hidden)]
+    fn decoder(config: &Self::Config) -> Option<&dyn Decoder> {
+        None
+    }
+
+    /// What everybody was sent in a round, if the protocol wants to read it with other types.
+    #[doc(hidden)]
+    #[inline]
+    fn gather(config: &Self::Config, common: &[Option<Self::Message>]) -> Gathered {
+        None
+    }
+
+    /// True if the ledger wants to see the states after each round.
+    #[doc(hidden)]
+    #[inline]
+    fn is_observed(config: &Self::Config) -> bool {
+        false
     }
 }
 
@@ -354,5 +401,43 @@ impl<'a, C> View<'a, C> {
             margin: self.margin,
             first_rule: self.first_rule + after as u32,
         }
+    }
+}
+
+/// What a traitor has at hand when it chooses its words.
+#[derive(Debug)]
+pub struct Liar<'a, R: Rounds> {
+    /// The traitor that speaks.
+    pub me: Process,
+    /// How many we are.
+    pub group: Group,
+    /// The configuration; it never changes.
+    pub config: &'a R::Config,
+    /// The round after which the run ends.
+    pub last: u16,
+    /// The pens of all traitors, who share what they know.
+    pub pens: &'a [Pen],
+    /// Everything that a traitor has been sent, this round included: the adversary is rushing.
+    /// Kept for signed protocols only.
+    pub seen: &'a [R::Message],
+}
+
+impl<R: Rounds> Clone for Liar<'_, R> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<R: Rounds> Copy for Liar<'_, R> {}
+
+impl<'a, R: Rounds> Liar<'a, R> {
+    /// The same liar inside a protocol that runs as a part of this one.
+    pub fn part<'b, P: Rounds>(
+        &'b self,
+        config: &'b P::Config,
+        last: u16,
+        seen: &'b [P::Message],
+    ) -> Liar<'b, P> {
+        Liar { me: self.me, group: self.group, config, last, pens: self.pens, seen }
     }
 }

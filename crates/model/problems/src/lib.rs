@@ -17,6 +17,7 @@ mod lattice;
 mod multicast;
 mod one_shot;
 mod replicated_log;
+mod unspecified;
 mod vector;
 
 pub use atomic_commitment::{AtomicCommitment, CommitmentLedger};
@@ -32,4 +33,5 @@ pub use replicated_log::{
     Aim, Applied, Asker, Call, Change, Line, Lines, LogLedger, LogPosition, Membership, Payload,
     Refusal, ReplicatedLog,
 };
+pub use unspecified::Unspecified;
 pub use vector::InteractiveConsistency;

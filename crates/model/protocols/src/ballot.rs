@@ -2,23 +2,22 @@
 
 use core::fmt;
 
-use quorate_kernel::{Group, Process, inspect};
+use quorate_kernel::{Data, Group, Process, Round};
 
 /// A ballot: a round and whose it is, so that no two proposers share one. The default is smaller
 /// than every ballot in use.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Copy, Default, Data)]
+#[data(except(Debug))]
 pub struct Ballot {
     /// The round, from 1.
-    pub round: u32,
+    pub round: Round,
     /// Whose it is.
     pub proposer: Process,
 }
 
-inspect!(Ballot { round, proposer });
-
 impl fmt::Debug for Ballot {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.round {
+        match self.round.0 {
             0 => out.write_str("none"),
             round => write!(out, "{round}.{}", self.proposer.0),
         }

@@ -1,13 +1,12 @@
-//! A description of a protocol, without its type.
+//! A protocol's description, with what follows from its types.
 
 use alloc::format;
 use alloc::vec::Vec;
+use core::ops::{Deref, DerefMut};
 
-use quorate_kernel::{Faults, Links, Problem, Protocol, Rule, Timing, Value};
+use quorate_kernel::{Description, Problem, Protocol, Rounds, Search, Timing};
 
-use crate::listing::{Bound, Catalogued, Claim, Example, Formed, Listed, Search};
 use crate::pieces::{Piece, pieces};
-use crate::setup::Parameter;
 
 /// A requirement of a problem, for people.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,19 +21,12 @@ pub struct Clause {
     pub source: &'static str,
 }
 
-/// The description of a protocol in the catalogue, without its type.
+/// A protocol's [`Description`], whose fields it has, with what follows from the protocol's types.
+///
+/// Its `claims` have the promises too, and call each requirement by its main name.
 #[derive(Clone, Debug)]
 pub struct Card {
-    /// See [`Listed::NAME`].
-    pub name: &'static str,
-    /// See [`Listed::ALIASES`].
-    pub aliases: &'static [&'static str],
-    /// See [`Listed::TITLE`].
-    pub title: &'static str,
-    /// See [`Listed::SOURCE`].
-    pub source: &'static str,
-    /// See [`Listed::NOTES`].
-    pub notes: &'static str,
+    description: Description,
     /// The idea of its proof in a few sentences, from the top of the protocol's file; empty if
     /// there is none.
     pub idea: &'static str,
@@ -48,44 +40,26 @@ pub struct Card {
     pub watches_crashes: bool,
     /// True if it is one of the synchronous model, written in rounds.
     pub in_rounds: bool,
-    /// See [`Listed::TIMING`].
-    pub timing: Timing,
-    /// See [`Listed::LINKS`].
-    pub links: Links,
-    /// See [`Listed::RESTARTS`].
-    pub restarts: bool,
-    /// See [`Listed::FAULTS`].
-    pub faults: Faults,
     /// True if messages are signed.
     pub signed: bool,
-    /// See [`Listed::BOUND`].
-    pub bound: Bound,
-    /// See [`Listed::ROUNDS`].
-    pub rounds: &'static str,
-    /// See [`Listed::MESSAGES`].
-    pub messages: &'static str,
-    /// See [`Listed::SPECIAL`].
-    pub special: Option<&'static str>,
-    /// See [`Listed::ONE_INPUT`].
-    pub one_input: bool,
-    /// See [`Listed::SEARCH`].
+    /// The bounds of `check` on a network where none are given.
     pub search: Search,
-    /// See [`Listed::HEAVY`].
-    pub heavy: &'static [(u16, u16)],
-    /// See [`Listed::PARAMETERS`].
-    pub parameters: &'static [Parameter],
-    /// See [`Listed::AT_STAKE`].
-    pub at_stake: Option<Value>,
-    /// See [`Listed::EXAMPLE`].
-    pub example: Option<Example>,
-    /// See [`Listed::FIELDS`].
-    pub fields: &'static [&'static str],
-    /// See [`Listed::rules`].
-    pub rules: Vec<Rule>,
-    /// See [`Listed::claims`].
-    pub claims: Vec<Claim>,
     /// The mutants: its own, and one without each rule.
     pub pieces: Vec<Piece>,
+}
+
+impl Deref for Card {
+    type Target = Description;
+
+    fn deref(&self) -> &Description {
+        &self.description
+    }
+}
+
+impl DerefMut for Card {
+    fn deref_mut(&mut self) -> &mut Description {
+        &mut self.description
+    }
 }
 
 impl Card {
@@ -95,13 +69,15 @@ impl Card {
     }
 
     /// The card of a synchronous protocol.
-    pub fn in_rounds<R: Catalogued>() -> Self {
-        card::<R, R::Problem>(true, R::SIGNED)
+    pub fn in_rounds<R: Rounds>(description: Description) -> Self {
+        let description = Description { timing: Timing::Synchronous, ..description };
+        let card = card::<R::Problem>(description, core::any::type_name::<R>());
+        Self { in_rounds: true, signed: R::SIGNED, ..card }
     }
 
     /// The card of a protocol on a network.
-    pub fn hosted<F: Formed>() -> Self {
-        card::<F, <F::Protocol as Protocol>::Problem>(false, F::Protocol::SIGNED)
+    pub fn hosted<P: Protocol>(description: Description) -> Self {
+        Self { signed: P::SIGNED, ..card::<P::Problem>(description, core::any::type_name::<P>()) }
     }
 }
 
@@ -115,49 +91,33 @@ fn idea(type_name: &str) -> &'static str {
     within.max_by_key(|(module, _)| module.len()).map_or("", |(_, idea)| idea)
 }
 
-fn card<L: Listed, P: Problem>(in_rounds: bool, signed: bool) -> Card {
+fn card<P: Problem>(mut description: Description, type_name: &str) -> Card {
     let clauses = P::requirements().iter().map(|one| Clause {
         name: one.name,
         aliases: one.aliases,
         text: one.text,
         source: one.source,
     });
-    let main_name = |claim: Claim| {
+    let promised: Vec<_> = description.promises.iter().map(|one| description.claim(one)).collect();
+    description.claims.splice(..0, promised);
+    for claim in &mut description.claims {
         let all = || P::requirements().iter();
         let exact = all().find(|one| one.name == claim.requirement);
         let meant = exact.or_else(|| all().find(|one| one.aliases.contains(&claim.requirement)));
-        Claim { requirement: meant.map_or(claim.requirement, |one| one.name), ..claim }
-    };
+        claim.requirement = meant.map_or(claim.requirement, |one| one.name);
+    }
+    let is_timed = description.timing == Timing::Synchronous;
+    let search = if is_timed { Search::NONE } else { Search::WHOLE };
     Card {
-        name: L::NAME,
-        aliases: L::ALIASES,
-        title: L::TITLE,
-        source: L::SOURCE,
-        notes: L::NOTES,
-        idea: idea(core::any::type_name::<L>()),
+        idea: idea(type_name),
         problem: P::NAME,
         requirements: clauses.collect(),
         counts_losses: P::COUNTS_LOSSES,
         watches_crashes: P::WATCHES_CRASHES,
-        in_rounds,
-        timing: L::TIMING,
-        links: L::LINKS,
-        restarts: L::RESTARTS,
-        faults: L::FAULTS,
-        signed,
-        bound: L::BOUND,
-        rounds: L::ROUNDS,
-        messages: L::MESSAGES,
-        special: L::SPECIAL,
-        one_input: L::ONE_INPUT,
-        search: L::SEARCH,
-        heavy: L::HEAVY,
-        parameters: L::PARAMETERS,
-        at_stake: L::AT_STAKE,
-        example: L::EXAMPLE,
-        fields: L::FIELDS,
-        rules: L::rules(),
-        claims: L::claims().into_iter().map(main_name).collect(),
-        pieces: pieces::<L>(),
+        in_rounds: false,
+        signed: false,
+        search: description.default_search.unwrap_or(search),
+        pieces: pieces(&description),
+        description,
     }
 }

@@ -1,6 +1,9 @@
 //! The catalogue: one line for each protocol.
 
+use alloc::string::String;
 use alloc::vec::Vec;
+
+use quorate_kernel::{Description, Problem, Protocol, Rounds, Setup, Value};
 
 use crate::card::Card;
 use crate::commitment::three_phase::ThreePhaseCommit;
@@ -28,7 +31,6 @@ use crate::generals::dolev_strong::DolevStrong;
 use crate::generals::om::Om;
 use crate::generals::omh::Omh;
 use crate::generals::sm::Sm;
-use crate::listing::{Catalogued, Formed, Listed};
 use crate::log::craq::Craq;
 use crate::log::kafka::Kafka;
 use crate::log::multi_paxos::MultiPaxos;
@@ -60,6 +62,14 @@ use crate::views::hotstuff::HotStuff;
 use crate::views::pbft::{Pbft, TwoExchanges};
 use crate::views::tendermint::Tendermint;
 
+/// A synchronous protocol whose inputs are values: any such one can be in a catalogue.
+pub trait Catalogued: Rounds<Problem: Problem<Input = Value>> {}
+
+impl<R: Rounds<Problem: Problem<Input = Value>>> Catalogued for R {}
+
+/// Makes the configuration of a protocol on a network: see [`Protocol::configure`].
+pub type Configure<P> = fn(&Setup) -> Result<<P as Protocol>::Config, String>;
+
 /// Something to do with a synchronous protocol, whichever it is.
 pub trait Visitor {
     /// What comes of it.
@@ -68,21 +78,43 @@ pub trait Visitor {
     fn visit<R: Catalogued>(self) -> Self::Out;
 }
 
-/// Something to do with a protocol on a network, whichever it is.
-pub trait HostedVisitor {
-    /// What comes of it.
+/// Something to make of each protocol.
+pub trait Each {
+    /// What is made.
     type Out;
-    /// Does it with `F`.
-    fn visit<F: Formed>(self) -> Self::Out;
+    /// Makes it of a synchronous protocol.
+    fn in_rounds<R: Catalogued>() -> Self::Out;
+    /// Makes it of a protocol on a network, or of a form of one: the same code, configured anew.
+    fn hosted<P: Protocol>(description: Description, configure: Configure<P>) -> Self::Out;
+}
+
+impl Each for Card {
+    type Out = Self;
+
+    fn in_rounds<R: Catalogued>() -> Self {
+        Self::in_rounds::<R>(R::describe())
+    }
+
+    fn hosted<P: Protocol>(description: Description, _: Configure<P>) -> Self {
+        Self::hosted::<P>(description)
+    }
+}
+
+/// Every protocol, in the order of the list.
+pub fn cards() -> Vec<Card> {
+    each::<Card>()
 }
 
 macro_rules! catalogue {
-    (rounds { $($rounds:ty),* $(,)? } hosted { $($hosted:ty),* $(,)? }) => {
-        /// Every protocol, in the order of the list.
-        pub fn cards() -> Vec<Card> {
+    (rounds { $($rounds:ty,)* } hosted { $($hosted:ty $([$($form:ty),*])?,)* }) => {
+        /// Makes something of every protocol, in the order of the list.
+        pub fn each<E: Each>() -> Vec<E::Out> {
             [
-                $(Card::in_rounds::<$rounds>(),)*
-                $(Card::hosted::<$hosted>(),)*
+                $(E::in_rounds::<$rounds>(),)*
+                $(
+                    E::hosted::<$hosted>(<$hosted>::describe(), <$hosted>::configure),
+                    $($(E::hosted::<Raft>(raft::describe::<$form>(), raft::configure::<$form>),)*)?
+                )*
             ]
             .into()
         }
@@ -90,29 +122,15 @@ macro_rules! catalogue {
         /// Does something with the synchronous protocol of that name or alias; `None` if there is
         /// none.
         pub fn visit<V: Visitor>(name: &str, visitor: V) -> Option<V::Out> {
+            let is_it = |one: Description| one.name == name || one.aliases.contains(&name);
             $(
-                if is::<$rounds>(name) {
+                if is_it(<$rounds>::describe()) {
                     return Some(visitor.visit::<$rounds>());
                 }
             )*
             None
         }
-
-        /// Does something with the protocol on a network of that name or alias; `None` if there is
-        /// none.
-        pub fn visit_hosted<V: HostedVisitor>(name: &str, visitor: V) -> Option<V::Out> {
-            $(
-                if is::<$hosted>(name) {
-                    return Some(visitor.visit::<$hosted>());
-                }
-            )*
-            None
-        }
     };
-}
-
-fn is<L: Listed>(name: &str) -> bool {
-    name == L::NAME || L::ALIASES.contains(&name)
 }
 
 catalogue! {
@@ -154,10 +172,7 @@ catalogue! {
         MultiPaxos,
         Viewstamped,
         Zab,
-        Raft,
-        raft::Plain,
-        raft::NoPreVote,
-        raft::SingleServer,
+        Raft [raft::Plain, raft::NoPreVote, raft::SingleServer],
         Craq,
         Kafka,
         RaftCore,

@@ -1,8 +1,6 @@
 //! Probabilities of protocols that draw lots.
 
-use quorate_kernel::Value;
-
-use crate::listing::Tail;
+use quorate_kernel::{Tail, Value};
 
 /// `base` to the power of `exponent`.
 pub(crate) fn power(base: f64, exponent: u32) -> f64 {

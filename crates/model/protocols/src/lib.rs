@@ -13,17 +13,13 @@ mod chance;
 pub mod commitment;
 pub mod consensus;
 pub mod detector;
-pub mod errata;
 pub mod generals;
-mod listing;
 pub mod log;
 pub mod multicast;
-pub mod museum;
 mod part;
 mod pieces;
 mod promises;
 pub mod reductions;
-mod setup;
 mod tally;
 pub mod theorems;
 mod tree;
@@ -33,11 +29,7 @@ pub mod views;
 
 pub use ballot::Ballot;
 pub use card::{Card, Clause};
-pub use catalogue::{HostedVisitor, Visitor, cards, visit, visit_hosted};
-pub use listing::{
-    Bound, Catalogued, Claim, Cost, Example, Formed, Hosted, Listed, Request, Search, Tail, Weaker,
-};
+pub use catalogue::{Catalogued, Configure, Each, Visitor, cards, each, visit};
 pub use part::Staged;
-pub use pieces::{Piece, pieces};
+pub use pieces::Piece;
 pub use promises::{Terms, is_kept, is_promised, promised};
-pub use setup::{Parameter, Setup};

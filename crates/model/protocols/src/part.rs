@@ -4,25 +4,19 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Data, Domain, Group, Inbox, Liar, Message, Process, Renamed, Renaming, Rounds, Traitor,
-    Value, Vocabulary, coded,
+    Bits, Data, Domain, Group, Inbox, Liar, Message, Process, Renamed, Renaming, Rounds, Value,
+    Vocabulary,
 };
 
 /// A message of a protocol that exchanges plain values first and then runs another protocol.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Renamed, Message))]
 pub enum Staged<M> {
     /// A value, before the inner protocol starts.
     First(Value),
     /// A message of the inner protocol.
     Then(M),
 }
-
-coded!(
-    enum Staged<M: Data> {
-        First(value),
-        Then(message),
-    }
-);
 
 impl<M> Staged<M> {
     /// The value of the first stage.
@@ -113,7 +107,7 @@ pub(crate) struct PartView<'a, P: Rounds> {
     pub(crate) seen: Vec<P::Message>,
 }
 
-impl<P: Traitor> PartView<'_, P> {
+impl<P: Rounds> PartView<'_, P> {
     /// Does something with the words that the part has there.
     ///
     /// They borrow from the traitor's place, so they are made anew each time.
@@ -129,7 +123,7 @@ impl<P: Traitor> PartView<'_, P> {
 }
 
 /// The words of a part as words of the whole.
-pub(crate) fn words<'a, R: Rounds, P: Traitor, M: Clone + 'a>(
+pub(crate) fn words<'a, R: Rounds, P: Rounds, M: Clone + 'a>(
     liar: Liar<'a, R>,
     place: PartView<'a, P>,
     to: Process,

@@ -5,9 +5,7 @@ use alloc::string::{String, ToString};
 use alloc::vec;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Flaw, Mutant, Rule};
-
-use crate::listing::Listed;
+use quorate_kernel::{Description, Flaw, Mutant};
 
 /// Something that is wrong with a protocol.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -26,12 +24,8 @@ pub struct Piece {
 
 /// Everything that can be wrong with a protocol: its own mutants, then each rule left out; for a
 /// form of another only what is wrong there alone.
-pub fn pieces<L: Listed>() -> Vec<Piece> {
-    let rules = if L::FORM_OF.is_some() { Vec::new() } else { L::rules() };
-    pieces_of(L::mutants(), &rules)
-}
-
-fn pieces_of(mutants: Vec<Mutant>, rules: &[Rule]) -> Vec<Piece> {
+pub(crate) fn pieces(description: &Description) -> Vec<Piece> {
+    let rules = if description.form_of.is_some() { &[] } else { &description.rules[..] };
     let mut all: Vec<Piece> = Vec::new();
     // Two parts of one protocol may name their mutants or number their rules alike.
     let mut add = |id: String, piece: Piece| {
@@ -40,7 +34,7 @@ fn pieces_of(mutants: Vec<Mutant>, rules: &[Rule]) -> Vec<Piece> {
         let free = names.find(|name| all.iter().all(|piece| piece.id != *name));
         all.push(Piece { id: free.unwrap_or_default(), ..piece });
     };
-    for Mutant { id, breaks, text, source, flaw } in mutants {
+    for Mutant { id, breaks, text, source, flaw } in description.mutants.iter().copied() {
         let (breaks, text) = (breaks.to_vec(), text.to_string());
         add(id.to_string(), Piece { id: String::new(), breaks, text, source, flaw });
     }

@@ -3,9 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Faults, Group, Links, Timing};
-
-use crate::listing::Claim;
+use quorate_kernel::{Claim, Faults, Group, Links, Timing};
 
 /// The model that promises are looked up for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -9,8 +9,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Coded, Domain, Garbled, Group, Process, Reader, Renamed, Renaming, Value, Vocabulary,
-    Writer, coded, marked,
+    Bits, Coded, Data, Domain, Garbled, Group, Process, Reader, Renamed, Renaming, Value,
+    Vocabulary, Writer, marked,
 };
 
 /// The number of values that all processes together may hold for one level.
@@ -176,13 +176,12 @@ pub(crate) fn affordable(group: Group, root: Option<Process>, trees: u64) -> Res
 }
 
 /// What one process says of all paths of one length that avoid it.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Renamed))]
 pub(crate) struct Level {
     pub(crate) paths: Paths,
     pub(crate) values: Arc<[Value]>,
 }
-
-coded!(Level { paths, values });
 
 impl Level {
     /// What it says of one path of `paths`; whatever is missing or garbage is the default.

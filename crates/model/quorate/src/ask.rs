@@ -10,13 +10,11 @@ use crate::check::given::Given;
 use crate::check::rounds::Check;
 use crate::check::{kept, liars, sizes, unbounded};
 use crate::engine;
-use crate::input::args::{
-    CheckArgs, Expect, ExperimentArgs, RunArgs, SearchWord, SweepArgs, read_options,
-};
+use crate::input::args::{CheckArgs, RunArgs, SweepArgs};
 use crate::input::experiment::{Beside, Experiment};
+use crate::input::question::{Expect, Question};
 use crate::input::reading::read_shard;
 use crate::input::scenario::{self, Scenario};
-use crate::input::words::Words;
 use crate::report::terminal::present;
 use crate::report::{Judgment, Report, Verdict, files};
 use crate::run::{self, first, single, turning};
@@ -24,6 +22,10 @@ use crate::sweep::Orders;
 use quorate_cli::failure::{Failure, exit};
 use quorate_cli::output::OutputArgs;
 use quorate_cli::units::read_bytes;
+
+/// The note for a user's crate in which Cargo has not optimised the engines.
+const UNOPTIMISED: &str = "The engines were built without optimisation, and are about ten times \
+    slower. Put `opt-level = 3` below `[profile.dev.package.\"*\"]` in your Cargo.toml.";
 
 /// A report, and where it is to go.
 pub(crate) struct Asked {
@@ -40,6 +42,7 @@ impl Asked {
         experiment: &Experiment,
     ) -> Result<Self, Failure> {
         refuse_misaddressed(&report)?;
+        leave_panics_open(&mut report);
         let mut output = output.clone();
         let asked = output.trace.as_deref().is_some_and(files::is_scenario);
         if report.in_time && (asked || report.verdict == Verdict::Violated) {
@@ -55,6 +58,10 @@ impl Asked {
                 format!("This protocol has a deliberate error, {}: it {}.", piece.id, piece.text);
             report.notes.insert(0, note);
         }
+        let is_unoptimised = cfg!(debug_assertions) && env!("QUORATE_OPT_LEVEL") == "0";
+        if experiment.is_own && is_unoptimised && report.command != "run" {
+            report.notes.push(UNOPTIMISED.into());
+        }
         Ok(Self { report, output, expect: experiment.expect })
     }
 
@@ -62,6 +69,16 @@ impl Asked {
     pub(crate) fn finish(&self) -> Result<u8, Failure> {
         present(&self.report, &self.output)?;
         Ok(self.report.exit_code(self.expect))
+    }
+}
+
+/// A search ends once every other requirement is violated, so a later panic is not ruled out.
+fn leave_panics_open(report: &mut Report) {
+    let Some((last, others)) = report.requirements.split_last_mut() else { return };
+    let has_ended = !others.is_empty() && others.iter().all(|it| it.verdict == Verdict::Violated);
+    if has_ended && last.name == NO_PANIC && last.verdict == Verdict::Proved {
+        last.verdict = Verdict::Inconclusive;
+        last.remark = "the search ended at the violation".into();
     }
 }
 
@@ -77,45 +94,28 @@ fn refuse_misaddressed(report: &Report) -> Result<(), Failure> {
     )))
 }
 
-/// Asks what a command line asks that begins with `quorate` and `run`, `check` or `sweep`. Words
-/// may stand in single quotes, and must not have blanks.
-pub(crate) fn line(catalogue: &Catalogue, line: &str) -> Result<Asked, Failure> {
-    let mut words = line.split_whitespace().map(|word| word.trim_matches('\''));
-    let (program, verb) = (words.next(), words.next());
-    let words = program.into_iter().chain(words);
-    let wrong = |error: clap::Error| Failure::usage(error.to_string());
-    match verb {
-        Some("run") => run(catalogue, &read_options(words).map_err(wrong)?),
-        Some("check") => check(catalogue, &read_options(words).map_err(wrong)?),
-        Some("sweep") => sweep(catalogue, &read_options(words).map_err(wrong)?),
-        _ => Err(Failure::usage("a protocol can be asked to check, run or sweep")),
-    }
-}
-
 /// Makes one run.
 pub(crate) fn run(catalogue: &Catalogue, args: &RunArgs) -> Result<Asked, Failure> {
-    files::check_outputs(&args.output, &[Path::new(&args.experiment.subject)])?;
-    let example = first::example(catalogue, &args.experiment)?;
-    let words = example.as_ref().map_or(&args.experiment, |(words, _)| words);
-    let mut experiment = read(catalogue, words, None)?;
+    files::check_outputs(&args.output, &[Path::new(args.question.subject())])?;
+    let example = first::example(catalogue, &args.question)?;
+    let words = example.as_ref().map_or(&args.question, |(words, _)| words);
+    let mut experiment = read(catalogue, words)?;
     // One run is there to be looked at: whatever goes wrong in it is told.
     experiment.beside = Beside::Everything;
-    if let Some((_, example)) = &example {
-        experiment.title = Some(example.title.into());
-    }
-    let mut report = made(&experiment).map_err(|failure| blamed(&args.experiment, failure))?;
+    let mut report =
+        made(&experiment).map_err(|failure| blamed(catalogue, &args.question, failure))?;
     if args.point_of_no_return {
-        let again = |words: Words| {
-            let mut experiment = Experiment::read_as(catalogue, words, None, report.in_time)?;
+        let again = |words: Question| {
+            let mut experiment = Experiment::read_as(catalogue, words, report.in_time)?;
             experiment.beside = Beside::Everything;
             made(&experiment)
         };
         // Only a scenario names the time that each message took.
         let scenario = run::scenario::scenario(catalogue, &report);
-        let words = scenario.map_or_else(|| said(words).map(|(_, words)| words), Ok)?;
+        let words = scenario.map_or_else(|| said(catalogue, words).map(|(_, words)| words), Ok)?;
         report.turning = turning::turning(&words, &report, &again)?;
     }
-    report.notes.extend(example.map(|(_, example)| first::note(&example)));
+    report.notes.extend(example.map(|(_, note)| note));
     Asked::new(catalogue, report, &args.output, &experiment)
 }
 
@@ -129,15 +129,15 @@ pub(crate) fn made(experiment: &Experiment) -> Result<Report, Failure> {
 
 /// The events that can come next in a run, as text.
 pub(crate) fn next(catalogue: &Catalogue, args: &RunArgs, at: &str) -> Result<String, Failure> {
-    let example = first::example(catalogue, &args.experiment)?;
-    let words = example.as_ref().map_or(&args.experiment, |(words, _)| words);
-    let experiment = read(catalogue, words, None)?;
+    let example = first::example(catalogue, &args.question)?;
+    let words = example.as_ref().map_or(&args.question, |(words, _)| words);
+    let experiment = read(catalogue, words)?;
     run::next::next(&experiment, at, args.output.format)
 }
 
 /// Searches every run.
 pub(crate) fn check(catalogue: &Catalogue, args: &CheckArgs) -> Result<Asked, Failure> {
-    let subject = Path::new(&args.experiment.subject);
+    let subject = Path::new(args.question.subject());
     let files: Vec<&Path> = args.kept.files().chain([subject]).collect();
     files::check_outputs(&args.output, &files)?;
     if let Some(path) = &args.kept.checkpoint {
@@ -146,8 +146,13 @@ pub(crate) fn check(catalogue: &Catalogue, args: &CheckArgs) -> Result<Asked, Fa
     if args.threads == Some(0) {
         return Err(Failure::usage("a search needs at least one thread: take --threads 1 or more"));
     }
-    let read = |words: &ExperimentArgs| {
-        let mut experiment = read(catalogue, words, args.flips)?;
+    // The bounds may come from a scenario too.
+    let search = Question { search: args.bounds.clone(), ..Question::default() };
+    let question = args.question.overlay(&search);
+    let bounds = said(catalogue, &question)?.1.search;
+    let args = &CheckArgs { question, bounds, ..args.clone() };
+    let read = |words: &Question| {
+        let mut experiment = read(catalogue, words)?;
         if experiment.beside == Beside::Everything {
             experiment.beside = Beside::Safety;
         }
@@ -157,12 +162,14 @@ pub(crate) fn check(catalogue: &Catalogue, args: &CheckArgs) -> Result<Asked, Fa
             experiment.beside =
                 if experiment.timed.is_some() { Beside::Everything } else { Beside::Problem };
         }
-        if let Some(timed) = experiment.timed.as_mut().filter(|_| args.bounds.restarts > Some(0)) {
+        if let Some(timed) =
+            experiment.timed.as_mut().filter(|_| args.bounds.max_restarts > Some(0))
+        {
             timed.conditions.restarts = true;
         }
         Ok(experiment)
     };
-    let experiment = read(&args.experiment)?;
+    let experiment = read(&args.question)?;
     let (named, most) = (experiment.traitors.len(), experiment.group.f);
     if named > most.into() {
         let text = format!("{named} named as faulty, and at most {most} may be (raise -f)");
@@ -183,7 +190,7 @@ pub(crate) fn check(catalogue: &Catalogue, args: &CheckArgs) -> Result<Asked, Fa
         }
         None => in_rounds(args, &experiment, &read),
     };
-    let report = report.map_err(|failure| blamed(&args.experiment, failure))?;
+    let report = report.map_err(|failure| blamed(catalogue, &args.question, failure))?;
     Asked::new(catalogue, report, &args.output, &experiment)
 }
 
@@ -191,7 +198,7 @@ pub(crate) fn check(catalogue: &Catalogue, args: &CheckArgs) -> Result<Asked, Fa
 fn in_rounds(
     args: &CheckArgs,
     experiment: &Experiment,
-    read: &dyn Fn(&ExperimentArgs) -> Result<Experiment, Failure>,
+    read: &dyn Fn(&Question) -> Result<Experiment, Failure>,
 ) -> Result<Report, Failure> {
     liars::refuse_in_rounds(&args.bounds)?;
     kept::refuse_in_rounds(&args.kept)?;
@@ -201,26 +208,23 @@ fn in_rounds(
              --timing asynchronous",
         ));
     }
-    if args.bounds.search != SearchWord::Breadth {
-        return Err(Failure::usage(
-            "a search in synchronous rounds has one order only: leave out --search, or search a \
-             network with --timing asynchronous",
-        ));
-    }
     let memory_bytes = read_bytes(&args.memory)?;
     let until = experiment.budget.map(|budget| Instant::now() + budget);
     let ask = |experiment: &Experiment| {
-        let (symmetry, threads) = (!args.bounds.no_symmetry, engine::rounds::threads(args.threads));
-        let is_open = sizes::are_open(&args.experiment, &experiment.card);
+        let (symmetry, threads) = (
+            !args.bounds.no_symmetry && experiment.additions().properties.is_empty(),
+            engine::rounds::threads(args.threads),
+        );
+        let is_open = sizes::are_open(&args.question, &experiment.card);
         Check { experiment, symmetry, threads, memory_bytes, until, is_open }.search()
     };
     let report = ask(experiment)?;
-    sizes::ask_neighbours(&args.experiment, report, &|words| ask(&read(words)?))
+    sizes::ask_neighbours(&args.question, report, &|words| ask(&read(words)?))
 }
 
 /// Makes many runs.
 pub(crate) fn sweep(catalogue: &Catalogue, args: &SweepArgs) -> Result<Asked, Failure> {
-    files::check_outputs(&args.output, &[Path::new(&args.experiment.subject)])?;
+    files::check_outputs(&args.output, &[Path::new(args.question.subject())])?;
     let orders = Orders {
         runs: args.runs,
         threads: engine::rounds::threads(args.threads),
@@ -235,12 +239,12 @@ pub(crate) fn sweep(catalogue: &Catalogue, args: &SweepArgs) -> Result<Asked, Fa
     if args.threads == Some(0) || args.runs == Some(0) {
         return Err(Failure::usage("a sweep needs at least one run and one thread"));
     }
-    let mut experiment = read_as(catalogue, &args.experiment, args.flips, true)?;
+    let mut experiment = read_as(catalogue, &args.question, true)?;
     if experiment.is_outside_bound() {
         experiment.beside = Beside::Problem;
     }
     let report = crate::sweep::sweep(&experiment, &orders);
-    let mut report = report.map_err(|failure| blamed(&args.experiment, failure))?;
+    let mut report = report.map_err(|failure| blamed(catalogue, &args.question, failure))?;
     let mut output = args.output.clone();
     if report.trace.is_some() {
         match output.trace.as_ref().filter(|file| files::can_be_replayed(file)) {
@@ -269,48 +273,40 @@ pub(crate) fn sweep(catalogue: &Catalogue, args: &SweepArgs) -> Result<Asked, Fa
 }
 
 /// Reads the experiment that a command is about.
-pub(crate) fn read(
-    catalogue: &Catalogue,
-    args: &ExperimentArgs,
-    flips: Option<u16>,
-) -> Result<Experiment, Failure> {
-    read_as(catalogue, args, flips, false)
+pub(crate) fn read(catalogue: &Catalogue, question: &Question) -> Result<Experiment, Failure> {
+    read_as(catalogue, question, false)
 }
 
 /// Reads the experiment that a command is about; one in time, if that is wanted.
-fn read_as(
-    catalogue: &Catalogue,
-    args: &ExperimentArgs,
-    flips: Option<u16>,
-    in_time: bool,
-) -> Result<Experiment, Failure> {
-    let (alone, mut words) = said(args)?;
-    words.flips = flips.or(words.flips);
-    Experiment::read_as(catalogue, words, args.expect, in_time).map_err(|failure| {
+fn read_as(catalogue: &Catalogue, given: &Question, in_time: bool) -> Result<Experiment, Failure> {
+    let (alone, question) = said(catalogue, given)?;
+    Experiment::read_as(catalogue, question, in_time).map_err(|failure| {
         // The file is to blame for what is wrong without the options too.
-        let Some((scenario, words)) = alone else { return failure };
-        match Experiment::read_as(catalogue, words, None, in_time) {
+        let Some((scenario, question)) = alone else { return failure };
+        match Experiment::read_as(catalogue, question, in_time) {
             Err(failure) => scenario.blamed(failure),
             Ok(_) => failure,
         }
     })
 }
 
-/// The words of an experiment on the command line, and those that only its scenario has.
-fn said(args: &ExperimentArgs) -> Result<(Option<(Scenario, Words)>, Words), Failure> {
-    let scenario = scenario::find(&args.subject)?;
-    let base = match &scenario {
-        Some(scenario) => scenario.read()?,
-        None => Words { protocol: Some(args.subject.clone()), ..Words::default() },
+/// The scenario that a question names with what that asks alone, and the two questions together.
+fn said(
+    catalogue: &Catalogue,
+    given: &Question,
+) -> Result<(Option<(Scenario, Question)>, Question), Failure> {
+    let Some(scenario) = scenario::find(catalogue, given.subject())? else {
+        return Ok((None, given.clone()));
     };
-    let alone = scenario.map(|scenario| (scenario, base.clone()));
-    Ok((alone, base.overlay(args)?))
+    let alone = scenario.read()?;
+    let both = alone.overlay(given);
+    Ok((Some((scenario, alone)), both))
 }
 
 /// A failure of an experiment that a file alone describes is one of the file.
-fn blamed(args: &ExperimentArgs, failure: Failure) -> Failure {
-    match scenario::find(&args.subject) {
-        Ok(Some(scenario)) if args.is_bare() && failure.code == exit::USAGE => {
+fn blamed(catalogue: &Catalogue, args: &Question, failure: Failure) -> Failure {
+    match scenario::find(catalogue, args.subject()) {
+        Ok(Some(scenario)) if args.says_only(&[]) && failure.code == exit::USAGE => {
             scenario.blamed(failure)
         }
         _ => failure,

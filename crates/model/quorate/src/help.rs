@@ -1,14 +1,15 @@
 //! The help of each command: examples, exit codes, and the options that `-h` shows.
 
-use clap::{Command, CommandFactory};
+use clap::{Arg, Command, CommandFactory};
 use quorate_cli::help::{Examples, complete};
 use quorate_cli::program::{STORE, TEST};
 
 use crate::command_line::Cli;
+use crate::input::question::SCRIPT;
 
 /// The options that `-h` shows of a command that has more than `-h` can show.
 const COMMON: &[&str] = &[
-    "subject", "n", "f", "inputs", "mutant", "set", "require", "faults", "crash", "traitor",
+    "protocol", "n", "f", "inputs", "mutant", "set", "require", "faults", "crash", "traitor",
     "timing", "runs", "budget", "format", "svg", "html", "trace",
 ];
 
@@ -129,6 +130,11 @@ pub(crate) fn command() -> Command {
         COMMON.contains(&option) || command == "harden" && HARDEN.contains(&option)
     };
     let mut all = complete(Cli::command(), EXAMPLES, is_common);
+    // What a command would refuse is not in its help. It is still read, for an error that helps.
+    let is_event = |arg: &Arg| arg.get_help_heading() == Some(SCRIPT);
+    all = all.mut_subcommand("check", |it| it.mut_args(|arg| hidden_if(is_event(&arg), arg)));
+    all = all
+        .mut_subcommand("run", |it| it.mut_args(|arg| hidden_if(arg.get_id() == "max_flips", arg)));
     let own = all.get_subcommands().count();
     for (place, (name, about)) in TEST.commands.iter().chain(STORE.commands).enumerate() {
         if all.find_subcommand(name).is_none() {
@@ -137,4 +143,8 @@ pub(crate) fn command() -> Command {
         all = all.mut_subcommand(name, |command| command.display_order(own + place));
     }
     all
+}
+
+fn hidden_if(is_hidden: bool, arg: Arg) -> Arg {
+    if is_hidden { arg.hide(true) } else { arg }
 }

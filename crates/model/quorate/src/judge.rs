@@ -13,6 +13,7 @@ use serde_json::{Value as Json, json};
 
 use crate::engine::network::NetworkRunner;
 use crate::engine::place::Recorded;
+use crate::input::experiment::Experiment;
 use crate::report::files::{read_part, read_trace};
 use crate::report::{Judgment, ProcessLine, Report, Verdict, When};
 use crate::run::replay::in_time;
@@ -130,6 +131,7 @@ pub(crate) fn judge(catalogue: &Catalogue, files: &[PathBuf]) -> Result<Judged, 
     report.requirements.push(allowed(step.as_ref()));
     if let Ok(recorded) = &accepted {
         report.requirements.extend(stage.judgments(&recorded.judged));
+        leave_properties_open(&mut report, &experiment);
         report.cost = Some(quorate_semantics::Cost {
             rounds: recorded.judged.outcome.rounds.unwrap_or(0).min(u16::MAX.into()) as u16,
             messages: recorded.judged.outcome.messages,
@@ -140,6 +142,18 @@ pub(crate) fn judge(catalogue: &Catalogue, files: &[PathBuf]) -> Result<Judged, 
     report.notes = notes(&trace, report.verdict, step.is_some());
     (report.reproduce, report.seconds) = (reproduce, started.elapsed().as_secs_f64());
     Ok(Judged { report, step, trace })
+}
+
+/// A trace holds the steps of single processes, so no property of the global state is evaluated.
+fn leave_properties_open(report: &mut Report, experiment: &Experiment) {
+    let is_property = |name| experiment.properties.iter().any(|property| property.name == name);
+    for line in report.requirements.iter_mut().filter(|line| is_property(line.name)) {
+        line.verdict = Verdict::NotTested;
+        line.remark = "a trace does not show the global state".into();
+        if report.verdict == Verdict::Holds {
+            report.verdict = Verdict::Inconclusive;
+        }
+    }
 }
 
 impl Step {

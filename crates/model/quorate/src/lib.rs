@@ -1,22 +1,43 @@
 //! Name an agreement protocol and what may fail, and see it hold or break.
 //!
-//! This is the program `quorate` as a library. It takes protocols of your own beside those of the
-//! catalogue, with every command, picture and report:
+//! A protocol is one trait, [`Protocol`](kernel::Protocol), and one derive,
+//! [`Data`](kernel::Data). A [`Question`] says what may fail, and a [`Verdict`] is the answer:
 //!
-//! ```no_run
-//! # use quorate::protocols::consensus::paxos::Paxos as Mine;
-//! fn main() -> std::process::ExitCode {
-//!     quorate::Program::new().protocol::<Mine>().run()
+//! ```
+//! use quorate::prelude::*;
+//!
+//! /// Whoever is asked first claims to lead, and tells the others.
+//! #[derive(Clone, Default, Data)]
+//! struct Claim { leads: bool, follows: bool }
+//!
+//! impl Protocol for Claim {
+//!     type Problem = Unspecified;
+//!     type Message = ();
+//!     type Config = Setup;
+//!     type Timer = ();
+//!     type Stable = ();
+//!
+//!     fn start(_: &mut Context<'_, Self>) -> Self { Self::default() }
+//!
+//!     fn on_input(&mut self, _: Value, cx: &mut Context<'_, Self>) {
+//!         self.leads = !self.follows;
+//!         cx.broadcast(());
+//!     }
+//!
+//!     fn on_message(&mut self, _: Process, (): (), _: &mut Context<'_, Self>) {
+//!         self.follows = !self.leads;
+//!     }
 //! }
+//!
+//! protocol::<Claim>()
+//!     .invariant("one-leader", |state| state.processes().filter(|p| p.leads).count() <= 1)
+//!     .check(&Question::new(2, 0))?
+//!     .assert_violated("one-leader");
+//! # Ok::<(), quorate::Error>(())
 //! ```
 //!
-//! And it answers without a terminal:
-//!
-//! ```
-//! # use quorate::protocols::two_armies::two_generals::TwoGenerals as Mine;
-//! let answer = quorate::protocol::<Mine>().ask("check -n 2 -f 0 --links lossy");
-//! assert!(answer.is_violated(), "{answer}");
-//! ```
+//! [`check`], [`run`] and [`sweep`] ask about the protocols of the catalogue. [`Program`] is the
+//! whole program `quorate`, with protocols of your own beside those.
 //!
 //! # Features
 //!
@@ -50,29 +71,33 @@ mod sockets;
 mod subject;
 mod sweep;
 mod tour;
+mod trial;
+mod verdict;
 
 /// All that a protocol of your own needs.
 pub mod prelude {
+    pub use quorate_derive::DataInQuorate as Data;
+    pub use quorate_kernel::any::{Envelope, State};
     pub use quorate_kernel::{
-        Breach, Class, Context, Deceit, Domain, End, Faults, Group, Inbox, Ledger, Liar, Links,
-        Message, Mutant, Outgoing, Problem, Process, ProcessSet, Protocol, Renamed, Requirement,
-        Rounds, Rule, Stable, Timing, Traitor, Value, View, Vocabulary, inspect, mutants, rules,
+        Bound, Breach, Class, Context, Cost, Description, Domain, End, Faults, Group, Inbox, Judge,
+        Ledger, Liar, Links, Message, Outgoing, Parameter, Problem, Process, ProcessSet, Protocol,
+        Request, Requirement, Round, Rounds, Search, Seen, Setup, Stable, Stored, Timing, Turncoat,
+        Value, View, Vocabulary, mutants, rules,
     };
     pub use quorate_problems::{
         AtomicCommitment, Consensus, CoordinatedAttack, Generals, InteractiveConsistency,
-        Multicast, ReplicatedLog,
-    };
-    pub use quorate_protocols::{
-        Bound, Catalogued, Claim, Cost, Hosted, Listed, Parameter, Request, Search, Setup,
+        Multicast, ReplicatedLog, Unspecified,
     };
 
-    pub use crate::{Answer, Program, protocol, rounds};
+    pub use crate::{Outcome, Program, Question, Verdict, protocol, rounds};
 }
 
+pub use input::question::{Bounds, Expect, Fairness, List, Lying, Question, Values};
 pub use program::Program;
 pub use quorate_catalogue::{Catalogue, Entry};
 pub use quorate_kernel as kernel;
 pub use quorate_problems as problems;
 pub use quorate_protocols as protocols;
 pub use quorate_trace as trace;
-pub use subject::{Answer, Subject, check, protocol, rounds};
+pub use subject::{Subject, check, protocol, protocol_as, rounds, rounds_as, run, sweep};
+pub use verdict::{Error, Outcome, Result, Verdict};

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::FromArgMatches;
+use clap::Parser;
 use quorate_catalogue::{Catalogue, Entry};
 use quorate_cli::failure::{Failure, exit};
 use quorate_cli::output::{Format, print};
@@ -16,6 +17,7 @@ use crate::report::files;
 use crate::report::terminal::present;
 use crate::run::replay;
 use crate::subject::{Subject, protocol, rounds};
+use crate::verdict::Verdict;
 use crate::{ask, errata, exercise, harden, help, judge, prove, siblings, sockets, tour};
 
 /// True in the lab. Everybody who opens it loads the program, so what it never asks is left out.
@@ -43,15 +45,15 @@ impl Program {
     /// Adds a protocol, or what else is required of one; it takes the place of one with the same
     /// name.
     #[must_use]
-    pub fn with<Q: quorate_kernel::Problem>(mut self, subject: Subject<Q>) -> Self {
+    pub fn with<P, Q>(mut self, subject: Subject<P, Q>) -> Self {
         self.added.push(subject.entry);
         self
     }
 
     /// Adds a protocol on a network.
     #[must_use]
-    pub fn protocol<F: quorate_protocols::Formed>(self) -> Self {
-        self.with(protocol::<F>())
+    pub fn protocol<P: quorate_kernel::Protocol>(self) -> Self {
+        self.with(protocol::<P>())
     }
 
     /// Adds a synchronous protocol.
@@ -70,6 +72,24 @@ impl Program {
             let read = Cli::from_arg_matches(&help::command().get_matches());
             command(&self.catalogue(), read.unwrap_or_else(|error| error.exit()))
         })
+    }
+
+    /// Answers a command line of `check`, `run` or `sweep` without printing, as for a test of the
+    /// line `reproduce:`. The line begins with the name of the program.
+    ///
+    /// # Errors
+    /// If the line cannot be read, or its question cannot be asked.
+    pub fn answer(&self, line: &str) -> crate::Result<Verdict> {
+        let usage = |text: String| crate::Error::Question(text);
+        let words = shlex::split(line).ok_or_else(|| usage("a quotation is not closed".into()))?;
+        let cli = Cli::try_parse_from(words).map_err(|error| usage(error.to_string()))?;
+        let asked = match cli.command {
+            Some(Command::Run(args)) => ask::run(&self.catalogue(), &args),
+            Some(Command::Check(args)) => ask::check(&self.catalogue(), &args),
+            Some(Command::Sweep(args)) => ask::sweep(&self.catalogue(), &args),
+            _ => return Err(usage("only check, run and sweep have a verdict".into())),
+        };
+        Ok(Verdict(asked?.report))
     }
 
     fn catalogue(&self) -> Catalogue {

@@ -17,7 +17,7 @@ use quorate_checker::Work;
 use quorate_checker::network::Odds;
 use quorate_diagram::TextOptions;
 use quorate_kernel::any::NO_PANIC;
-use quorate_kernel::{Class, Group, Timing};
+use quorate_kernel::{Class, Cost, Group, Timing};
 use quorate_protocols::Card;
 use quorate_trace::Trace;
 use serde_json::{Value as Json, json};
@@ -27,9 +27,9 @@ use self::lines::{judgment_json, process_json, runs_json};
 use self::odds::{odds_json, odds_text};
 pub(crate) use self::processes::When;
 use self::turning::Turning;
-use crate::input::args::Expect;
 use crate::input::experiment::Experiment;
-use crate::input::words::Words;
+use crate::input::question::Expect;
+use crate::input::question::Question;
 use quorate_cli::failure::exit;
 use quorate_cli::output::OutputArgs;
 pub(crate) use quorate_cli::output::{Verdict, painted};
@@ -124,7 +124,7 @@ pub(crate) struct Report {
     pub(crate) swept: Option<self::summary::Summary>,
     pub(crate) cost: Option<quorate_semantics::Cost>,
     /// What the formula says that a run without failures costs.
-    pub(crate) expected_cost: Option<quorate_protocols::Cost>,
+    pub(crate) expected_cost: Option<Cost>,
     pub(crate) processes: Vec<ProcessLine>,
     pub(crate) seed: u64,
     pub(crate) reproduce: String,
@@ -147,7 +147,7 @@ pub(crate) struct Report {
     /// How likely decisions are, round by round.
     pub(crate) odds: Option<Odds>,
     /// The run that is shown as a scenario, if it is one on a network and its words can say it.
-    pub(crate) scenario: Option<Words>,
+    pub(crate) scenario: Option<Question>,
     /// Which rules fired, and what else was met.
     pub(crate) coverage: Coverage,
     /// How long the run took.

@@ -1,62 +1,111 @@
-//! Questions about one protocol, from its type.
+//! Questions about one protocol: from its type, or by its name in the catalogue.
 
-use std::fmt::{self, Debug, Display};
 use std::marker::PhantomData;
+use std::str::FromStr;
 
 use quorate_catalogue::{Catalogue, Entry};
-use quorate_kernel::{Breach, Class, End, Judge, Problem, Protocol, Requirement};
-use quorate_protocols::{Catalogued, Formed};
-use quorate_trace::Trace;
+use quorate_kernel::any::{Property, State};
+use quorate_kernel::{Description, Judge, Problem, Protocol, Requirement};
+use quorate_protocols::Catalogued;
 
-use crate::ask;
-use crate::report::{Report, Verdict};
-use quorate_cli::failure::Failure;
-use quorate_cli::output::OutputArgs;
+use crate::input::question::Question;
+use crate::input::scenario::Scenario;
+use crate::trial::Engine;
+use crate::verdict::{Error, Result, Verdict};
 
-/// A protocol for a problem, to ask about or to add to a [`Program`](crate::Program).
+/// Searches every run of a protocol or a scenario of the catalogue, as `quorate check` does.
+///
+/// # Errors
+/// If the question cannot be asked. A violation is no error: see [`Verdict`].
+pub fn check(question: &Question) -> Result<Verdict> {
+    answer(Engine::Check, Catalogue::known(), question.clone())
+}
+
+/// Makes one run of a protocol or a scenario of the catalogue, as `quorate run` does.
+///
+/// # Errors
+/// If the question cannot be asked.
+pub fn run(question: &Question) -> Result<Verdict> {
+    answer(Engine::Run, Catalogue::known(), question.clone())
+}
+
+/// Makes so many random runs of a protocol of the catalogue, as `quorate sweep` does.
+///
+/// # Errors
+/// If the question cannot be asked.
+pub fn sweep(question: &Question, runs: u64) -> Result<Verdict> {
+    answer(Engine::Sweep(runs), Catalogue::known(), question.clone())
+}
+
+fn answer(engine: Engine, catalogue: &Catalogue, question: Question) -> Result<Verdict> {
+    Ok(Verdict(engine.answer(catalogue, question)?))
+}
+
+/// A protocol `P` for a problem `Q`, with what else is required of it. Ask it a [`Question`], or
+/// add it to a [`Program`](crate::Program).
 #[derive(Clone, Debug)]
-pub struct Subject<Q: Problem> {
+pub struct Subject<P, Q> {
     pub(crate) entry: Entry,
-    problem: PhantomData<fn(Q)>,
+    types: PhantomData<fn(P, Q)>,
 }
 
 /// A protocol on a network.
-pub fn protocol<F: Formed>() -> Subject<<F::Protocol as Protocol>::Problem> {
-    Subject { entry: Entry::of::<F>(), problem: PhantomData }
+pub fn protocol<P: Protocol>() -> Subject<P, P::Problem> {
+    protocol_as(P::describe())
+}
+
+/// A protocol on a network with another description than its own, such as one made at run time.
+/// [`Protocol::configure`] still decides which parameters it accepts.
+pub fn protocol_as<P: Protocol>(description: Description) -> Subject<P, P::Problem> {
+    Subject { entry: Entry::of::<P>(description, P::configure), types: PhantomData }
 }
 
 /// A synchronous protocol.
-pub fn rounds<R: Catalogued>() -> Subject<R::Problem> {
-    Subject { entry: Entry::of_rounds::<R>(), problem: PhantomData }
+pub fn rounds<R: Catalogued>() -> Subject<R, R::Problem> {
+    rounds_as(R::describe())
 }
 
-/// Searches every run of a protocol on a network, with `n` processes of which up to `f` fail.
-pub fn check<F: Formed>(n: u16, f: u16) -> Answer {
-    protocol::<F>().check(n, f)
+/// A synchronous protocol with another description than its own.
+pub fn rounds_as<R: Catalogued>(description: Description) -> Subject<R, R::Problem> {
+    Subject { entry: Entry::of_rounds::<R>(description), types: PhantomData }
 }
 
-impl<Q: Problem> Subject<Q> {
-    /// Requires something else than the problem does, which must hold at every moment: `judge` gets
-    /// what was seen of the run so far.
-    #[must_use]
-    pub fn invariant(
-        self,
-        name: &'static str,
-        text: &'static str,
-        judge: impl Fn(&Q::Ledger, &End) -> Result<(), Breach> + Send + Sync + 'static,
-    ) -> Self {
-        let judge = Judge::shared(judge);
-        self.require(Requirement {
-            name,
-            aliases: &[],
-            text,
-            source: "",
-            class: Class::Safety,
-            judge,
-        })
+impl<P: 'static, Q: Problem> Subject<P, Q> {
+    /// The protocol's name on the command line.
+    pub fn name(&self) -> &'static str {
+        self.entry.card.name
     }
 
-    /// Requires something else than the problem does.
+    /// Requires that a predicate is true in every global state: after the boots and after each
+    /// step, or after each round. It is `INVARIANT` of TLA+, and `always` of Stateright.
+    ///
+    /// `name` is the name of the requirement. A search then leaves out no step that changes a state
+    /// or a message, so that it has more states than one of inputs and outputs alone.
+    #[must_use]
+    pub fn invariant(
+        mut self,
+        name: &'static str,
+        holds: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.entry.require_property(Property::invariant(name, holds));
+        self
+    }
+
+    /// Requires that in every fair run, each state in which `trigger` is true is followed by one in
+    /// which `response` is true, or is such a state. It is `trigger ~> response` of TLA+. With a
+    /// trigger that is always true, it says "again and again".
+    #[must_use]
+    pub fn leads_to(
+        mut self,
+        name: &'static str,
+        trigger: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
+        response: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.entry.require_property(Property::leads_to(name, trigger, response));
+        self
+    }
+
+    /// Requires something more of inputs and outputs than the problem does.
     #[must_use]
     pub fn require(mut self, requirement: Requirement<Q>) -> Self {
         // The rules of a standard problem are not those of somebody's own requirement.
@@ -66,88 +115,42 @@ impl<Q: Problem> Subject<Q> {
         self
     }
 
-    /// Searches every run with `n` processes of which up to `f` fail.
-    pub fn check(&self, n: u16, f: u16) -> Answer {
-        self.ask(&format!("check -n {n} -f {f}"))
+    /// Searches every run within the question's bounds.
+    ///
+    /// # Errors
+    /// If the question cannot be asked. A violation is no error: see [`Verdict`].
+    pub fn check(&self, question: &Question) -> Result<Verdict> {
+        self.ask(Engine::Check, question)
     }
 
-    /// Asks in the words of the command line, without the name of the protocol: `check -n 3 --links
-    /// lossy`, `run --crash p0@5ms` or `sweep --runs 1000`.
-    pub fn ask(&self, words: &str) -> Answer {
-        let (verb, rest) = words.trim().split_once(' ').unwrap_or((words.trim(), ""));
-        let verb = if verb.is_empty() { "check" } else { verb };
+    /// Makes one run.
+    ///
+    /// # Errors
+    /// If the question cannot be asked.
+    pub fn run(&self, question: &Question) -> Result<Verdict> {
+        self.ask(Engine::Run, question)
+    }
+
+    /// Makes so many random runs in virtual time.
+    ///
+    /// # Errors
+    /// If the question cannot be asked.
+    pub fn sweep(&self, question: &Question, runs: u64) -> Result<Verdict> {
+        self.ask(Engine::Sweep(runs), question)
+    }
+
+    fn ask(&self, engine: Engine, question: &Question) -> Result<Verdict> {
         let mut catalogue = Catalogue::known().clone();
         catalogue.add(self.entry.clone());
-        let line = format!("quorate {verb} {} {rest}", self.entry.card.name);
-        let asked = ask::line(&catalogue, &line);
-        Answer(asked.map(|asked| asked.report))
+        answer(engine, &catalogue, question.clone().protocol(self.name()))
     }
 }
 
-/// An answer about a protocol. Printed, it is what the program prints.
-///
-/// A question can be refused, as with a misspelt option: see [`Answer::error`]. Then every other
-/// method panics with the reason, so that no assertion about the verdict can pass.
-pub struct Answer(Result<Report, Failure>);
+/// Reads the text of a scenario file.
+impl FromStr for Question {
+    type Err = Error;
 
-impl Answer {
-    /// True if every run within the bounds was searched and keeps what is required.
-    #[track_caller]
-    pub fn is_proved(&self) -> bool {
-        self.report().verdict == Verdict::Proved
-    }
-
-    /// True if some run breaks what is required.
-    #[track_caller]
-    pub fn is_violated(&self) -> bool {
-        self.report().verdict == Verdict::Violated
-    }
-
-    /// True if the answer is definite and has no violation: proved, or none in the runs that were
-    /// made. Assert this and not `!is_violated()`, which is true of an inconclusive answer too.
-    #[track_caller]
-    pub fn has_no_violation(&self) -> bool {
-        matches!(self.report().verdict, Verdict::Proved | Verdict::NoViolation | Verdict::Holds)
-    }
-
-    /// The reason why the question has no verdict, if it was refused.
-    pub fn error(&self) -> Option<&str> {
-        self.0.as_ref().err().map(|failure| failure.text.as_str())
-    }
-
-    #[track_caller]
-    fn report(&self) -> &Report {
-        match &self.0 {
-            Ok(report) => report,
-            Err(failure) => panic!("the question has no verdict: {failure}"),
-        }
-    }
-
-    /// The names of the requirements that some run breaks.
-    #[track_caller]
-    pub fn violated(&self) -> Vec<&'static str> {
-        let lines = self.report().requirements.iter();
-        lines.filter(|line| line.verdict == Verdict::Violated).map(|line| line.name).collect()
-    }
-
-    /// The run that is shown: the simplest violation that was found, if there is any.
-    #[track_caller]
-    pub fn trace(&self) -> Option<&Trace> {
-        self.report().trace.as_ref()
-    }
-}
-
-impl Display for Answer {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.0 {
-            Ok(report) => out.write_str(&report.text(&OutputArgs::default(), false)),
-            Err(failure) => write!(out, "{failure}"),
-        }
-    }
-}
-
-impl Debug for Answer {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        Display::fmt(self, out)
+    fn from_str(text: &str) -> Result<Self> {
+        Ok(Scenario::of("the scenario", text).parse()?)
     }
 }

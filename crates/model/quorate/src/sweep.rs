@@ -48,6 +48,8 @@ pub(crate) struct Orders {
     /// Results of other parts, to be put together instead of running anything.
     pub(crate) merge: Vec<PathBuf>,
     pub(crate) minimise: bool,
+    /// False if only the verdict is wanted. Recording a long run takes far longer than making it.
+    pub(crate) shows_run: bool,
     /// The number of events that a run has at most.
     pub(crate) events_max: u64,
 }
@@ -63,6 +65,7 @@ impl Default for Orders {
             results: None,
             merge: Vec::new(),
             minimise: true,
+            shows_run: true,
             events_max: EVENTS_MAX,
         }
     }
@@ -95,7 +98,7 @@ struct Sofar {
 
 impl NetworkRunner<'_> {
     pub(crate) fn sweep(&self, orders: &Orders) -> Result<Report, Failure> {
-        let line = reproduce::in_time("sweep", self.experiment);
+        let line = reproduce::command("sweep", self.experiment);
         self.plan()?;
         if !self.timed.lies.is_empty() {
             return Err(Failure::usage(
@@ -119,7 +122,7 @@ impl NetworkRunner<'_> {
         let mut report = self.blank("sweep", verdict);
         report.reproduce = line.clone();
         self.conclude(&mut report, &sofar, orders)?;
-        if let Some(failing) = &sofar.failure {
+        if let Some(failing) = sofar.failure.as_ref().filter(|_| orders.shows_run) {
             if orders.minimise && self.show_smaller(&mut report, failing, orders, &line)? {
                 return Ok(report);
             }
@@ -140,8 +143,7 @@ impl NetworkRunner<'_> {
         line: &str,
     ) -> Result<bool, Failure> {
         let experiment = self.experiment;
-        let named = experiment.inputs.is_some()
-            || !experiment.said.is_empty() && !self.timed.says_nothing_of_processes();
+        let named = experiment.inputs.is_some() || !self.timed.says_nothing_of_processes();
         if named || !experiment.traitors.is_empty() || experiment.special.0 != 0 {
             return Ok(false);
         }
@@ -373,6 +375,6 @@ impl NetworkRunner<'_> {
     fn line_of(&self, seed: u64, orders: &Orders) -> String {
         let alone = Experiment { seed, ..self.experiment.clone() };
         let drawn = if orders.minimise { "" } else { " --as-drawn" };
-        format!("{} --runs 1{drawn}", reproduce::in_time("sweep", &alone))
+        format!("{} --runs 1{drawn}", reproduce::command("sweep", &alone))
     }
 }

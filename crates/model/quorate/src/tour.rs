@@ -5,7 +5,7 @@ use quorate_catalogue::Catalogue;
 use crate::check::rounds::Check;
 use crate::engine::rounds::threads;
 use crate::input::experiment::Experiment;
-use crate::input::words::Words;
+use crate::input::question::Question;
 use crate::sweep::Orders;
 use quorate_cli::failure::{Failure, exit};
 use quorate_cli::output::OutputArgs;
@@ -77,14 +77,14 @@ Now try
 /// Takes the tour.
 pub(crate) fn tour() -> Result<u8, Failure> {
     for stop in STOPS {
-        let words = Words {
+        let words = Question {
             protocol: Some(stop.protocol.into()),
             n: Some(stop.n),
             f: Some(stop.f),
             rounds: stop.rounds,
-            ..Words::default()
+            ..Question::default()
         };
-        let experiment = Experiment::read(Catalogue::known(), words, None)?;
+        let experiment = Experiment::read(Catalogue::known(), words)?;
         let question = Check {
             experiment: &experiment,
             symmetry: true,
@@ -105,7 +105,7 @@ pub(crate) fn tour() -> Result<u8, Failure> {
 
 /// The stop in time: Paxos with a crash, and two thousand more runs of it.
 fn crash_and_restart() -> Result<(), Failure> {
-    let words = Words {
+    let words = Question {
         protocol: Some("paxos".into()),
         n: Some(3),
         f: Some(1),
@@ -113,9 +113,9 @@ fn crash_and_restart() -> Result<(), Failure> {
         crash: vec!["p0@16ms".into()],
         restart: vec!["p0@30ms".into()],
         lots: vec!["plain".into()],
-        ..Words::default()
+        ..Question::default()
     };
-    let experiment = Experiment::read(Catalogue::known(), words, None)?;
+    let experiment = Experiment::read(Catalogue::known(), words)?;
     let report = crate::engine::network::run(&experiment)?;
     print(
         "No rounds now, only messages that take a while. The leader of Paxos crashes after its \
@@ -123,8 +123,8 @@ fn crash_and_restart() -> Result<(), Failure> {
          $ quorate run paxos -n 3 --delay 5ms --lots plain --crash p0@16ms --restart p0@30ms\n",
     )?;
     print(&format!("{}\n", report.text(&OutputArgs::default(), colour())))?;
-    let words = Words { protocol: Some("paxos".into()), n: Some(3), ..Words::default() };
-    let experiment = Experiment::read_as(Catalogue::known(), words, None, true)?;
+    let words = Question { protocol: Some("paxos".into()), n: Some(3), ..Question::default() };
+    let experiment = Experiment::read_as(Catalogue::known(), words, true)?;
     let orders = Orders { runs: Some(20_000), ..Orders::default() };
     let report = crate::sweep::sweep(&experiment, &orders)?;
     print(

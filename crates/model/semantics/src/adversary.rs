@@ -3,7 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Message, Outgoing, Process, ProcessSet, Rounds, Traitor, Vocabulary};
+use quorate_kernel::{Message, Outgoing, Process, ProcessSet, Rounds, Vocabulary};
 use rand_core::{Rng, SeedableRng};
 use rand_pcg::Pcg64Mcg;
 
@@ -11,7 +11,7 @@ use crate::{Fault, Protection, Rounded};
 
 /// Chooses the faults of a run while it goes on. It sees everything, and is granted what the
 /// model grants.
-pub trait Adversary<R: Traitor> {
+pub trait Adversary<R: Rounds> {
     /// Bits of states that flip at the beginning of the next round.
     fn before(&mut self, world: &Rounded<'_, R>) -> Vec<(Process, u32)>;
 
@@ -39,7 +39,7 @@ impl<M> Default for Script<M> {
     }
 }
 
-impl<R: Traitor> Adversary<R> for Script<R::Message> {
+impl<R: Rounds> Adversary<R> for Script<R::Message> {
     fn before(&mut self, world: &Rounded<'_, R>) -> Vec<(Process, u32)> {
         let next = world.round() + 1;
         let now = self.faults.iter().filter(|(round, _)| *round == next);
@@ -122,7 +122,7 @@ impl<M> Strategist<M> {
     }
 }
 
-impl<R: Traitor> Adversary<R> for Strategist<R::Message> {
+impl<R: Rounds> Adversary<R> for Strategist<R::Message> {
     fn before(&mut self, world: &Rounded<'_, R>) -> Vec<(Process, u32)> {
         let mut flips = Adversary::<R>::before(&mut self.script, world);
         let next = world.round() + 1;
@@ -168,7 +168,7 @@ impl<R: Traitor> Adversary<R> for Strategist<R::Message> {
 }
 
 impl<M: Message> Strategist<M> {
-    fn lie<R: Traitor + Rounds<Message = M>>(
+    fn lie<R: Rounds<Message = M>>(
         &mut self,
         world: &Rounded<'_, R>,
         (from, to): (Process, Process),
@@ -208,7 +208,7 @@ impl<M: Message> Strategist<M> {
         (said.as_ref() != honest).then_some(Fault::Lie { from, to, said, word })
     }
 
-    fn garble<R: Traitor + Rounds<Message = M>>(
+    fn garble<R: Rounds<Message = M>>(
         &mut self,
         world: &Rounded<'_, R>,
         honest: Option<&M>,
@@ -224,7 +224,7 @@ impl<M: Message> Strategist<M> {
 
     /// A bit of the state of a process, or of a message that it is about to send, and to whom; none
     /// if there is not one bit in all of them.
-    fn drawn_bit<R: Traitor + Rounds<Message = M>>(
+    fn drawn_bit<R: Rounds<Message = M>>(
         &mut self,
         world: &Rounded<'_, R>,
         process: Process,

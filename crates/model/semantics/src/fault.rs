@@ -7,6 +7,9 @@ use quorate_kernel::{Faults, Group, Process, ProcessSet};
 
 use crate::Protection;
 
+/// As [`Model::losses_max`]: any message may be lost.
+pub const UNBOUNDED: u16 = u16::MAX;
+
 /// What may fail in a run, and how often.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Model {
@@ -16,6 +19,9 @@ pub struct Model {
     pub faulty_max: u16,
     /// The number of bits that may flip in the whole run.
     pub flips_max: u16,
+    /// The number of messages that links may lose in the whole run, or [`UNBOUNDED`]. Nobody is
+    /// faulty for such a loss (Santoro, Widmayer 1989). It excludes flipped bits and omissions.
+    pub losses_max: u16,
     /// The codes that protect messages and states against flipped bits.
     pub protection: Protection,
 }
@@ -24,13 +30,24 @@ impl Model {
     /// At most f processes of a group fail, by this kind; no bit flips.
     pub fn of(group: Group, faults: Faults) -> Self {
         let faulty_max = if faults == Faults::None { 0 } else { group.f };
-        Self { faults, faulty_max, flips_max: 0, protection: Protection::default() }
+        Self { faults, faulty_max, flips_max: 0, losses_max: 0, protection: Protection::default() }
+    }
+
+    /// True if links may lose messages.
+    pub fn is_lossy(&self) -> bool {
+        self.losses_max > 0
+    }
+
+    /// The number of transient faults in a run: lost messages, or else flipped bits.
+    pub fn transient_max(&self) -> u16 {
+        if self.is_lossy() { self.losses_max } else { self.flips_max }
     }
 
     /// The word for the model in files: the kind of failure, or `flip` if bits flip and no
-    /// process fails.
+    /// process fails. Lossy links add `+loss`.
     pub fn word(&self) -> String {
         match (self.faults, self.flips_max) {
+            (faults, _) if self.is_lossy() => alloc::format!("{}+loss", faults.word()),
             (Faults::None, 1..) => "flip".into(),
             (faults, 1..) => alloc::format!("{}+flip", faults.word()),
             (faults, 0) => faults.word().into(),
@@ -55,11 +72,11 @@ pub enum Fault<M> {
         /// The recipient.
         to: Process,
     },
-    /// A faulty process loses a message that it should have received.
+    /// A message does not reach its receiver: by general omission there, or on a lossy link.
     Miss {
         /// The sender.
         from: Process,
-        /// The recipient, which is faulty.
+        /// The recipient, which is faulty unless links are lossy.
         to: Process,
     },
     /// A traitor says this instead; nothing at all if `said` is `None`.

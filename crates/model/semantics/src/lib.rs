@@ -31,7 +31,7 @@ mod vacuity;
 
 pub use adversary::{Adversary, Manner, Script, Strategist, hears_first_word};
 pub use conditions::{Conditions, FaultEvent, Word};
-pub use fault::{Fault, Model};
+pub use fault::{Fault, Model, UNBOUNDED};
 pub use host::{CutShort, Host, Stage};
 pub use protection::{Protection, read_flipped, with_flipped};
 pub use quorate_ecc::{Class, Code, Effect, patterns};

@@ -3,7 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Faults, Outgoing, Process, ProcessSet, Traitor};
+use quorate_kernel::{Faults, Outgoing, Process, ProcessSet, Rounds};
 use rand_core::{Rng, SeedableRng};
 use rand_pcg::Pcg64Mcg;
 
@@ -37,7 +37,7 @@ impl<M> RandomAdversary<M> {
         (0..count).map(|_| Process(self.below(n.into()) as u16)).collect()
     }
 
-    fn crashes<R: Traitor>(&mut self, world: &Rounded<'_, R>) -> Vec<Fault<M>> {
+    fn crashes<R: Rounds>(&mut self, world: &Rounded<'_, R>) -> Vec<Fault<M>> {
         let (group, crashed) = (world.arena().group, world.crashed());
         let mut all = Vec::new();
         let first = self.below(group.size()) as u16;
@@ -51,7 +51,7 @@ impl<M> RandomAdversary<M> {
         all
     }
 
-    fn lie<R: Traitor<Message = M>>(
+    fn lie<R: Rounds<Message = M>>(
         &mut self,
         world: &Rounded<'_, R>,
         (from, to): (Process, Process),
@@ -67,7 +67,7 @@ impl<M> RandomAdversary<M> {
     }
 }
 
-impl<R: Traitor> Adversary<R> for RandomAdversary<R::Message> {
+impl<R: Rounds> Adversary<R> for RandomAdversary<R::Message> {
     fn before(&mut self, _: &Rounded<'_, R>) -> Vec<(Process, u32)> {
         Vec::new()
     }

@@ -9,12 +9,12 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{
     Bits, Faults, Flaw, Group, Inbox, Ledger, Liar, Margin, Message, Outgoing, Pen, Problem,
-    Process, ProcessSet, RoundInput, RoundOutput, Rounds, Seen, Traitor, View, Vocabulary, engine,
+    Process, ProcessSet, RoundInput, RoundOutput, Rounds, Seen, View, Vocabulary, engine,
 };
 
 use crate::edits::{Edit, Letter, Plan};
 use crate::record::Recorder;
-use crate::{Fault, Model, read_flipped};
+use crate::{Fault, Model, UNBOUNDED, read_flipped};
 
 /// What does not change in a run.
 #[derive(Debug)]
@@ -78,6 +78,8 @@ pub struct Rounded<'a, R: Rounds> {
     stopped: ProcessSet,
     /// The number of bits that have flipped.
     flips: u16,
+    /// The number of messages that lossy links have lost.
+    losses: u32,
     /// The processes that a flipped bit hit.
     hit: ProcessSet,
     ledger: <R::Problem as Problem>::Ledger,
@@ -97,7 +99,7 @@ impl<R: Rounds> core::fmt::Debug for Rounded<'_, R> {
     }
 }
 
-impl<'a, R: Traitor> Rounded<'a, R> {
+impl<'a, R: Rounds> Rounded<'a, R> {
     /// The processes at the end of round 0.
     ///
     /// `faulty` are the traitors, or those that omit: fixed now, since a process that will fail
@@ -132,8 +134,8 @@ impl<'a, R: Traitor> Rounded<'a, R> {
         let cited = margin.take_cited();
         let (crashed, stopped, hit) = Default::default();
         let (seen, cost) = (Vec::new(), Cost::default());
-        let (round, flips) = (0, 0);
-        Ok(Self {
+        let (round, flips, losses) = (0, 0, 0);
+        let mut started = Self {
             arena,
             model,
             pens,
@@ -144,13 +146,33 @@ impl<'a, R: Traitor> Rounded<'a, R> {
             stopped,
             faulty,
             flips,
+            losses,
             hit,
             ledger,
             seen,
             cost,
             cited,
             recorder,
-        })
+        };
+        started.show_states();
+        Ok(started)
+    }
+
+    /// Shows the states of all but the crashed and the traitors to a ledger that judges states.
+    fn show_states(&mut self) {
+        if R::is_observed(self.arena.config) {
+            let lies = |who| self.model.faults == Faults::Byzantine && self.faulty.contains(who);
+            let all = self.arena.group.processes().zip(&self.states);
+            let seen = |(who, state): (_, &R)| {
+                (!lies(who) && !self.crashed.contains(who)).then(|| state.clone())
+            };
+            self.ledger.stepped(Process(0), &all.map(seen).collect::<Vec<_>>());
+        }
+    }
+
+    /// True if lossy links have lost a message.
+    pub fn has_lost(&self) -> bool {
+        self.losses > 0
     }
 
     /// The arena.
@@ -370,6 +392,7 @@ impl<'a, R: Traitor> Rounded<'a, R> {
             }
         }
         self.cost.rounds = self.round;
+        self.show_states();
         Ok(())
     }
 
@@ -433,6 +456,11 @@ impl<'a, R: Traitor> Rounded<'a, R> {
             Some(Edit::Say(said, _)) => said.cloned(),
             Some(Edit::Omit) => None,
             Some(Edit::Miss) => {
+                self.losses += u32::from(self.model.is_lossy() && honest.is_some());
+                let most = self.model.losses_max;
+                if most != UNBOUNDED && self.losses > most.into() {
+                    return Err(format!("this would lose more than {most} messages"));
+                }
                 missed = true;
                 honest.cloned()
             }

@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Breach, End, Faults, Ledger, Problem, ProcessSet, Requirement, RoundInput, Rounds, Traitor,
+    Breach, End, Faults, Ledger, Problem, ProcessSet, Requirement, RoundInput, Rounds,
 };
 use quorate_trace::Event;
 
@@ -51,7 +51,7 @@ pub fn prefix(end: End, round: u16) -> End {
 ///
 /// # Errors
 /// If the adversary asks for what the model does not grant, or cannot do what it was told.
-pub fn run<R: Traitor>(
+pub fn run<R: Rounds>(
     arena: Arena<'_, R>,
     model: &Model,
     inputs: &[Option<RoundInput<R>>],
@@ -67,11 +67,11 @@ pub fn run<R: Traitor>(
         let faults = adversary.faults(&world, &outgoing)?;
         world.hear(&outgoing, &faults)?;
         if !world.is_over() {
-            let end = ending(&arena, model, world.faulty(), world.crashed());
+            let end = ending(&arena, model, (world.faulty(), world.crashed()), world.has_lost());
             prefixes.push((world.ledger().clone(), prefix(end, prefixes.len() as u16 + 1)));
         }
     }
-    let end = ending(&arena, model, world.faulty(), world.crashed());
+    let end = ending(&arena, model, (world.faulty(), world.crashed()), world.has_lost());
     let (ledger, mut cost, cited) = (world.ledger().clone(), world.cost(), world.cited());
     cost.rounds = time_to_decide(&arena, &ledger, &end).unwrap_or(cost.rounds);
     let hit = world.hit().clone();
@@ -94,8 +94,8 @@ pub fn time_to_decide<R: Rounds>(
 pub fn ending<R: Rounds>(
     arena: &Arena<'_, R>,
     model: &Model,
-    faulty: &ProcessSet,
-    crashed: &ProcessSet,
+    (faulty, crashed): (&ProcessSet, &ProcessSet),
+    has_lost: bool,
 ) -> End {
     let failed: ProcessSet = faulty.iter().chain(crashed.iter()).collect();
     let failures = failed.len() as u16;
@@ -110,7 +110,7 @@ pub fn ending<R: Rounds>(
         deadline,
         calm_from: 0,
         over_at,
-        lost: Some(false),
+        lost: Some(has_lost),
     }
 }
 

@@ -1,5 +1,7 @@
 //! The bounds of a search, applied to a random run: the run ends before it exceeds one.
 
+use crate::outcome::Outcome;
+
 /// The most that may happen in a run. `None` is no bound.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Bounds {
@@ -15,6 +17,8 @@ pub struct Bounds {
     pub lies: Option<u32>,
     /// The last round that a process may enter.
     pub round: Option<u32>,
+    /// The number of messages that are lost, whatever the cause.
+    pub losses: Option<u64>,
     /// True if a message may arrive more than once.
     pub repeats: bool,
 }
@@ -29,12 +33,14 @@ pub(crate) struct Used {
 }
 
 impl Bounds {
-    /// True if a run with so many crashes and restarts has exceeded a bound.
-    pub(crate) fn are_exceeded(&self, used: Used, crashes: u32, restarts: u32) -> bool {
+    /// True if a run has exceeded a bound.
+    pub(crate) fn are_exceeded(&self, used: Used, outcome: &Outcome) -> bool {
+        let Outcome { crashes, restarts, lost, .. } = *outcome;
         let over = |count: u32, most: Option<u32>| most.is_some_and(|most| count > most);
         over(used.timeouts, self.timeouts)
             || over(used.lies, self.lies)
             || over(used.round, self.round)
+            || self.losses.is_some_and(|most| lost > most)
             || used.repeats && !self.repeats
             || crashes > self.crashes.min(self.faulty + self.restarts)
             || restarts > self.restarts

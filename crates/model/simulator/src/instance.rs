@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use quorate_kernel::any::{AnyConfig, AnyMessage, AnyProblem, AnyProtocol};
-use quorate_kernel::{
-    Breach, Deceit, End, Flaw, Group, InputOf, Process, Protocol, Requirement, Value,
-};
+use quorate_kernel::{Breach, End, Flaw, Group, InputOf, Process, Protocol, Requirement, Value};
 
 use crate::arena::Arena;
 use crate::bounds::Bounds;
@@ -66,7 +64,7 @@ pub struct Instance<P: Protocol, D> {
     pub flaw: Flaw,
 }
 
-impl<P: Deceit, D: Workload<P>> Instance<P, D> {
+impl<P: Protocol, D: Workload<P>> Instance<P, D> {
     /// A plan in which every message takes half the bound and nothing goes wrong.
     pub fn calm(&self, inputs: &[Option<Value>]) -> Plan {
         let conditions = self.swarm.conditions.clone();
@@ -236,7 +234,7 @@ impl<'t> AnyInstance<'t> {
     ///
     /// # Panics
     /// If it is another protocol's.
-    pub fn typed<P: Deceit>(self) -> Instance<P, Typed<'t>> {
+    pub fn typed<P: Protocol>(self) -> Instance<P, Typed<'t>> {
         let config: P::Config = self.config.get::<P::Config>().clone();
         let known = P::requirements(&config);
         let same = |one: Requirement<AnyProblem>| {
@@ -255,7 +253,7 @@ impl<'t> AnyInstance<'t> {
     }
 }
 
-impl<P: Deceit, D: Workload<P>> Runner for Instance<P, D> {
+impl<P: Protocol, D: Workload<P>> Runner for Instance<P, D> {
     fn plan(&self, seed: u64) -> Plan {
         let inputs = self.workload.inputs(seed);
         let mut plan = self.swarm.plan(seed, self.requests(&inputs, &[]));

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use quorate_kernel::any::{Additions, AnyMessage, AnyProtocol};
-use quorate_kernel::{Deceit, Domain, Process, Protocol, Renamed, Turncoat, Value, engine};
+use quorate_kernel::{Domain, Process, Protocol, Renamed, Turncoat, Value, engine};
 
 use crate::arena::Arena;
 use crate::instance::{AnyInstance, Instance};

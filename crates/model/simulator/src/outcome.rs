@@ -1,6 +1,6 @@
 //! What came of a run.
 
-use quorate_kernel::{Deceit, End, Group, Problem, Process, ProcessSet};
+use quorate_kernel::{End, Group, Problem, Process, ProcessSet, Protocol};
 use quorate_trace::Event;
 
 use crate::monitor::{Monitor, Suffix};
@@ -104,7 +104,7 @@ impl Outcome {
 
 /// A run that was made.
 #[derive(Debug)]
-pub struct Ran<P: Deceit> {
+pub struct Ran<P: Protocol> {
     /// The result.
     pub outcome: Outcome,
     /// The ledger of the problem.

@@ -1,6 +1,6 @@
 //! The events that can come next in a run: messages on their way, and running timers.
 
-use quorate_kernel::{Deceit, Process, Protocol};
+use quorate_kernel::{Process, Protocol};
 
 use crate::arena::Arena;
 use crate::plan::{Letter, Plan};
@@ -28,7 +28,7 @@ pub enum Next<P: Protocol> {
 
 /// Makes a run up to the end of its plan, and says what can come next there, in the order in which
 /// it is due.
-pub fn pending<P: Deceit>(arena: Arena<'_, P>, plan: &Plan) -> Vec<Pending<P>> {
+pub fn pending<P: Protocol>(arena: Arena<'_, P>, plan: &Plan) -> Vec<Pending<P>> {
     let mut simulation = Simulation::new(arena, plan, None, false);
     simulation.plain = false;
     simulation.timers_set = Some(Vec::new());
@@ -50,7 +50,7 @@ pub fn pending<P: Deceit>(arena: Arena<'_, P>, plan: &Plan) -> Vec<Pending<P>> {
     all
 }
 
-impl<P: Deceit> Simulation<'_, P> {
+impl<P: Protocol> Simulation<'_, P> {
     /// What is due, and since when, if it can happen.
     fn pending(&self, due: Due<P>) -> Option<(u64, Next<P>)> {
         match due {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use quorate_kernel::{Breach, Deceit, Requirement};
+use quorate_kernel::{Breach, Protocol, Requirement};
 use quorate_semantics::{outputs_to_try, tested};
 
 use crate::arena::Arena;
@@ -21,7 +21,7 @@ const TESTED_EVENTS: u64 = 100_000;
 const FIRST_EVENTS: u64 = 1 << 14;
 
 /// Makes one run.
-pub fn run<P: Deceit>(arena: Arena<'_, P>, plan: &Plan, recorder: Option<Recorder>) -> Ran<P> {
+pub fn run<P: Protocol>(arena: Arena<'_, P>, plan: &Plan, recorder: Option<Recorder>) -> Ran<P> {
     let mut simulation = Simulation::new(arena, plan, recorder, false);
     simulation.run();
     simulation.over()
@@ -29,14 +29,14 @@ pub fn run<P: Deceit>(arena: Arena<'_, P>, plan: &Plan, recorder: Option<Recorde
 
 /// Makes a run, and takes a fingerprint of everything that happens in it, step by step and state
 /// by state, in the outcome's digest.
-pub fn fingerprinted<P: Deceit>(arena: Arena<'_, P>, plan: &Plan) -> Ran<P> {
+pub fn fingerprinted<P: Protocol>(arena: Arena<'_, P>, plan: &Plan) -> Ran<P> {
     let mut simulation = Simulation::new(arena, plan, None, true);
     simulation.run();
     simulation.over()
 }
 
 /// Makes one run, and says what became of every message.
-pub fn fates<P: Deceit>(arena: Arena<'_, P>, plan: &Plan) -> BTreeMap<Letter, Fate> {
+pub fn fates<P: Protocol>(arena: Arena<'_, P>, plan: &Plan) -> BTreeMap<Letter, Fate> {
     let mut simulation = Simulation::new(arena, plan, None, false);
     simulation.plain = false;
     simulation.fates = Some(BTreeMap::new());
@@ -46,7 +46,7 @@ pub fn fates<P: Deceit>(arena: Arena<'_, P>, plan: &Plan) -> BTreeMap<Letter, Fa
 
 /// Makes one run, and says what the sender of a message can say in its place; `None` if that
 /// message is never sent, or its sender is none that may lie.
-pub fn offered<P: Deceit>(
+pub fn offered<P: Protocol>(
     arena: Arena<'_, P>,
     plan: &Plan,
     letter: Letter,
@@ -60,7 +60,7 @@ pub fn offered<P: Deceit>(
 /// Makes one run, and says which of these requirements it tested: bit k for the k-th.
 ///
 /// The others hold in it only because it contained nothing that they apply to.
-pub(crate) fn tested_in<P: Deceit>(
+pub(crate) fn tested_in<P: Protocol>(
     arena: Arena<'_, P>,
     plan: &Plan,
     requirements: &[Requirement<P::Problem>],

@@ -14,9 +14,10 @@ mod timers;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Instant;
 
+use quorate_kernel::engine::Step;
 use quorate_kernel::{
-    Deceit, Effects, Ledger, Margin, OWN_MESSAGES_MAX, Problem, Process, ProcessSet, Protocol,
-    Released, Seen,
+    Effects, Ledger, Margin, OWN_MESSAGES_MAX, Problem, Process, ProcessSet, Protocol, Released,
+    Seen,
 };
 use quorate_semantics::{CutShort, Host, Occurrence, Stage};
 
@@ -93,7 +94,7 @@ pub(crate) struct Node<P: Protocol> {
 }
 
 /// A run under way.
-pub(crate) struct Simulation<'a, P: Deceit> {
+pub(crate) struct Simulation<'a, P: Protocol> {
     pub(crate) arena: Arena<'a, P>,
     pub(crate) plan: &'a Plan,
     pub(crate) nodes: Vec<Node<P>>,
@@ -121,6 +122,8 @@ pub(crate) struct Simulation<'a, P: Deceit> {
     /// The number of steps of silent traitors since the last step of another process.
     silent_steps: u32,
     monitors: Vec<Monitor>,
+    /// What the step under way has changed, where properties of states are judged.
+    step: Option<Box<Step<P>>>,
     /// True if the monitors have not judged the run since the ledger last saw something.
     is_unjudged: bool,
     suffix: Option<Suffix>,
@@ -145,7 +148,7 @@ pub(crate) struct Simulation<'a, P: Deceit> {
     pub(crate) moments: Option<Moments<P::Problem>>,
 }
 
-impl<'a, P: Deceit> Simulation<'a, P> {
+impl<'a, P: Protocol> Simulation<'a, P> {
     pub(crate) fn new(
         arena: Arena<'a, P>,
         plan: &'a Plan,
@@ -201,6 +204,7 @@ impl<'a, P: Deceit> Simulation<'a, P> {
             used: Used::default(),
             silent_steps: 0,
             monitors: observer::monitors(&arena, plan),
+            step: None,
             is_unjudged: false,
             suffix: None,
             sent: None,
@@ -279,8 +283,7 @@ impl<'a, P: Deceit> Simulation<'a, P> {
     }
 
     fn exceeds_bounds(&self) -> bool {
-        let Outcome { crashes, restarts, .. } = self.outcome;
-        self.arena.bounds.is_some_and(|bounds| bounds.are_exceeded(self.used, crashes, restarts))
+        self.arena.bounds.is_some_and(|bounds| bounds.are_exceeded(self.used, &self.outcome))
     }
 
     /// The run, once it is over.
@@ -302,6 +305,9 @@ impl<'a, P: Deceit> Simulation<'a, P> {
             return;
         }
         self.own_left = OWN_MESSAGES_MAX;
+        if P::is_observed(self.arena.config) {
+            self.begin_step(who, &occurrence);
+        }
         loop {
             match self.nodes[who.index()].armed {
                 Some(_) => self.last_step(who, occurrence, effects),
@@ -314,6 +320,9 @@ impl<'a, P: Deceit> Simulation<'a, P> {
         if self.arena.bounds.is_some() {
             let round = self.nodes[who.index()].host.state().map_or(0, P::round);
             self.used.round = self.used.round.max(round);
+        }
+        if self.step.is_some() {
+            self.end_step(who);
         }
         self.judge_prefix();
     }
@@ -455,6 +464,9 @@ impl<'a, P: Deceit> Simulation<'a, P> {
             return self.own.push_back(message);
         }
         let letter = Letter { from, to, number: self.network.number(from, to) };
+        if let Some(step) = self.step.as_mut().filter(|_| to.0 < self.arena.group.n) {
+            step.sent.push((to, message.clone()));
+        }
         if self.plain {
             return self.carry_plainly(letter, message);
         }

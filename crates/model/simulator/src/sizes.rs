@@ -1,6 +1,6 @@
 //! The sizes of the data of a run at its end: a flipped bit can hit these.
 
-use quorate_kernel::{Bits, Deceit};
+use quorate_kernel::{Bits, Protocol};
 
 use crate::arena::Arena;
 use crate::plan::{Letter, Plan};
@@ -20,7 +20,7 @@ pub struct Sizes {
 }
 
 /// Makes a run up to the end of its plan, and measures its data there.
-pub fn sizes<P: Deceit>(arena: Arena<'_, P>, plan: &Plan) -> Sizes {
+pub fn sizes<P: Protocol>(arena: Arena<'_, P>, plan: &Plan) -> Sizes {
     let domain = P::domain(arena.config);
     let mut simulation = Simulation::new(arena, plan, None, true);
     simulation.plain = false;

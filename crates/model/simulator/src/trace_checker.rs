@@ -7,8 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use quorate_kernel::any::{AnyDatum, AnyProtocol};
 use quorate_kernel::{
-    Deceit, End, InputOf, Ledger, Margin, Message, OutputOf, Problem, Process, ProcessSet,
-    Protocol, Seen,
+    End, InputOf, Ledger, Margin, Message, OutputOf, Problem, Process, ProcessSet, Protocol, Seen,
 };
 use quorate_trace::{Event, Time, Trace, What};
 
@@ -34,7 +33,7 @@ pub struct Refused {
 }
 
 /// What an event makes known, once it is allowed.
-pub(crate) enum Known<P: Deceit> {
+pub(crate) enum Known<P: Protocol> {
     Nothing,
     Output(OutputOf<P>),
     Sent(Process, P::Message),
@@ -42,7 +41,7 @@ pub(crate) enum Known<P: Deceit> {
 }
 
 /// One trace under judgement.
-pub(crate) struct TraceChecker<'a, P: Deceit> {
+pub(crate) struct TraceChecker<'a, P: Protocol> {
     pub(crate) scene: Scene<'a, P>,
     pub(crate) faults: &'a str,
     pub(crate) traitors: ProcessSet,
@@ -111,7 +110,7 @@ impl AnyInstance<'_> {
     }
 }
 
-impl<P: Deceit> TraceChecker<'_, P> {
+impl<P: Protocol> TraceChecker<'_, P> {
     fn follow(&mut self) -> Result<(), Refused> {
         for who in self.scene.group.processes() {
             let lots = self.lots(who, 0);

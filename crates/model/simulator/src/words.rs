@@ -1,7 +1,7 @@
 //! What a traitor says: a word of its vocabulary, or the truth with a flipped bit.
 
 use quorate_kernel::{
-    Bits, Deceit, Group, Pen, Process, ProcessSet, Protocol, Turncoat, Vocabulary, engine,
+    Bits, Group, Pen, Process, ProcessSet, Protocol, Turncoat, Vocabulary, engine,
 };
 use quorate_semantics::{Manner, Word, hears_first_word};
 
@@ -65,7 +65,7 @@ pub fn word_of(manner: Manner, drawn: u64) -> Option<Word> {
 }
 
 /// A word, as it is said to somebody in place of a message, or out of turn.
-pub fn speak<P: Deceit>(
+pub fn speak<P: Protocol>(
     run: &Speaker<'_, P>,
     from: Process,
     to: Process,
@@ -96,7 +96,7 @@ pub fn speak<P: Deceit>(
 }
 
 /// Up to so many words that the sender of a message has in its place, with their readings.
-pub(crate) fn all_words<P: Deceit>(
+pub(crate) fn all_words<P: Protocol>(
     run: &Speaker<'_, P>,
     letter: Letter,
     honest: &P::Message,
@@ -110,7 +110,7 @@ pub(crate) fn all_words<P: Deceit>(
 }
 
 /// Does something with the words of a process that is up.
-fn with_words<P: Deceit, T>(
+fn with_words<P: Protocol, T>(
     run: &Speaker<'_, P>,
     (from, to): (Process, Process),
     honest: Option<&P::Message>,
@@ -141,7 +141,11 @@ fn random<M: Clone>(words: &Vocabulary<'_, M>, drawn: u64) -> Vec<u32> {
     words.digits().iter().enumerate().map(digit).collect()
 }
 
-fn garbled<P: Deceit>(run: &Speaker<'_, P>, honest: Option<&P::Message>, drawn: u64) -> Spoken<P> {
+fn garbled<P: Protocol>(
+    run: &Speaker<'_, P>,
+    honest: Option<&P::Message>,
+    drawn: u64,
+) -> Spoken<P> {
     let domain = P::domain(run.config);
     let message = honest.map(|honest| {
         let mut message = honest.clone();

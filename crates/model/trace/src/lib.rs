@@ -97,6 +97,9 @@ pub struct Time {
     pub links: String,
     /// True if a link delivers in the order of sending.
     pub fifo: bool,
+    /// True if links lose messages but repeat none, and a property of states can tell.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub once: bool,
     /// True if a process may crash and come back.
     pub restarts: bool,
     /// True if a disk may forget what it said it had stored.

@@ -125,7 +125,9 @@ impl<'t> Run<'t> {
             }
             What::Missed { sent, .. } => {
                 self.arrived.insert(*sent);
-                require(omits && self.faults.starts_with("general"), "it may not omit to receive")
+                let may =
+                    omits && self.faults.starts_with("general") || self.faults.ends_with("+loss");
+                require(may, "it may not omit to receive")
             }
             What::Lost { sent, cause, .. } => {
                 let is_damaged = cause == "damage";

@@ -7,11 +7,10 @@ mod stores;
 
 use std::time::Duration;
 
-use quorate_kernel::{Deceit, Domain, Group, Process, RecordOf, Value};
+use quorate_kernel::{Domain, Group, Process, Protocol, RecordOf, Setup};
 use quorate_problems::ReplicatedLog;
 use quorate_protocols::log::multi_paxos::{self, MultiPaxos};
-use quorate_protocols::log::raft::{self, NoPreVote, Plain, Raft, SingleServer};
-use quorate_protocols::{Formed, Hosted, Listed, Setup};
+use quorate_protocols::log::raft::{self, Form, NoPreVote, Plain, Raft, SingleServer};
 
 pub use self::item::Item;
 pub use self::stores::{STORES, StoreVisitor, visit_store};
@@ -41,19 +40,19 @@ pub struct Pulse {
 }
 
 /// A protocol that replicates a log of commands for the store.
-pub trait Log: Deceit<Problem = ReplicatedLog<Item>> {
+pub trait Log: Protocol<Problem = ReplicatedLog<Item>> {
     /// Its configuration, as the catalogue makes it for the form of this name; for the
     /// protocol itself, if it has no such form.
     ///
     /// # Errors
     /// A sentence that says what does not fit and what would.
-    fn catalogued(form: &str, setup: &Setup<'_>) -> Result<Self::Config, String>;
+    fn catalogued(form: &str, setup: &Setup) -> Result<Self::Config, String>;
 
     /// Its configuration with times as a machine needs them, and these parameters.
     ///
     /// # Errors
     /// A sentence that says what does not fit and what would.
-    fn configure(
+    fn configure_store(
         form: &str,
         group: Group,
         pulse: Pulse,
@@ -61,7 +60,7 @@ pub trait Log: Deceit<Problem = ReplicatedLog<Item>> {
     ) -> Result<Self::Config, String> {
         let (all, delay_ticks) = Self::settings(pulse, settings)?;
         let domain = Domain { size: 2 };
-        Self::catalogued(form, &Setup { settings: &all, delay_ticks, ..Setup::of(group, domain) })
+        Self::catalogued(form, &Setup { settings: all, delay_ticks, ..Setup::of(group, domain) })
     }
 
     /// The same for a group whose members change: the first `founders` processes are members in the
@@ -83,7 +82,7 @@ pub trait Log: Deceit<Problem = ReplicatedLog<Item>> {
         all.push(("spread".into(), (2 * founders).to_string()));
         // How many may fail depends on the members that there are.
         let (group, domain) = (Group { f: 0, ..group }, Domain { size: 2 });
-        Self::catalogued(form, &Setup { settings: &all, delay_ticks, ..Setup::of(group, domain) })
+        Self::catalogued(form, &Setup { settings: all, delay_ticks, ..Setup::of(group, domain) })
     }
 
     /// All parameters that the catalogue is given for that, and the bound on a message in ticks.
@@ -168,12 +167,12 @@ impl Log for Raft<Item> {
     const READS: bool = true;
     const CHANGES: bool = true;
 
-    fn catalogued(form: &str, setup: &Setup<'_>) -> Result<raft::Config, String> {
+    fn catalogued(form: &str, setup: &Setup) -> Result<raft::Config, String> {
         match form {
-            Plain::NAME => Plain::settle(setup),
-            NoPreVote::NAME => NoPreVote::settle(setup),
-            SingleServer::NAME => SingleServer::settle(setup),
-            _ => <Raft>::configure(setup),
+            Plain::NAME => raft::configure::<Plain>(setup),
+            NoPreVote::NAME => raft::configure::<NoPreVote>(setup),
+            SingleServer::NAME => raft::configure::<SingleServer>(setup),
+            _ => Self::configure(setup),
         }
     }
 
@@ -218,8 +217,8 @@ impl Log for MultiPaxos<Item> {
     const READS: bool = false;
     const CHANGES: bool = false;
 
-    fn catalogued(_: &str, setup: &Setup<'_>) -> Result<multi_paxos::Config, String> {
-        <MultiPaxos<Value> as Hosted>::configure(setup)
+    fn catalogued(_: &str, setup: &Setup) -> Result<multi_paxos::Config, String> {
+        Self::configure(setup)
     }
 
     fn leader(&self) -> Option<Process> {

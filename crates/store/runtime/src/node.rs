@@ -11,8 +11,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use quorate_kernel::engine::{self, Occurrence};
 use quorate_kernel::{
-    Deceit, Effects, Group, InputOf, Margin, Oracle, OutputOf, Process, ProcessSet, Protocol,
-    RecordOf, TimerAsk,
+    Effects, Group, InputOf, Margin, Oracle, OutputOf, Process, ProcessSet, Protocol, RecordOf,
+    TimerAsk,
 };
 use quorate_semantics::Manner;
 use quorate_simulator::{Lie, Speaker, Spoken, speak, word_of};
@@ -101,7 +101,7 @@ impl<P: Protocol, A, D> std::fmt::Debug for Node<P, A, D> {
     }
 }
 
-impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
+impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
     /// A process that has not booted, with what it has on its disk.
     ///
     /// # Errors

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_kernel::{Deceit, Process};
+use quorate_kernel::{Process, Protocol};
 use quorate_wal::{Disk, Error};
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -91,7 +91,7 @@ pub async fn run<P, A, D, L>(
     mut after: impl FnMut(&mut Node<P, A, D>, &mut L),
 ) -> Stopped
 where
-    P: Deceit,
+    P: Protocol,
     A: Application<P>,
     D: Disk,
     L: Links,
@@ -155,7 +155,7 @@ async fn commit<P, A, D, L>(
     clock: Clock,
 ) -> Result<bool, Error>
 where
-    P: Deceit,
+    P: Protocol,
     A: Application<P>,
     D: Disk,
     L: Links,

@@ -40,7 +40,7 @@ struct Member {
 impl Member {
     fn start(me: Process, folder: &Path) -> Self {
         let pulse = Pulse { beat: Duration::from_millis(100), election: Duration::from_secs(1) };
-        let config = Three::configure("", GROUP, pulse, &[]).expect("it fits");
+        let config = Three::configure_store("", GROUP, pulse, &[]).expect("it fits");
         let disk = Folder::open(&folder.join(me.to_string())).expect("nobody has it");
         let owner = Owner { cluster: 7, process: me, log: 1 };
         let found = Storage::open::<Three>(disk, Default::default(), owner, (&config, GROUP.n));

@@ -17,7 +17,7 @@ use crate::settings::{Failure, Settings};
 pub(crate) fn config<L: Log>(settings: &Settings) -> Result<L::Config, Failure> {
     let Settings { protocol, group, founders, pulse, parameters, .. } = settings;
     let config = match founders {
-        None => L::configure(protocol, *group, *pulse, parameters),
+        None => L::configure_store(protocol, *group, *pulse, parameters),
         Some(founders) => L::configure_open(protocol, (*group, *founders), *pulse, parameters),
     };
     config.map_err(Failure::Settings)

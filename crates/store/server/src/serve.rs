@@ -187,9 +187,7 @@ pub fn serve_store<L: Log>(
     let admission =
         admit(handle.clone(), (links.clone(), settings.pulse), owner.go, forgot.clone());
     let admission = tokio::spawn(admission);
-    if L::READS {
-        tokio::spawn(stay_in_touch(handle.clone(), settings.pulse.election));
-    }
+    tokio::spawn(stay_in_touch(handle.clone(), settings.pulse.election));
     tokio::spawn(count_leases(handle.clone()));
     tokio::spawn(watch_owner(handle.clone()));
     let every = settings.pulse.election / COMPARISONS;
@@ -302,7 +300,8 @@ async fn pass_on(
 }
 
 /// A leader that has nothing to do is silent, and nobody would miss it: asking where to read now
-/// and then keeps an idle group from finding out only when a client comes.
+/// and then keeps an idle group from finding out only when a client comes. Without that no
+/// lease would expire. With Multi-Paxos each such read is an entry of the log.
 async fn stay_in_touch(handle: Handle, every: Duration) {
     while !handle.events.is_closed() {
         sleep(every).await;

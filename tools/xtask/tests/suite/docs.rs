@@ -78,12 +78,15 @@ fn decisions_are_numbered_without_gaps_and_say_what_was_refused() {
 }
 
 #[test]
-fn the_code_of_the_guide_stands_in_the_example() {
-    let (guide, example) = (read("docs/designers.md"), read("examples/roll-call/src/main.rs"));
+fn the_code_of_the_guide_stands_in_an_example() {
+    let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let example = |name| read(&format!("examples/{name}/src/main.rs"));
+    let names = ["roll-call", "election", "mutex", "vote"];
+    let (guide, examples) = (read("docs/designers.md"), names.map(example));
     let blocks: Vec<&str> = guide.split("\n```").filter_map(|b| b.strip_prefix("rust\n")).collect();
     assert!(!blocks.is_empty());
     for block in blocks {
-        assert!(example.contains(block), "{block}");
+        assert!(examples.iter().any(|text| words(text).contains(&words(block))), "{block}");
     }
 }
 

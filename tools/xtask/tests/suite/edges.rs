@@ -16,7 +16,8 @@ struct Edge {
 /// The crates that must stay small: which of the workspace's crates each may know, and which of
 /// other people's.
 const RULES: &[(&str, &[&str], &[&str])] = &[
-    ("kernel", &[], &[]),
+    ("derive", &[], &["proc-macro2", "quote", "syn"]),
+    ("kernel", &["derive"], &[]),
     ("problems", &["kernel"], &[]),
     ("protocols", &["kernel", "problems"], &[]),
     ("trace", &[], &["serde"]),

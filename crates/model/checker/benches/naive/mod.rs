@@ -1,19 +1,19 @@
 //! The searches that are measured, and the same runs one at a time.
 
 use quorate_checker::{Budget, Progress, Question, Work, search};
-use quorate_kernel::{Domain, Faults, Group, Problem, Process, ProcessSet, Rounds, Value};
+use quorate_kernel::{Domain, Faults, Group, Problem, Process, ProcessSet, Rounds, Setup, Value};
+use quorate_protocols::Catalogued;
 use quorate_protocols::consensus::flood_set::FloodSet;
 use quorate_protocols::consensus::phase_king::PhaseKing;
 use quorate_protocols::consensus::phase_king_3f::PhaseKing3f;
 use quorate_protocols::generals::om::Om;
 use quorate_protocols::generals::sm::Sm;
-use quorate_protocols::{Catalogued, Setup};
 use quorate_semantics::{Arena, Fault, Model, Script, judge, run};
 
 /// Every input vector for two values; one input where only the special process proposes.
 fn inputs<R: Catalogued>(group: Group) -> Vec<Vec<Option<Value>>> {
     let both = || vec![Some(Value(0)), Some(Value(1))];
-    let options = |p: Process| if R::ONE_INPUT && p.0 > 0 { vec![None] } else { both() };
+    let options = |p: Process| if R::describe().one_input && p.0 > 0 { vec![None] } else { both() };
     group.processes().map(options).collect()
 }
 
@@ -27,7 +27,7 @@ fn searched<R: Catalogued>(group: Group) -> Work {
     let config = configured::<R>(group);
     let question = Question {
         arena: Arena::<R>::new(group, &config),
-        model: Model::of(group, R::FAULTS),
+        model: Model::of(group, R::describe().faults),
         inputs: inputs::<R>(group),
         faulty: None,
         requirements: promised::<R>(),
@@ -43,9 +43,11 @@ type Requirements<R> = Vec<quorate_kernel::Requirement<<R as Rounds>::Problem>>;
 
 /// What the protocol promises for the faults that it is built for.
 fn promised<R: Catalogued>() -> Requirements<R> {
-    let claims = R::claims();
+    let claims = R::describe().claims;
     let claimed = |name: &str| {
-        claims.iter().any(|c| c.requirement == name && c.faults >= R::FAULTS && c.is_promise())
+        claims
+            .iter()
+            .any(|c| c.requirement == name && c.faults >= R::describe().faults && c.is_promise())
     };
     <R::Problem as Problem>::requirements().iter().filter(|r| claimed(r.name)).cloned().collect()
 }

@@ -9,12 +9,11 @@ use quorate_semantics::Conditions;
 use quorate_simulator::{AnyInstance, Bounds, Plan, Twin};
 
 use super::cover::{Cover, Goal, TestStep, cover};
-use super::explore::{search_breadth_first, search_in_order};
+use super::explore::search_breadth_first;
 use super::liveness::valence::{Undecided, keep_undecided};
 use super::model::hosts::Hosts;
 use super::probabilities::odds::{Odds, weigh};
 use super::question::findings::Findings;
-use super::question::order::Order;
 use super::question::scope::{Agenda, Beginning, Inquiry, PACED_MAX, Scope};
 use super::search::checkpoint::{Keep, Saved};
 use crate::question::{Budget, Progress, Stop};
@@ -43,11 +42,9 @@ pub struct Orders {
     pub wide: bool,
     /// On how many threads.
     pub threads: usize,
-    /// In which order.
-    pub order: Order,
-    /// The file that keeps the search if it is stopped; breadth first only.
+    /// The file that keeps the search if it is stopped.
     pub keep: Option<Keep>,
-    /// The hosts that search together; breadth first only.
+    /// The hosts that search together.
     pub hosts: Option<Arc<Hosts>>,
 }
 
@@ -66,6 +63,7 @@ impl Orders {
             faulty: scope.faulty_max.into(),
             lies: scope.lies.map(u32::from),
             round: scope.rounds,
+            losses: scope.losses.map(u64::from),
             repeats: scope.any_number,
         }
     }
@@ -240,16 +238,8 @@ pub fn ask(
     }
     let inquiry = inquiry(instance, orders, &openings);
     let (threads, keep) = (orders.threads, orders.keep.as_ref());
-    let findings = match orders.order {
-        Order::Breadth => search_breadth_first(
-            &inquiry,
-            (orders.hosts.as_deref(), threads),
-            progress,
-            keep,
-            saved,
-        ),
-        order => search_in_order(&inquiry, order, threads, progress),
-    };
+    let hosts = orders.hosts.as_deref();
+    let findings = search_breadth_first(&inquiry, (hosts, threads), progress, keep, saved);
     let plan = |broken: &super::Broken| {
         let beginning = &inquiry.beginnings[broken.run.beginning];
         let opening = &openings[broken.run.beginning];

@@ -2,39 +2,26 @@
 //! compiled once.
 
 use quorate_kernel::any::{AnyConfig, AnyDatum, AnyProtocol};
-use quorate_kernel::{Deceit, InputOf, Requirement};
+use quorate_kernel::{InputOf, Protocol, Requirement};
 
 use super::liveness::endless::look_for_ever;
 use super::protocol::Interner;
 use super::protocol::logged::Logged;
 use super::question::findings::Findings;
-use super::question::order::Order;
 use super::question::scope::{Beginning, Inquiry};
 use super::search::checkpoint::{Keep, Saved, read_saved};
-use super::search::rove::{Preference, rove};
 use super::search::search;
-use super::search::swarm::swarm;
 use crate::network::model::hosts::Hosts;
 use crate::network::model::source::Model;
 use crate::question::{Progress, Stop};
 
 /// Searches every state within the bounds, on `threads` threads.
-pub fn explore<P: Deceit>(
+pub fn explore<P: Protocol>(
     inquiry: &Inquiry<'_, P>,
     threads: usize,
     progress: &Progress,
 ) -> Findings {
-    explore_in(inquiry, Order::Breadth, threads, progress)
-}
-
-/// Searches the states within the bounds in some order, on `threads` threads.
-pub fn explore_in<P: Deceit>(
-    inquiry: &Inquiry<'_, P>,
-    order: Order,
-    threads: usize,
-    progress: &Progress,
-) -> Findings {
-    without_types(inquiry, |inquiry| search_in_order(inquiry, order, threads, progress))
+    explore_kept(inquiry, threads, progress, None, None)
 }
 
 /// Searches every state within the bounds, breadth first, on `threads` threads: from where another
@@ -42,7 +29,7 @@ pub fn explore_in<P: Deceit>(
 ///
 /// On one thread a search that goes on finds what it would have found without a stop, run for run;
 /// on several the counts and verdicts are the same.
-pub fn explore_kept<P: Deceit>(
+pub fn explore_kept<P: Protocol>(
     inquiry: &Inquiry<'_, P>,
     threads: usize,
     progress: &Progress,
@@ -56,7 +43,7 @@ pub fn explore_kept<P: Deceit>(
 
 /// Searches as [`explore_kept`] does, together with other hosts that are asked the same. All find
 /// the same. Each has a checkpoint of its own, which is also written from time to time.
-pub fn explore_on<P: Deceit>(
+pub fn explore_on<P: Protocol>(
     inquiry: &Inquiry<'_, P>,
     (hosts, threads): (&Hosts, usize),
     progress: &Progress,
@@ -69,7 +56,7 @@ pub fn explore_on<P: Deceit>(
 }
 
 /// Asks the same without the types.
-fn without_types<P: Deceit, T>(
+fn without_types<P: Protocol, T>(
     inquiry: &Inquiry<'_, P>,
     ask: impl FnOnce(&Inquiry<'_, AnyProtocol>) -> T,
 ) -> T {
@@ -97,39 +84,6 @@ fn without_types<P: Deceit, T>(
         budget: inquiry.budget,
         wide: inquiry.wide,
     })
-}
-
-/// Searches in some order. See [`explore_in`](super::explore_in).
-pub(crate) fn search_in_order(
-    inquiry: &Inquiry<'_, AnyProtocol>,
-    order: Order,
-    threads: usize,
-    progress: &Progress,
-) -> Findings {
-    match order {
-        Order::Breadth => {
-            return search_breadth_first(inquiry, (None, threads), progress, None, None);
-        }
-        Order::Depth | Order::Directed | Order::Swarm(_) => {}
-    }
-    let mut roles = Interner::new(inquiry);
-    loop {
-        roles.find_symmetry();
-        let roots = roles.roots();
-        if roles.has_lapsed() {
-            continue;
-        }
-        let (mut found, back) = match order {
-            Order::Swarm(seed) => swarm(roles, &roots, (seed, threads), progress),
-            Order::Directed => rove(roles, &roots, (Preference::MostSeen, threads), progress),
-            _ => rove(roles, &roots, (Preference::Deepest, threads), progress),
-        };
-        roles = back;
-        if !roles.has_lapsed() {
-            look_for_ever(roles, &roots, &mut found, progress);
-            return found;
-        }
-    }
 }
 
 /// Searches breadth first. See [`explore_kept`](super::explore_kept).

@@ -18,7 +18,7 @@ mod state;
 mod successors;
 
 pub use self::cover::{Cover, Goal, Stimulus, TestStep};
-pub use self::explore::{explore, explore_in, explore_kept, explore_on};
+pub use self::explore::{explore, explore_kept, explore_on};
 pub use self::liveness::valence::Undecided;
 pub use self::model::hosts::Hosts;
 pub use self::probabilities::fractions::{By, Exact};
@@ -29,9 +29,10 @@ pub use self::question::findings::Forever;
 pub use self::question::findings::Kept;
 pub use self::question::findings::Met;
 pub use self::question::findings::{Broken, Explored, Findings};
-pub use self::question::order::Order;
 pub use self::question::run::{Done, Move, STEP_TICKS, Shown, What};
-pub use self::question::scope::{Agenda, Beginning, Inquiry, PACE_MAX, PACED_MAX, Scope};
+pub use self::question::scope::{
+    Agenda, Beginning, Inquiry, LOSSES_MAX, PACE_MAX, PACED_MAX, Scope,
+};
 pub use self::question::symmetry::Symmetry;
 pub use self::search::checkpoint::{Keep, Refusal, Saved, read_saved};
 pub use ask::{Orders, TIMERS, Told, Wavering, all_inputs, ask, export, odds, waver};

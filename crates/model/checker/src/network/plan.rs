@@ -148,6 +148,7 @@ impl Clock<'_> {
                     self.plan.fault_events.push((at + 1, restart));
                 }
             }
+            What::Lose => {}
             What::Calm => self.plan.calm_from = at,
         }
         if one.what == What::Restart

@@ -24,7 +24,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use indexmap::IndexSet;
-use quorate_kernel::{Deceit, InputOf, LedgerOf, Margin, OutputOf, Process, Protocol, RecordOf};
+use quorate_kernel::engine::Step;
+use quorate_kernel::{InputOf, LedgerOf, Margin, OutputOf, Process, Protocol, RecordOf};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use self::circles::Circles;
@@ -147,10 +148,12 @@ pub(crate) enum Entry<P: Protocol> {
     Output(OutputOf<P>),
     Crashed,
     Restarted,
+    /// What a step has changed, where properties of states are judged.
+    Step(Box<Step<P>>),
 }
 
 /// The tables of one search.
-pub(crate) struct Interner<'q, P: Deceit> {
+pub(crate) struct Interner<'q, P: Protocol> {
     pub(crate) inquiry: &'q Inquiry<'q, P>,
     pub(crate) seats: Numbered<LocalState<P>>,
     pub(crate) infos: Vec<Arc<SeatInfo>>,
@@ -185,7 +188,7 @@ pub(crate) struct Interner<'q, P: Deceit> {
     pub(crate) locals_bytes: u64,
 }
 
-impl<'q, P: Deceit> Interner<'q, P> {
+impl<'q, P: Protocol> Interner<'q, P> {
     pub(crate) fn new(inquiry: &'q Inquiry<'q, P>) -> Self {
         let mut entries = Numbered::default();
         entries.insert(Vec::new());
@@ -337,6 +340,11 @@ impl<'q, P: Deceit> Interner<'q, P> {
 
     /// The seat of a process at the start of a run, and what booting makes it do.
     pub(crate) fn first(&mut self, who: Process, beginning: u16) -> Vec<Transition> {
+        let boots = self.boots(who, beginning);
+        self.observed(None, boots)
+    }
+
+    fn boots(&mut self, who: Process, beginning: u16) -> Vec<Transition> {
         let beginning = self.parts.of_beginning(who, beginning);
         let silent = match self.inquiry.named(beginning, who) {
             Some(name) => {
@@ -366,6 +374,7 @@ impl<'q, P: Deceit> Interner<'q, P> {
             (self.seats[from as usize].clone(), self.events[number as usize].clone());
         let mut landings: Vec<Transition> = Vec::new();
         let all = self.lands(&seat, &event);
+        let all = self.observed(Some((&seat, &event)), all);
         if all.len() < 2 {
             return all;
         }

@@ -7,17 +7,14 @@ mod keeping;
 pub(crate) mod known;
 mod layers;
 mod retrace;
-pub(crate) mod rove;
 mod spill;
 mod spread;
-pub(crate) mod swarm;
-mod watch;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use quorate_kernel::Deceit;
+use quorate_kernel::Protocol;
 use quorate_simulator::at_once;
 
 use self::checkpoint::{Keep, Saved};
@@ -44,7 +41,7 @@ use crate::question::{Progress, Stop};
 
 /// Searches with the names exchanged that may be, as far as is known; what is found counts only if
 /// none of the exchanges has failed since.
-pub(crate) fn search<'q, P: Deceit>(
+pub(crate) fn search<'q, P: Protocol>(
     inquiry: &'q Inquiry<'q, P>,
     tables: Logged<'q, P>,
     threads: usize,

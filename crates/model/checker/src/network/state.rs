@@ -8,7 +8,7 @@ use super::model::print::{Fingerprint, Part, mix};
 use super::model::seats::traits;
 use super::model::tables::Tables;
 use super::model::transition::WEAK;
-use super::question::scope::Scope;
+use super::question::scope::{LOSSES_MAX, Scope};
 
 /// The number of words that there are besides the seats and the messages.
 pub(crate) const HEAD: usize = 4;
@@ -81,6 +81,7 @@ pub(crate) struct Spent {
     pub(crate) restarts: u8,
     pub(crate) flips: u8,
     pub(crate) lies: u16,
+    pub(crate) losses: u8,
     pub(crate) calm: bool,
     /// In the calm, whether a message was lost before it, where that is kept.
     pub(crate) lost: bool,
@@ -115,13 +116,14 @@ impl Spent {
             return Self { lies, calm, lost, overtaken: Overtaken(low), ..Self::default() };
         }
         let [timers, crashes, restarts, flips] = low.to_le_bytes();
-        Self { timers, crashes, restarts, flips, lies, ..Self::default() }
+        let losses = (high >> 18) as u8 & LOSSES_MAX;
+        Self { timers, crashes, restarts, flips, lies, losses, ..Self::default() }
     }
 
     pub(crate) fn pack(self) -> [u32; 2] {
         let spent = u32::from_le_bytes([self.timers, self.crashes, self.restarts, self.flips]);
         let low = if self.calm { self.overtaken.0 } else { spent };
-        let lost = u32::from(self.lost) << 17;
+        let lost = u32::from(self.losses) << 18 | u32::from(self.lost) << 17;
         [low, lost | u32::from(self.lies) << 1 | u32::from(self.calm)]
     }
 }

@@ -174,6 +174,7 @@ impl<'s> Expander<'s> {
             for at in members(roll.down) {
                 self.mishaps(state, at, sink);
             }
+            self.losses(state, sink);
             self.calm(state, puts_off, sink);
         }
         let all_up = roll.down.count_ones() <= u32::from(self.scope.faulty_max);

@@ -2,21 +2,17 @@
 
 use quorate_checker::Progress;
 use quorate_checker::network::{Beginning, Inquiry, Scope, explore};
-use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Process, ProcessSet, Protocol, Value, inspect,
-};
+use quorate_kernel::{Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Value};
 use quorate_problems::Consensus;
 
 use crate::models::named;
 use crate::models::two_phase::{Timer, Words};
 
 /// p0 tells all to commit, and then to abort. Each obeys the first that it hears.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 struct Twice {
     has_decided: bool,
 }
-
-inspect!(Twice { has_decided });
 
 impl Protocol for Twice {
     type Problem = Consensus;
@@ -46,11 +42,7 @@ impl Protocol for Twice {
             cx.output(Value((words == Words::Commit).into()));
         }
     }
-
-    fn on_timer(&mut self, _: Timer, _: &mut Context<'_, Self>) {}
 }
-
-impl Deceit for Twice {}
 
 /// The first state had its messages in the order of sending, and not by link. So the second one to
 /// p1 seemed to be the first of another link, and could overtake.

@@ -3,34 +3,21 @@
 //! this model have no vocabulary: it knows nothing of them.
 
 use quorate_checker::network::{Beginning, Inquiry, Scope};
-use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Value, inspect,
-};
+use quorate_kernel::{Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Value};
 use quorate_problems::Consensus;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) enum Said {
     First(Value),
     Echo(Value),
 }
 
-inspect!(
-    enum Said {
-        First(value),
-        Echo(value),
-    }
-);
-
-impl Message for Said {}
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Echo {
     echoed: bool,
     accepted: bool,
     heard: Vec<ProcessSet>,
 }
-
-inspect!(Echo { echoed, accepted, heard });
 
 impl Protocol for Echo {
     type Problem = Consensus;
@@ -68,11 +55,7 @@ impl Protocol for Echo {
             }
         }
     }
-
-    fn on_timer(&mut self, (): (), _: &mut Context<'_, Self>) {}
 }
-
-impl Deceit for Echo {}
 
 /// The inquiry among so many, of whom these are `copies` copies of the honest process each; the
 /// first copy of the sender sends 0, and its others 1.

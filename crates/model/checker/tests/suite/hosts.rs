@@ -8,7 +8,7 @@ use quorate_checker::network::{
     Findings, Hosts, Inquiry, Keep, Kept, explore, explore_on, read_saved,
 };
 use quorate_checker::{Progress, Stop};
-use quorate_kernel::Deceit;
+use quorate_kernel::Protocol;
 
 use crate::models::single_copy::SingleCopy;
 use crate::models::{paxos, register, two_phase};
@@ -48,7 +48,7 @@ fn summary(found: &Findings) -> String {
     format!("{:?}", (found.stopped, counts, lengths, found.cited, found.tested, &found.symmetry))
 }
 
-fn same<P: Deceit>(inquiry: &Inquiry<'_, P>) {
+fn same<P: Protocol>(inquiry: &Inquiry<'_, P>) {
     let alone = explore(inquiry, 1, &Progress::default());
     for threads in [1, 2] {
         let search =

@@ -7,7 +7,6 @@ mod hosts;
 mod liars;
 mod models;
 mod network;
-mod orders;
 mod past;
 mod resumed;
 mod sealed;
@@ -21,8 +20,8 @@ use std::time::{Duration, Instant};
 
 use quorate_checker::{Answer, Budget, Progress, Question, Stop, search};
 use quorate_kernel::any::{AnyDatum, AnyRounds, AnyRoundsConfig};
-use quorate_kernel::{Domain, Faults, Group, Process, Rounds, Value};
-use quorate_protocols::{Catalogued, Setup, Visitor, visit};
+use quorate_kernel::{Domain, Faults, Group, Process, Rounds, Setup, Value};
+use quorate_protocols::{Catalogued, Visitor, visit};
 use quorate_semantics::{Arena, Model};
 
 /// Searches a protocol and tells what came of it, without its type.
@@ -56,11 +55,11 @@ impl Visitor for Ask {
         arena.last = self.last.unwrap_or(arena.last);
         let values = vec![Some(AnyDatum::new(Value(0))), Some(AnyDatum::new(Value(1)))];
         let inputs = |p: Process| {
-            if R::ONE_INPUT && p.0 > 0 { vec![None] } else { values.clone() }
+            if R::describe().one_input && p.0 > 0 { vec![None] } else { values.clone() }
         };
         let question = Question {
             arena,
-            model: Model::of(group, R::FAULTS),
+            model: Model::of(group, R::describe().faults),
             inputs: group.processes().map(inputs).collect(),
             faulty: None,
             requirements: AnyRounds::requirements(&config),

@@ -2,7 +2,7 @@
 
 use quorate_checker::Progress;
 use quorate_checker::network::{Findings, Inquiry, explore};
-use quorate_kernel::Deceit;
+use quorate_kernel::Protocol;
 
 use crate::models::abd::Abd;
 use crate::models::paxos_register::Paxos;
@@ -12,7 +12,7 @@ use crate::models::{
     two_phase,
 };
 
-fn search<P: Deceit>(inquiry: &Inquiry<'_, P>, threads: usize) -> Findings {
+fn search<P: Protocol>(inquiry: &Inquiry<'_, P>, threads: usize) -> Findings {
     explore(inquiry, threads, &Progress::default())
 }
 
@@ -141,7 +141,7 @@ fn a_register_on_majorities_has_its_published_counts() {
 }
 
 /// A search with 128 bits takes every step in full, and one with 64 takes shortcuts where it can.
-fn is_the_same_without_shortcuts<P: Deceit>(mut inquiry: Inquiry<'_, P>) -> Findings {
+fn is_the_same_without_shortcuts<P: Protocol>(mut inquiry: Inquiry<'_, P>) -> Findings {
     let told = |found: &Findings| {
         let explored = found.explored;
         let runs: Vec<_> = found.broken.iter().map(|one| format!("{one:?}")).collect();

@@ -3,28 +3,21 @@
 use quorate_checker::Progress;
 use quorate_checker::network::{Beginning, Findings, Inquiry, Scope, explore};
 use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Turncoat, Value,
-    Vocabulary, inspect,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Turncoat, Value, Vocabulary,
 };
 use quorate_problems::Consensus;
 
 use crate::models::named;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 struct Vote;
-
-inspect!(Vote {});
-
-impl Message for Vote {}
 
 /// Everybody votes at p0, which decides with the first vote, and says that no other matters. If
 /// the configuration says so, that is not true: the third vote changes its mind.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 struct Count {
     votes: u16,
 }
-
-inspect!(Count { votes });
 
 impl Protocol for Count {
     type Problem = Consensus;
@@ -56,14 +49,10 @@ impl Protocol for Count {
         }
     }
 
-    fn on_timer(&mut self, (): (), _: &mut Context<'_, Self>) {}
-
     fn is_past(&self, _: Process, Vote: &Vote) -> bool {
         self.votes > 0
     }
-}
 
-impl Deceit for Count {
     fn lies<'a>(_: Turncoat<'a, Self>, _: Process, _: Option<&Vote>) -> Vocabulary<'a, Vote> {
         Vocabulary::one_of(vec![Vote])
     }

@@ -7,7 +7,7 @@ use quorate_checker::network::{
     Beginning, Findings, Inquiry, Keep, Kept, Refusal, Scope, explore_kept, read_saved,
 };
 use quorate_checker::{Progress, Stop};
-use quorate_kernel::{Deceit, Domain, Group, Links, Process, ProcessSet, Value};
+use quorate_kernel::{Domain, Group, Links, Process, ProcessSet, Protocol, Value};
 use quorate_protocols::consensus::mmr;
 
 use crate::models::single_copy::SingleCopy;
@@ -29,7 +29,7 @@ fn told(found: &Findings) -> String {
 }
 
 /// Searches in parts of so many states each; how many parts there were.
-fn in_parts<P: Deceit>(
+fn in_parts<P: Protocol>(
     inquiry: &mut Inquiry<'_, P>,
     (name, threads, states): (&str, usize, u64),
 ) -> (Findings, u32) {
@@ -50,7 +50,7 @@ fn in_parts<P: Deceit>(
     }
 }
 
-fn same<P: Deceit>(mut inquiry: Inquiry<'_, P>, name: &str, sizes: &[u64]) {
+fn same<P: Protocol>(mut inquiry: Inquiry<'_, P>, name: &str, sizes: &[u64]) {
     let whole = explore_kept(&inquiry, 1, &Progress::default(), None, None);
     for (states, threads) in sizes.iter().flat_map(|size| [(*size, 1), (*size, 2)]) {
         let (found, parts) = in_parts(&mut inquiry, (name, threads, states));

@@ -3,12 +3,13 @@
 
 use quorate_checker::network::{Beginning, Inquiry, Scope};
 use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Signed,
-    Turncoat, Value, Vocabulary, coded, inspect,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Signed, Turncoat, Value,
+    Vocabulary,
 };
 use quorate_problems::Consensus;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Renamed))]
 pub(crate) struct Letter(Signed<Value>);
 
 impl quorate_kernel::Bits for Letter {
@@ -19,18 +20,12 @@ impl quorate_kernel::Bits for Letter {
     fn flip(&mut self, _: u32, _: Domain) {}
 }
 
-coded!(Letter(letter));
-
 impl quorate_kernel::Renamed for Letter {}
 
-impl Message for Letter {}
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Sealed {
     done: bool,
 }
-
-inspect!(Sealed { done });
 
 /// To whom p0 gives what it signed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -73,10 +68,6 @@ impl Protocol for Sealed {
         }
     }
 
-    fn on_timer(&mut self, (): (), _: &mut Context<'_, Self>) {}
-}
-
-impl Deceit for Sealed {
     fn lies<'a>(
         liar: Turncoat<'a, Self>,
         _: Process,

@@ -2,12 +2,16 @@
 
 use quorate_checker::network::{Findings, Inquiry, explore};
 use quorate_checker::{Progress, Stop};
-use quorate_kernel::Deceit;
+use quorate_kernel::Protocol;
 
 use crate::models::single_copy::SingleCopy;
 use crate::models::{paxos_commit, register, two_phase};
 
-fn search<P: Deceit>(inquiry: &mut Inquiry<'_, P>, memory_bytes: u64, threads: usize) -> Findings {
+fn search<P: Protocol>(
+    inquiry: &mut Inquiry<'_, P>,
+    memory_bytes: u64,
+    threads: usize,
+) -> Findings {
     inquiry.budget.memory_bytes = memory_bytes;
     explore(inquiry, threads, &Progress::default())
 }
@@ -20,7 +24,7 @@ fn told(found: &Findings) -> (u64, u64, u64, u32, u64, String) {
 }
 
 /// The least memory, about, within which a search ends, and what it finds.
-fn tightest<P: Deceit>(inquiry: &mut Inquiry<'_, P>, threads: usize) -> (u64, Findings) {
+fn tightest<P: Protocol>(inquiry: &mut Inquiry<'_, P>, threads: usize) -> (u64, Findings) {
     let mut memory_bytes = 1 << 17;
     loop {
         let found = search(inquiry, memory_bytes, threads);

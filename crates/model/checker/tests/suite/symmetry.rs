@@ -2,7 +2,7 @@
 
 use quorate_checker::Progress;
 use quorate_checker::network::{Beginning, Findings, Inquiry, Scope, Symmetry, explore};
-use quorate_kernel::{Deceit, Domain, Group, Links, Process, ProcessSet, Value};
+use quorate_kernel::{Domain, Group, Links, Process, ProcessSet, Protocol, Value};
 use quorate_protocols::multicast::{self, bracha};
 
 use crate::models::abd::Abd;
@@ -12,7 +12,7 @@ use crate::models::{
     atomic_commit, ballots, diffusion, nonblocking, paxos, paxos_commit, register, two_phase,
 };
 
-fn search<P: Deceit>(inquiry: &mut Inquiry<'_, P>, symmetry: bool, threads: usize) -> Findings {
+fn search<P: Protocol>(inquiry: &mut Inquiry<'_, P>, symmetry: bool, threads: usize) -> Findings {
     inquiry.scope.symmetry = symmetry;
     explore(inquiry, threads, &Progress::default())
 }
@@ -49,7 +49,7 @@ fn verdict(found: &Findings) -> String {
 }
 
 /// Compares a search with that of orbits; how many states there are of either.
-fn compare<P: Deceit>(mut inquiry: Inquiry<'_, P>) -> (u64, u64) {
+fn compare<P: Protocol>(mut inquiry: Inquiry<'_, P>) -> (u64, u64) {
     let plain = search(&mut inquiry, false, 1);
     let orbits = search(&mut inquiry, true, 1);
     assert_eq!(verdict(&plain), verdict(&orbits), "{inquiry:?}");

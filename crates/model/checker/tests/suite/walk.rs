@@ -4,9 +4,7 @@
 use std::collections::BTreeSet;
 
 use quorate_checker::network::{Beginning, Fairness, Inquiry, Scope};
-use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Process, ProcessSet, Protocol, Value, inspect,
-};
+use quorate_kernel::{Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Value};
 use quorate_problems::Consensus;
 
 use crate::models::two_phase::Words;
@@ -17,13 +15,11 @@ pub(crate) type Edge = (u8, u8, &'static [u8]);
 /// The place in which it decides, and ends.
 pub(crate) const GOAL: u8 = 9;
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub(crate) struct Walk {
     place: u8,
     running: BTreeSet<u8>,
 }
-
-inspect!(Walk { place; running });
 
 impl Walk {
     fn enter(&mut self, place: u8, cx: &mut Context<'_, Self>) {
@@ -74,8 +70,6 @@ impl Protocol for Walk {
         self.enter(places[lot as usize], cx);
     }
 }
-
-impl Deceit for Walk {}
 
 /// True if the goal is always reached.
 pub(crate) fn inquiry<'a>(edges: &'a &'static [Edge], fairness: Fairness) -> Inquiry<'a, Walk> {

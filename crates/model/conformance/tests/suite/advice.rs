@@ -2,9 +2,9 @@
 
 use quorate_catalogue::entry;
 use quorate_kernel::any::AnyRounds;
-use quorate_kernel::{Domain, Faults, Group, Links, Rounds, Timing};
+use quorate_kernel::{Domain, Faults, Group, Links, Rounds, Setup, Timing};
 use quorate_protocols::theorems::{CORES, Proof, Theorem, impossible, rounds_needed};
-use quorate_protocols::{Card, Setup, Terms, cards};
+use quorate_protocols::{Card, Terms, cards};
 use quorate_prover::{Answer, Certificate, Limits, Model, Question, prove, verify};
 
 /// Groups of up to so many processes, with any number that may be faulty.
@@ -80,7 +80,7 @@ fn where_no_theorem_forbids_it_some_protocol_stands_traitors() {
 
 /// The number of rounds that a protocol takes in a group, if it is one for it.
 fn rounds_of(card: &Card, group: Group) -> Option<u16> {
-    let configure = entry(card.name)?.code.in_rounds?;
+    let configure = entry(card.name)?.code.in_rounds.clone()?;
     let protocol = configure(&Setup::of(group, Domain::BINARY)).ok()?;
     Some(AnyRounds::rounds(group, protocol.config()))
 }

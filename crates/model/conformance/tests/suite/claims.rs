@@ -1,8 +1,8 @@
 //! What is promised holds inside the bound; where a bound is tight, it breaks just outside.
 
 use quorate_conformance::{Bench, Tried, groups};
-use quorate_kernel::{Domain, Faults, Group};
-use quorate_protocols::{Card, Claim, cards};
+use quorate_kernel::{Claim, Domain, Faults, Group};
+use quorate_protocols::{Card, cards};
 use quorate_semantics::Model;
 
 use crate::{every, settings};

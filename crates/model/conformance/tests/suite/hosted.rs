@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_conformance::{Instance, beyond, edge, inside, instance, runner, sweep};
-use quorate_kernel::{Faults, Group, ProcessSet, Value};
-use quorate_protocols::museum::{Shows, exhibits};
-use quorate_protocols::{Card, Claim, Setup, cards};
+use quorate_kernel::{Claim, Faults, Group, ProcessSet, Setup, Value};
+use quorate_protocols::{Card, cards};
 use quorate_semantics::{CutShort, FaultEvent};
 use quorate_simulator::{EVENTS_MAX, Minimiser, Runner};
 
@@ -184,14 +183,11 @@ fn audited(card: &Card) -> Vec<(&'static str, bool)> {
     cited |= cited_with(card, claims, &[("witness", "p2")]);
     let rules = &card.rules;
     // A mistake in a rule that breaks a run has had its occasion: the museum shows it.
-    for exhibit in exhibits(card.name) {
-        let shown = card.pieces.iter().filter(|piece| {
-            piece.id == exhibit.piece && matches!(exhibit.shows, Shows::Breaks { .. })
-        });
-        let broken = shown.flat_map(|piece| &piece.breaks);
-        let places = broken.filter_map(|id| rules.iter().position(|rule| rule.id == *id));
-        cited |= places.fold(0, |all, at| all | 1 << at);
-    }
+    let mutants = violating_mutants(card.name);
+    let shown = card.pieces.iter().filter(|piece| mutants.contains(&piece.id));
+    let broken = shown.flat_map(|piece| &piece.breaks);
+    let places = broken.filter_map(|id| rules.iter().position(|rule| rule.id == *id));
+    cited |= places.fold(0, |all, at| all | 1 << at);
     assert!(rules.len() <= 64, "{} has more rules than a margin holds", card.name);
     let all = u64::MAX >> (64 - rules.len().max(1));
     // What is rare needs more runs: those of the claim that allows most to go wrong.
@@ -315,4 +311,15 @@ fn crashes(group: Group, at: u64) -> Vec<Vec<(u64, FaultEvent)>> {
 #[test]
 fn a_crash_in_any_step_breaks_nothing_that_is_promised() {
     every(survives_crashes);
+}
+
+/// The mutants of a protocol that violate a requirement, according to the museum.
+fn violating_mutants(protocol: &str) -> Vec<String> {
+    let text = include_str!("../../../quorate/src/explain/museum.toml");
+    let museum: toml::Table = text.parse().expect("it is TOML");
+    let all = museum["experiments"].as_array().into_iter().flatten();
+    let own = all.filter(|one| one["question"]["protocol"].as_str() == Some(protocol));
+    let lists = own.filter_map(|one| one.get("violates")?.as_table()).flat_map(toml::Table::values);
+    let names = lists.filter_map(toml::Value::as_array).flatten().filter_map(toml::Value::as_str);
+    names.map(String::from).collect()
 }

@@ -8,7 +8,8 @@ mod hosted;
 mod runs;
 mod words;
 
-use quorate_protocols::{Card, Parameter, cards};
+use quorate_kernel::Parameter;
+use quorate_protocols::{Card, cards};
 
 /// Does something with every protocol of the catalogue.
 fn every(look: impl Fn(&Card)) {

@@ -62,6 +62,7 @@ impl Build {
             round_ticks: None,
             links: links.into(),
             fifo: false,
+            once: false,
             restarts: false,
             forgetful: false,
             settled: true,

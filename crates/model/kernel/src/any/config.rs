@@ -11,9 +11,7 @@ use super::guard::Additions;
 use super::problem::{AnyLedger, AnyProblem};
 use super::state::{AnyProtocol, typed};
 use super::values::{AnyMessage, AnyRecord, AnyStable};
-use crate::{
-    Context, Deceit, Decoder, Domain, Garbled, Group, Protocol, Reader, RecordOf, Requirement,
-};
+use crate::{Context, Decoder, Domain, Garbled, Group, Protocol, Reader, RecordOf, Requirement};
 
 /// A configuration, which knows the protocol.
 pub type AnyConfig = Erased<dyn ConfigRole>;
@@ -61,7 +59,7 @@ impl<P: Protocol> Datum for Of<P> {
     }
 }
 
-impl<P: Deceit> ConfigRole for Of<P> {
+impl<P: Protocol> ConfigRole for Of<P> {
     fn domain(&self) -> Domain {
         P::domain(&self.0)
     }
@@ -123,7 +121,7 @@ impl<P: Protocol> Decoder for Of<P> {
 
 impl AnyConfig {
     /// A configuration of a protocol, without its type.
-    pub fn of<P: Deceit>(config: P::Config) -> Self {
+    pub fn of<P: Protocol>(config: P::Config) -> Self {
         Self(Arc::new(Of::<P>(config, Additions::default())))
     }
 

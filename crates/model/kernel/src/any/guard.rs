@@ -6,6 +6,7 @@
 
 use alloc::format;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::any::Any;
 use core::fmt::Debug;
@@ -25,6 +26,25 @@ pub const NO_SUCH_PROCESS: &str = "which does not exist";
 /// Runs a closure. Returns the message and the place of its panic, if it panics.
 pub type Catch = fn(&mut dyn FnMut()) -> Result<(), String>;
 
+/// A predicate on the ledger that has the global state.
+pub(super) type Predicate = Arc<dyn Fn(&dyn Any) -> bool + Send + Sync>;
+
+/// An invariant, or a leads-to property.
+#[derive(Clone)]
+pub struct Property {
+    /// The name of its requirement.
+    pub name: &'static str,
+    /// For leads-to, what must be followed by `holds`.
+    pub(super) trigger: Option<Predicate>,
+    pub(super) holds: Predicate,
+}
+
+impl Debug for Property {
+    fn fmt(&self, out: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        write!(out, "Property({})", self.name)
+    }
+}
+
 /// What an engine adds to a configuration.
 #[derive(Clone, Default, Debug)]
 pub struct Additions {
@@ -35,6 +55,10 @@ pub struct Additions {
     pub drops_misaddressed: bool,
     /// The messages that a traitor can send, in place of the protocol's vocabulary.
     pub lies: Option<Vec<AnyMessage>>,
+    /// The properties of global states that are judged. If there are any, the ledger has the state.
+    pub properties: Vec<Property>,
+    /// True if a message stays in flight after it was received, as on lossy links.
+    pub keeps_messages: bool,
 }
 
 impl Additions {

@@ -73,7 +73,7 @@ impl Requirement<AnyProblem> {
             Some(Panicked { who, panic: Panic(text), in_ledger }) => Err(Breach {
                 witnesses: Vec::from([*who]),
                 text: match in_ledger {
-                    true => format!("the ledger, on an event of {who}, {text}"),
+                    true => format!("the ledger or a property, on an event of {who}, {text}"),
                     false => format!("{who} {text}"),
                 },
             }),

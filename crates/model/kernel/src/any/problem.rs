@@ -123,12 +123,19 @@ pub trait LedgerRole: Datum + Renamed {
     /// A copy with another guard.
     fn guarded(&self, catch: Option<Catch>) -> AnyLedger;
 
+    /// The ledger of the problem, if this one adds something to it.
+    fn wrapped(&self) -> Option<&AnyLedger> {
+        None
+    }
+
     /// See [`Ledger::observe`].
     fn observe(&mut self, who: Process, at: u64, seen: Seen<'_, AnyProblem>);
     /// See [`Ledger::crashed`].
     fn crashed(&mut self, who: Process, at: u64);
     /// See [`Ledger::restarted`].
     fn restarted(&mut self, who: Process, at: u64);
+    /// Enters the states after a step or a round, if it judges those.
+    fn stepped(&mut self, _: Process, _: &dyn Any) {}
     /// See [`Ledger::complete`].
     fn complete(&self, owed: &dyn Fn(Process) -> bool) -> bool;
     /// See [`Ledger::decision`].
@@ -224,7 +231,8 @@ impl AnyLedger {
     /// The ledger with its type; `None` after a panic. Timed rounds erase it twice.
     fn typed<L: 'static>(&self) -> Option<&L> {
         let ledger = self.0.as_any();
-        ledger.downcast_ref().or_else(|| ledger.downcast_ref::<Self>()?.typed())
+        let inner = || ledger.downcast_ref().or(self.0.wrapped());
+        ledger.downcast_ref().or_else(|| inner()?.typed())
     }
 
     /// Enters an event of a process.
@@ -260,6 +268,10 @@ impl Ledger<AnyProblem> for AnyLedger {
 
     fn restarted(&mut self, who: Process, at: u64) {
         self.enter(who, |ledger| ledger.restarted(who, at));
+    }
+
+    fn stepped(&mut self, who: Process, step: &dyn Any) {
+        self.enter(who, |ledger| ledger.stepped(who, step));
     }
 
     fn complete(&self, owed: &dyn Fn(Process) -> bool) -> bool {

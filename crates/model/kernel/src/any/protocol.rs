@@ -7,10 +7,11 @@ use super::config::AnyConfig;
 use super::data::{AnyDatum, Erased};
 use super::guard::{Panic, attempt};
 use super::problem::{AnyLedger, AnyProblem};
+use super::property::Observed;
 use super::state::AnyProtocol;
 use super::values::{AnyMessage, AnyStable};
 use crate::{
-    Context, Deceit, Decoder, Domain, Group, Process, Protocol, Requirement, Turncoat, Vocabulary,
+    Context, Decoder, Domain, Group, Process, Protocol, Requirement, Turncoat, Vocabulary,
 };
 
 impl Protocol for AnyProtocol {
@@ -29,7 +30,8 @@ impl Protocol for AnyProtocol {
     }
 
     fn is_round_invariant(config: &AnyConfig) -> bool {
-        config.0.is_round_invariant()
+        // The states in a ledger would keep their rounds.
+        config.0.is_round_invariant() && !Self::is_observed(config)
     }
 
     fn blank(config: &AnyConfig) -> AnyStable {
@@ -37,7 +39,12 @@ impl Protocol for AnyProtocol {
     }
 
     fn ledger(config: &AnyConfig, group: Group) -> AnyLedger {
-        config.0.ledger(group).0.guarded(config.additions().catch)
+        let ledger = config.0.ledger(group).0.guarded(config.additions().catch);
+        Observed::around(ledger, group, config.additions())
+    }
+
+    fn is_observed(config: &AnyConfig) -> bool {
+        !config.additions().properties.is_empty()
     }
 
     fn requirements(config: &AnyConfig) -> Vec<Requirement<AnyProblem>> {
@@ -82,9 +89,7 @@ impl Protocol for AnyProtocol {
             *self = stopped;
         }
     }
-}
 
-impl Deceit for AnyProtocol {
     fn lies<'a>(
         liar: Turncoat<'a, Self>,
         to: Process,

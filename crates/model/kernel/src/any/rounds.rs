@@ -9,12 +9,12 @@ use core::fmt::{self, Debug};
 use core::hash::Hasher;
 
 use super::data::{AnyDatum, Datum, Erased, bits_of_role, role};
-use super::guard::{Additions, Panic, attempt};
+use super::guard::{Additions, Panic};
 use super::problem::{AnyLedger, AnyOutput, AnyProblem};
 use super::values::AnyMessage;
 use crate::{
     Bits, Decoder, Domain, Fields, Garbled, Gathered, Group, Inbox, Liar, Outgoing, Process,
-    Reader, Requirement, RoundInput, Rounds, Traitor, View, Vocabulary,
+    Reader, Requirement, RoundInput, Rounds, View, Vocabulary,
 };
 
 /// One process of some synchronous protocol.
@@ -23,7 +23,7 @@ pub type AnyRounds = Erased<dyn RoundsRole>;
 pub type AnyRoundsConfig = Erased<dyn RoundsConfigRole>;
 
 /// The view of a process without its type.
-type AnyView<'a> = View<'a, AnyRoundsConfig>;
+pub(super) type AnyView<'a> = View<'a, AnyRoundsConfig>;
 
 /// What can be done with an [`AnyRounds`]: see [`Rounds`].
 #[allow(missing_docs)]
@@ -38,7 +38,7 @@ pub trait RoundsRole: Datum + Bits + Fields {
     ) -> Option<AnyOutput>;
 }
 
-impl<R: Traitor> RoundsRole for R {
+impl<R: Rounds> RoundsRole for R {
     fn copy(&self) -> Arc<dyn RoundsRole> {
         Arc::new(self.clone())
     }
@@ -91,7 +91,7 @@ impl RoundsRole for Panic {
 }
 
 /// Checks that a guarded process sends at most one message to each process, and none to others.
-fn checked(
+pub(super) fn checked(
     mut outgoing: Outgoing<AnyMessage>,
     view: &AnyView<'_>,
 ) -> Result<Outgoing<AnyMessage>, Panic> {
@@ -115,7 +115,7 @@ role!(RoundsRole);
 
 impl AnyRounds {
     /// A process without its type.
-    pub fn new<R: Traitor>(process: R) -> Self {
+    pub fn new<R: Rounds>(process: R) -> Self {
         Self(Arc::new(process))
     }
 }
@@ -179,7 +179,7 @@ impl<R: Rounds> Datum for Of<R> {
     }
 }
 
-impl<R: Traitor> RoundsConfigRole for Of<R> {
+impl<R: Rounds> RoundsConfigRole for Of<R> {
     fn rounds(&self, group: Group) -> u16 {
         R::rounds(group, &self.0)
     }
@@ -277,7 +277,7 @@ impl<R: Rounds> Decoder for Of<R> {
 
 impl AnyRoundsConfig {
     /// A configuration of a protocol, without its type.
-    pub fn of<R: Traitor>(config: R::Config) -> Self {
+    pub fn of<R: Rounds>(config: R::Config) -> Self {
         Self(Arc::new(Of::<R>(config, Additions::default())))
     }
 
@@ -290,88 +290,5 @@ impl AnyRoundsConfig {
     #[must_use]
     pub fn with(&self, additions: Additions) -> Self {
         self.0.with(additions)
-    }
-}
-
-impl Rounds for AnyRounds {
-    type Problem = AnyProblem;
-    type Config = AnyRoundsConfig;
-    type Message = AnyMessage;
-
-    fn is_signed(config: &AnyRoundsConfig) -> bool {
-        config.0.is_signed()
-    }
-
-    fn is_anonymous(config: &AnyRoundsConfig) -> bool {
-        config.0.is_anonymous()
-    }
-
-    fn ledger(config: &AnyRoundsConfig, group: Group) -> AnyLedger {
-        config.0.ledger(group).0.guarded(config.additions().catch)
-    }
-
-    fn requirements(config: &AnyRoundsConfig) -> Vec<Requirement<AnyProblem>> {
-        config.0.requirements()
-    }
-
-    fn decoder(config: &AnyRoundsConfig) -> Option<&dyn Decoder> {
-        Some(config.0.decoder())
-    }
-
-    fn gather(config: &AnyRoundsConfig, common: &[Option<AnyMessage>]) -> Gathered {
-        config.0.gather(common)
-    }
-
-    fn rounds(group: Group, config: &AnyRoundsConfig) -> u16 {
-        config.0.rounds(group)
-    }
-
-    fn domain(config: &AnyRoundsConfig) -> Domain {
-        config.0.domain()
-    }
-
-    fn start(input: Option<AnyDatum>, view: &AnyView<'_>) -> Self {
-        let start = || view.config.0.start(input.as_ref(), view);
-        attempt(view.config.additions().catch, start).unwrap_or_else(|panic| Self(Arc::new(panic)))
-    }
-
-    fn send(&self, round: u16, view: &AnyView<'_>) -> Outgoing<AnyMessage> {
-        attempt(view.config.additions().catch, || self.0.says(round, view))
-            .and_then(|outgoing| checked(outgoing, view))
-            .unwrap_or_else(|panic| Outgoing::To(Vec::from([(view.me, AnyMessage::new(panic))])))
-    }
-
-    fn receive(
-        &mut self,
-        round: u16,
-        inbox: &Inbox<'_, AnyMessage>,
-        view: &AnyView<'_>,
-    ) -> Option<AnyOutput> {
-        let catch = view.config.additions().catch;
-        let own = catch.and_then(|_| inbox.from(view.me));
-        let heard = match own.and_then(|message| Panic::of(message.0.as_any())) {
-            Some(panic) => Err(panic.clone()),
-            None => attempt(catch, || self.change().hears(round, inbox, view)),
-        };
-        heard.unwrap_or_else(|panic| {
-            let output = panic.output();
-            self.0 = Arc::new(panic);
-            Some(output)
-        })
-    }
-
-    fn deadline(group: Group, config: &AnyRoundsConfig, failures: u16) -> u16 {
-        config.0.deadline(group, failures)
-    }
-
-    fn alike(a: Process, b: Process, group: Group, config: &AnyRoundsConfig) -> bool {
-        config.0.alike(a, b, group)
-    }
-}
-
-impl Traitor for AnyRounds {
-    fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, AnyMessage> {
-        let added = liar.config.additions().vocabulary();
-        added.unwrap_or_else(|| liar.config.0.words(liar, round, to))
     }
 }

@@ -9,8 +9,8 @@ use super::guard::Panic;
 use super::problem::AnyOutput;
 use super::values::{AnyMessage, AnyRecord};
 use crate::{
-    Bits, Context, Deceit, Effects, Fields, InputOf, Process, Protocol, RecordOf, TimerAsk,
-    Turncoat, Vocabulary,
+    Bits, Context, Effects, Fields, InputOf, Process, Protocol, RecordOf, TimerAsk, Turncoat,
+    Vocabulary,
 };
 
 /// One process of some protocol.
@@ -34,7 +34,7 @@ pub trait StateRole: Datum + Bits + Fields {
     ) -> Vocabulary<'a, AnyMessage>;
 }
 
-impl<P: Deceit> StateRole for P {
+impl<P: Protocol> StateRole for P {
     fn copy(&self) -> Arc<dyn StateRole> {
         Arc::new(self.clone())
     }
@@ -134,7 +134,7 @@ role!(StateRole);
 
 impl AnyProtocol {
     /// A process without its type.
-    pub fn new<P: Deceit>(process: P) -> Self {
+    pub fn new<P: Protocol>(process: P) -> Self {
         Self(Arc::new(process))
     }
 }

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use quorate_kernel::{Bits, Domain, Fields, Value, inspect};
+use quorate_kernel::{Bits, Data, Domain, Fields, Value};
 
 const DOMAIN: Domain = Domain { size: 5 };
 
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Data)]
 struct State {
     estimate: Value,
     early: bool,
@@ -19,19 +19,11 @@ struct State {
     by_key: BTreeMap<u8, Value>,
 }
 
-inspect!(State { estimate, early, count, seen, list, shared, maybe, by_key });
-
+#[derive(Data)]
 struct Pair<A, B> {
     left: A,
     right: B,
 }
-
-inspect!(Pair<A: PairPart, B: PairPart> { left, right });
-
-/// A bound for a generic struct: the macro takes one path for each parameter.
-trait PairPart: Bits + std::fmt::Debug {}
-impl PairPart for bool {}
-impl PairPart for Value {}
 
 fn state() -> State {
     State {

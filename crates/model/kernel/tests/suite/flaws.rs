@@ -2,8 +2,8 @@
 
 use quorate_kernel::engine::{self, Occurrence};
 use quorate_kernel::{
-    Context, Domain, Effects, Flaw, Group, Inbox, Liar, Margin, Outgoing, Process, Protocol,
-    Renamed, Rounds, Stable, Traitor, Value, View, Vocabulary, coded, inspect, mutants, rules,
+    Context, Data, Domain, Effects, Flaw, Group, Inbox, Liar, Margin, Outgoing, Process, Protocol,
+    Renamed, Rounds, Stable, Value, View, Vocabulary, mutants, rules,
 };
 use quorate_problems::Consensus;
 
@@ -20,10 +20,9 @@ mutants! {
 }
 
 /// How much has come, ever.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Fields, Renamed))]
 struct Sum(u16);
-
-coded!(Sum(sum));
 
 impl quorate_kernel::Fields for Sum {
     fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn std::fmt::Debug)) {
@@ -42,12 +41,10 @@ impl Stable for Sum {
 }
 
 /// Counts in its state and on its disk.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 struct Counter {
     seen: u16,
 }
-
-inspect!(Counter { seen });
 
 impl Protocol for Counter {
     type Problem = Consensus;
@@ -80,8 +77,6 @@ impl Protocol for Counter {
     }
 
     fn on_message(&mut self, _: Process, _: u16, _: &mut Context<'_, Self>) {}
-
-    fn on_timer(&mut self, _: u8, _: &mut Context<'_, Self>) {}
 }
 
 /// What is left of a step: the state, the disk, how many records and messages, the outputs, and
@@ -145,12 +140,10 @@ fn a_flaw_is_wrong_where_it_is_asked_for_and_nowhere_else() {
 }
 
 /// Says what it was given, and decides the smallest.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 struct Smallest {
     value: Value,
 }
-
-inspect!(Smallest { value });
 
 impl Rounds for Smallest {
     type Problem = Consensus;
@@ -182,9 +175,7 @@ impl Rounds for Smallest {
         self.value = inbox.iter().map(|(_, value)| *value).min().unwrap_or(self.value);
         Some(self.value)
     }
-}
 
-impl Traitor for Smallest {
     fn vocabulary<'a>(_: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Value> {
         Vocabulary::none()
     }

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_kernel::{
-    Bits, Domain, Group, Inbox, Message, Outgoing, Renamed, Rounds, Value, View, coded, inspect,
-    rules,
+    Bits, Data, Domain, Group, Inbox, Outgoing, Renamed, Rounds, Value, View, rules,
 };
 use quorate_problems::Consensus;
 
@@ -14,17 +13,14 @@ rules! {
 }
 
 /// The values known; nothing at first where nothing was proposed.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Flood {
     pub(crate) known: BTreeSet<Value>,
 }
 
-inspect!(Flood { known });
-
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Renamed))]
 pub(crate) struct Known(pub(crate) BTreeSet<Value>);
-
-coded!(Known(values));
 
 impl Renamed for Known {}
 
@@ -37,8 +33,6 @@ impl Bits for Known {
         self.0.flip(bit, domain);
     }
 }
-
-impl Message for Known {}
 
 impl Rounds for Flood {
     type Problem = Consensus;

@@ -7,7 +7,7 @@
 //! refuses says so; the proposer is the learner, and tells the others what was chosen.
 
 use quorate_kernel::{
-    Context, Domain, Process, ProcessSet, Protocol, Renamed, Stable, Value, inspect, rules,
+    Context, Data, Domain, Process, ProcessSet, Protocol, Renamed, Stable, Value, rules,
 };
 use quorate_problems::Consensus;
 
@@ -23,7 +23,7 @@ rules! {
 }
 
 /// A ballot: a round and whose it is, so that no two proposers share one.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Copy, Default, Data)]
 pub(crate) struct Ballot {
     pub(crate) round: u32,
     pub(crate) proposer: Process,
@@ -41,7 +41,7 @@ pub(crate) struct Config {
 }
 
 /// What survives: the acceptor's triple, and the proposer's last round.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub(crate) struct Durable {
     /// No smaller ballot is heeded; the default ballot is smaller than every ballot in use.
     promised: Ballot,
@@ -49,22 +49,12 @@ pub(crate) struct Durable {
     round: u32,
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) enum Record {
     Promised(Ballot),
     Accepted(Ballot, Value),
     Round(u32),
 }
-
-inspect!(Durable { promised, accepted, round });
-inspect!(Ballot { round, proposer });
-inspect!(
-    enum Record {
-        Promised(ballot),
-        Accepted(ballot, value),
-        Round(round),
-    }
-);
 
 impl Stable for Durable {
     type Record = Record;
@@ -81,7 +71,7 @@ impl Stable for Durable {
     }
 }
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) enum Message {
     Prepare(Ballot),
     Promise { ballot: Ballot, accepted: Option<Vote> },
@@ -92,20 +82,13 @@ pub(crate) enum Message {
     Ask,
 }
 
-inspect!(enum Message {
-    Prepare(ballot), Promise { ballot, accepted }, Accept(ballot, value), Accepted(ballot),
-    Nack { ballot, promised }, Decided(value), Ask,
-});
-
-impl quorate_kernel::Message for Message {}
-
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Retry;
 
 impl Renamed for Retry {}
 
 /// How far the own ballot is.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 enum Phase {
     Idle,
     Preparing { ballot: Ballot, from: ProcessSet, best: Option<Vote> },
@@ -113,7 +96,7 @@ enum Phase {
 }
 
 /// Proposer, acceptor and learner in one; the acceptor has no state but the durable one.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Paxos {
     own: Option<Value>,
     phase: Phase,
@@ -121,9 +104,6 @@ pub(crate) struct Paxos {
     seen: u32,
     decided: Option<Value>,
 }
-
-inspect!(Paxos { phase, seen, decided, own });
-inspect!(enum Phase { Idle, Preparing { ballot, from, best }, Accepting { ballot, from, value } });
 
 type Cx<'a> = Context<'a, Paxos>;
 

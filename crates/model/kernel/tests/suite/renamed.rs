@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use quorate_kernel::{Process, ProcessSet, Renamed, Value, engine, inspect};
+use quorate_kernel::{Data, Process, ProcessSet, Renamed, Value, engine};
 
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Data)]
 struct State {
     leader: Process,
     heard: ProcessSet,
@@ -15,16 +15,12 @@ struct State {
     said: Vec<Words>,
 }
 
-inspect!(State { leader, heard, votes, pairs, shared, said });
-
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Data)]
 enum Words {
     Nothing,
     Of(Process, Value),
     Because { of: Process },
 }
-
-inspect!(enum Words { Nothing, Of(who, what), Because { of } });
 
 #[test]
 fn names_are_exchanged_wherever_they_stand() {

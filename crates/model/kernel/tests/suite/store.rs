@@ -1,7 +1,9 @@
 //! Nothing leaves before it is stored.
 
-use quorate_kernel::{Bits, Domain, Fields, Part, Renamed, coded, engine, inspect, rules};
-use quorate_kernel::{Context, Effects, Group, Margin, Process, Protocol, Stable, TimerAsk, Value};
+use quorate_kernel::{
+    Bits, Context, Data, Domain, Effects, Fields, Group, Margin, Part, Process, Protocol, Renamed,
+    Stable, TimerAsk, Value, engine, rules,
+};
 use quorate_problems::Consensus;
 
 use crate::driver::Random;
@@ -11,7 +13,8 @@ rules! {
 }
 
 /// The number of inputs that came, ever.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Fields, Renamed))]
 struct Count(u16);
 
 impl Fields for Count {
@@ -19,12 +22,6 @@ impl Fields for Count {
         each("count", &self.0);
     }
 }
-
-inspect!(Counter {});
-inspect!(Whole { ; counter });
-inspect!(WholeStable { ; count });
-coded!(Count(count));
-coded!(Counted(more));
 
 impl Renamed for Count {}
 impl Renamed for Counted {}
@@ -48,7 +45,7 @@ impl Stable for Count {
 }
 
 /// Counts its inputs durably, and asks for one of everything.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 struct Counter;
 
 impl Protocol for Counter {
@@ -78,8 +75,6 @@ impl Protocol for Counter {
     }
 
     fn on_message(&mut self, _: Process, _: u16, _: &mut Context<'_, Self>) {}
-
-    fn on_timer(&mut self, _: u8, _: &mut Context<'_, Self>) {}
 }
 
 const GROUP: Group = Group { n: 3, f: 1 };
@@ -189,17 +184,18 @@ mod outer {
 }
 
 /// A protocol of which [`Counter`] is a part.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 struct Whole {
     counter: Counter,
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 struct WholeStable {
     count: Count,
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Renamed))]
 struct Counted(u16);
 
 impl Stable for WholeStable {
@@ -235,8 +231,6 @@ impl Protocol for Whole {
     }
 
     fn on_message(&mut self, _: Process, _: (u8, u16), _: &mut Context<'_, Self>) {}
-
-    fn on_timer(&mut self, _: (u8, u8), _: &mut Context<'_, Self>) {}
 }
 
 fn part_of(

@@ -7,11 +7,11 @@ use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{
-    Bits, Coded, Domain, Garbled, Process, Reader, Renamed, Renaming, Writer, inspect,
+    Bits, Coded, Data, Domain, Garbled, Process, Reader, Renamed, Renaming, Writer,
 };
 
 /// What a process is to become.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub enum Aim {
     /// A member whose word counts.
     Voter,
@@ -20,14 +20,6 @@ pub enum Aim {
     /// No member.
     Out,
 }
-
-inspect!(
-    enum Aim {
-        Voter,
-        Learner,
-        Out,
-    }
-);
 
 /// A change of the members: of whom, and to what. All of it is made, or none.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -90,7 +82,7 @@ impl Renamed for Change {
 }
 
 /// The reason why a change is not made.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Copy, Default, Data)]
 pub enum Refusal {
     /// Another is being made.
     #[default]
@@ -106,17 +98,6 @@ pub enum Refusal {
     /// The process that is to vote does not catch up.
     Slow,
 }
-
-inspect!(
-    enum Refusal {
-        Busy,
-        Same,
-        Few,
-        Many,
-        Unknown,
-        Slow,
-    }
-);
 
 impl Refusal {
     /// It, for people.

@@ -3,11 +3,8 @@
 use alloc::format;
 use alloc::string::String;
 
-use quorate_kernel::{Context, Domain, Group, Process, Protocol, Value};
+use quorate_kernel::{Context, Cost, Domain, Group, Process, Protocol, Setup, Value};
 use quorate_problems::AtomicCommitment;
-
-use crate::listing::Cost;
-use crate::setup::Setup;
 
 pub mod three_phase;
 pub mod two_phase;
@@ -27,7 +24,7 @@ pub struct Config {
 }
 
 impl Config {
-    fn of(setup: &Setup<'_>) -> Result<Self, String> {
+    fn of(setup: &Setup) -> Result<Self, String> {
         setup.only(&[])?;
         if setup.domain != Domain::BINARY {
             return Err(format!("a vote is no or yes: 2 values, not {}", setup.domain.size));

@@ -14,14 +14,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Mutant, Process, ProcessSet, Protocol, Renamed, Rule,
-    Timing, Value, inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Process, ProcessSet,
+    Protocol, Renamed, Setup, Timing, Value, Weaker, mutants, rules,
 };
 use quorate_problems::AtomicCommitment;
 
 use super::{ABORT, COMMIT, Config, cost, tell_others};
-use crate::listing::{Bound, Claim, Cost, Example, Hosted, Listed, Request, Weaker};
-use crate::setup::Setup;
 
 rules! {
     PREPARE = "1": "the coordinator asks all others for their votes";
@@ -57,7 +55,7 @@ fn turn_ticks(config: &Config) -> u64 {
 }
 
 /// The progress of a process.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Copy, Default, Data)]
 pub enum Phase {
     /// It has not voted.
     #[default]
@@ -70,17 +68,9 @@ pub enum Phase {
     Decided(Value),
 }
 
-inspect!(
-    enum Phase {
-        Free,
-        Unsure,
-        Ready,
-        Decided(value),
-    }
-);
-
 /// A message.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// The coordinator asks for a vote.
     Prepare,
@@ -99,19 +89,6 @@ pub enum Message {
     /// The answer to that.
     State(Phase),
 }
-
-inspect!(
-    enum Message {
-        Prepare,
-        Yes,
-        No,
-        Precommit,
-        Confirmed,
-        Decision(value),
-        Ask,
-        State(phase),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -142,7 +119,7 @@ pub enum Alarm {
 impl Renamed for Alarm {}
 
 /// The answers that a process waits for.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Copy, Default, Data)]
 enum Awaited {
     /// Nothing: it does not lead.
     #[default]
@@ -155,17 +132,8 @@ enum Awaited {
     Confirmations,
 }
 
-inspect!(
-    enum Awaited {
-        Nothing,
-        Votes,
-        States(ready),
-        Confirmations,
-    }
-);
-
 /// One process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct ThreePhaseCommit {
     vote: Option<Value>,
     asked: bool,
@@ -174,8 +142,6 @@ pub struct ThreePhaseCommit {
     /// The processes that have answered.
     answered: ProcessSet,
 }
-
-inspect!(ThreePhaseCommit { vote, asked, phase, awaited, answered });
 
 type Cx<'a> = Context<'a, ThreePhaseCommit>;
 
@@ -353,6 +319,44 @@ impl Protocol for ThreePhaseCommit {
             Alarm::Turn => {}
         }
     }
+
+    fn describe() -> Description {
+        Description {
+            aliases: &["3pc"],
+            title: "a phase between vote and decision: never blocks, if time is kept",
+            source: "Skeen 1981; Bernstein, Hadzilacos, Goodman 1987, 7.5",
+            timing: Timing::Synchronous,
+            notes: "It takes silence for a crash. Cut the network, or let one message be late, and \
+                one side commits what the other aborts: quorate sweep three-phase-commit --timing \
+                partial. So it is hardly used: two-phase commit with a replicated coordinator \
+                blocks no more than consensus does, and is safe whatever the network does (Gray, \
+                Lamport 2006).",
+            faults: Faults::Crash,
+            bound: Bound::ANY,
+            rounds: "5 delays",
+            messages: "5(n-1)",
+            special: Some("coordinator"),
+            at_stake: Some(COMMIT),
+            example: Some(EXAMPLE),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("three-phase-commit")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        Config::of(setup)
+    }
+
+    /// Everybody has had a turn, and one more.
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        (u64::from(group.n) + 2) * (turn_ticks(config) + config.delay_ticks)
+    }
+
+    fn cost(group: Group, _: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        cost(group, inputs, 5)
+    }
 }
 
 impl ThreePhaseCommit {
@@ -372,78 +376,25 @@ impl ThreePhaseCommit {
     }
 }
 
-impl Deceit for ThreePhaseCommit {}
+/// The run that is shown if nothing is said of what fails.
+const EXAMPLE: &str = r#"
+title = "The network is cut after the votes: one side commits, the other aborts"
+n = 3
+f = 1
+delay = "10ms"
+lots = ["plain"]
+timing = "partial"
+partition = ["p0|p1,p2@25ms..500ms"]
+"#;
 
-impl Listed for ThreePhaseCommit {
-    const NAME: &'static str = "three-phase-commit";
-    const ALIASES: &'static [&'static str] = &["3pc"];
-    const TITLE: &'static str = "a phase between vote and decision: never blocks, if time is kept";
-    const SOURCE: &'static str = "Skeen 1981; Bernstein, Hadzilacos, Goodman 1987, 7.5";
-    const NOTES: &'static str = "It takes silence for a crash. Cut the network, or let one message \
-        be late, and one side commits what the other aborts: quorate sweep three-phase-commit \
-        --timing partial. So it is hardly used: two-phase commit with a replicated coordinator \
-        blocks no more than consensus does, and is safe whatever the network does (Gray, Lamport \
-        2006).";
-    const FAULTS: Faults = Faults::Crash;
-    const BOUND: Bound = Bound::ANY;
-    const ROUNDS: &'static str = "5 delays";
-    const MESSAGES: &'static str = "5(n-1)";
-    const SPECIAL: Option<&'static str> = Some("coordinator");
-    const AT_STAKE: Option<Value> = Some(COMMIT);
-    const EXAMPLE: Option<Example> = Some(Example {
-        title: "The network is cut after the votes: one side commits, the other aborts",
-        options: &[
-            "-n",
-            "3",
-            "-f",
-            "1",
-            "--delay",
-            "10ms",
-            "--lots",
-            "plain",
-            "--timing",
-            "partial",
-            "--partition",
-            "p0|p1,p2@25ms..500ms",
-        ],
-    });
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement| Claim::new(requirement, Faults::Crash, Bound::ANY);
-        [
-            claim("uniform-agreement").breaks_under(&[(Weaker::Timing(Timing::Partial), (3, 1))]),
-            claim("irrevocability"),
-            claim("commit-validity"),
-            claim("abort-validity"),
-            claim("termination"),
-        ]
-        .into()
-    }
-}
-
-impl Hosted for ThreePhaseCommit {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        Config::of(setup)
-    }
-
-    fn requests(_: &Setup<'_>, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        Request::at_once(inputs.iter().copied())
-    }
-
-    /// Everybody has had a turn, and one more.
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        (u64::from(group.n) + 2) * (turn_ticks(config) + config.delay_ticks)
-    }
-
-    fn cost(group: Group, _: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        cost(group, inputs, 5)
-    }
+fn claims() -> Vec<Claim> {
+    let claim = |requirement| Claim::new(requirement, Faults::Crash, Bound::ANY);
+    [
+        claim("uniform-agreement").breaks_under(&[(Weaker::Timing(Timing::Partial), (3, 1))]),
+        claim("irrevocability"),
+        claim("commit-validity"),
+        claim("abort-validity"),
+        claim("termination"),
+    ]
+    .into()
 }

@@ -17,14 +17,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Links, Mutant, Process, ProcessSet, Protocol, Renamed,
-    Rule, Stable, Timing, Value, inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Process,
+    ProcessSet, Protocol, Search, Setup, Stable, Timing, Value, Weaker, mutants, rules,
 };
 use quorate_problems::AtomicCommitment;
 
 use super::{ABORT, COMMIT, Config, cost, tell_others};
-use crate::listing::{Bound, Claim, Cost, Example, Hosted, Listed, Request, Search, Weaker};
-use crate::setup::Setup;
 
 rules! {
     PREPARE = "1": "the coordinator stores its yes and asks all others for their votes";
@@ -55,7 +53,7 @@ mutants! {
 }
 
 /// The part of the state that survives a crash.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Durable {
     /// True once it has voted yes.
     pub yes: bool,
@@ -63,23 +61,14 @@ pub struct Durable {
     pub decision: Option<Value>,
 }
 
-inspect!(Durable { yes, decision });
-
 /// A change of what survives.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Record {
     /// It votes yes.
     Yes,
     /// It decides.
     Decided(Value),
 }
-
-inspect!(
-    enum Record {
-        Yes,
-        Decided(value),
-    }
-);
 
 impl Stable for Durable {
     type Record = Record;
@@ -93,7 +82,8 @@ impl Stable for Durable {
 }
 
 /// A message.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// The coordinator asks for a vote.
     Prepare,
@@ -106,16 +96,6 @@ pub enum Message {
     /// A process asks for the decision.
     Ask,
 }
-
-inspect!(
-    enum Message {
-        Prepare,
-        Yes,
-        No,
-        Decision(value),
-        Ask,
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -130,13 +110,11 @@ impl quorate_kernel::Message for Message {
 }
 
 /// The one timer: somebody has been waited for too long.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub struct Late;
 
-impl Renamed for Late {}
-
 /// One process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct TwoPhaseCommit {
     /// Its own vote, once it is given one.
     vote: Option<Value>,
@@ -145,8 +123,6 @@ pub struct TwoPhaseCommit {
     /// The processes that have voted yes, as the coordinator knows.
     yes: ProcessSet,
 }
-
-inspect!(TwoPhaseCommit { vote, asked, yes });
 
 type Cx<'a> = Context<'a, TwoPhaseCommit>;
 
@@ -307,6 +283,52 @@ impl Protocol for TwoPhaseCommit {
             cx.set_timer(Late, cx.config.answer_ticks());
         }
     }
+
+    fn describe() -> Description {
+        Description {
+            aliases: &["2pc"],
+            title: "a coordinator collects votes: it is safe, and it blocks",
+            source: "Gray 1978; Bernstein, Hadzilacos, Goodman 1987, 7.4",
+            notes: "A yes is a promise: whoever gave it may neither commit nor abort alone. If the \
+                coordinator crashes after the votes and before its decision is known, all others \
+                hold their locks until it is back, and that is not a defect of this protocol: \
+                where the network may be cut, no commit protocol is safe and never blocks (Skeen, \
+                Stonebraker 1983). Systems replicate the coordinator instead, as Paxos Commit does \
+                (Gray, Lamport 2006). With two processes the one that waits can ask nobody.",
+            timing: Timing::Partial,
+            links: Links::Lossy,
+            restarts: true,
+            faults: Faults::Crash,
+            default_search: Some(Search { timers: 1, inputs: "1,1,1", ..Search::WHOLE }),
+            bound: Bound::ANY,
+            rounds: "3 delays",
+            messages: "3(n-1)",
+            special: Some("coordinator"),
+            at_stake: Some(COMMIT),
+            example: Some(EXAMPLE),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("two-phase-commit")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        Config::of(setup)
+    }
+
+    fn calm_ticks(_: Group, config: &Config) -> u64 {
+        12 * config.delay_ticks
+    }
+
+    fn cost(group: Group, _: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        cost(group, inputs, 3)
+    }
+
+    /// A vote that comes too late counts as a no.
+    fn begins_together(_: &Config) -> bool {
+        true
+    }
 }
 
 impl TwoPhaseCommit {
@@ -323,85 +345,33 @@ impl TwoPhaseCommit {
     }
 }
 
-impl Deceit for TwoPhaseCommit {}
+/// The run that is shown if nothing is said of what fails.
+const EXAMPLE: &str = r#"
+title = "The coordinator crashes when all have voted yes: nobody else can decide"
+n = 3
+f = 1
+delay = "10ms"
+lots = ["plain"]
+crash = ["p0@15ms"]
+"#;
 
-impl Listed for TwoPhaseCommit {
-    const NAME: &'static str = "two-phase-commit";
-    const ALIASES: &'static [&'static str] = &["2pc"];
-    const TITLE: &'static str = "a coordinator collects votes: it is safe, and it blocks";
-    const SOURCE: &'static str = "Gray 1978; Bernstein, Hadzilacos, Goodman 1987, 7.4";
-    const NOTES: &'static str = "A yes is a promise: whoever gave it may neither commit nor abort \
-        alone. If the coordinator crashes after the votes and before its decision is known, all \
-        others hold their locks until it is back, and that is not a defect of this protocol: where \
-        the network may be cut, no commit protocol is safe and never blocks (Skeen, Stonebraker \
-        1983). Systems replicate the coordinator instead, as Paxos Commit does (Gray, Lamport \
-        2006). With two processes the one that waits can ask nobody.";
-    const TIMING: Timing = Timing::Partial;
-    const LINKS: Links = Links::Lossy;
-    const RESTARTS: bool = true;
-    const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search { timers: 1, inputs: "1,1,1", ..Search::WHOLE };
-    const BOUND: Bound = Bound::ANY;
-    const ROUNDS: &'static str = "3 delays";
-    const MESSAGES: &'static str = "3(n-1)";
-    const SPECIAL: Option<&'static str> = Some("coordinator");
-    const AT_STAKE: Option<Value> = Some(COMMIT);
-    const EXAMPLE: Option<Example> = Some(Example {
-        title: "The coordinator crashes when all have voted yes: nobody else can decide",
-        options: &[
-            "-n", "3", "-f", "1", "--delay", "10ms", "--lots", "plain", "--crash", "p0@15ms",
-        ],
-    });
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let safe = |requirement| {
-            Claim::new(requirement, Faults::Crash, Bound::ANY)
-                .timed(Timing::Asynchronous)
-                .over(Links::Lossy)
-                .with_restarts()
-        };
-        [
-            safe("uniform-agreement").breaks_under(&[(Weaker::Forgetful, (3, 1))]),
-            safe("irrevocability"),
-            safe("commit-validity"),
-            Claim::new("abort-validity", Faults::Crash, Bound::ANY).with_restarts(),
-            Claim::new("termination", Faults::Crash, Bound::NO_FAULT)
-                .timed(Timing::Partial)
-                .over(Links::Lossy)
-                .with_restarts()
-                .breaks(&[(2, 1), (3, 1)]),
-        ]
-        .into()
-    }
-}
-
-impl Hosted for TwoPhaseCommit {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        Config::of(setup)
-    }
-
-    fn requests(_: &Setup<'_>, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        Request::at_once(inputs.iter().copied())
-    }
-
-    fn calm_ticks(_: Group, config: &Config) -> u64 {
-        12 * config.delay_ticks
-    }
-
-    fn cost(group: Group, _: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        cost(group, inputs, 3)
-    }
-
-    /// A vote that comes too late counts as a no.
-    fn begins_together(_: &Config) -> bool {
-        true
-    }
+fn claims() -> Vec<Claim> {
+    let safe = |requirement| {
+        Claim::new(requirement, Faults::Crash, Bound::ANY)
+            .timed(Timing::Asynchronous)
+            .over(Links::Lossy)
+            .with_restarts()
+    };
+    [
+        safe("uniform-agreement").breaks_under(&[(Weaker::Forgetful, (3, 1))]),
+        safe("irrevocability"),
+        safe("commit-validity"),
+        Claim::new("abort-validity", Faults::Crash, Bound::ANY).with_restarts(),
+        Claim::new("termination", Faults::Crash, Bound::NO_FAULT)
+            .timed(Timing::Partial)
+            .over(Links::Lossy)
+            .with_restarts()
+            .breaks(&[(2, 1), (3, 1)]),
+    ]
+    .into()
 }

@@ -16,22 +16,18 @@ mod listed;
 pub(crate) mod message;
 
 use alloc::collections::BTreeMap;
-use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::marker::PhantomData;
 
 use quorate_kernel::{
-    Context, Data, Deceit, Domain, Faults, Group, Links, Mutant, Process, Protocol, Renamed, Rule,
-    Timing, Value, inspect, mutants, rules,
+    Context, Cost, Data, Description, Domain, Group, Process, Protocol, Round, Setup, Tail,
+    Turncoat, Value, Vocabulary, mutants, rules,
 };
 use quorate_problems::Consensus;
 
-use crate::chance::{at_most, exactly, power, unanimous};
-use crate::listing::{Bound, Claim, Cost, Hosted, Listed, Request, Search, Tail};
-use crate::setup::Setup;
-
-pub(crate) use self::listed::{MESSAGES, calm_ticks, configure, cost, tail};
+pub(crate) use self::listed::MESSAGES;
+use self::listed::{calm_ticks, configure, cost, tail};
 pub use self::message::Message;
 
 rules! {
@@ -70,6 +66,18 @@ pub trait Kind: Data {
     const LIARS: bool;
     /// The number of rounds that ahead of the own one a message is kept.
     const AHEAD: u32;
+
+    /// The description of the protocol with these faults.
+    fn describe() -> Description;
+
+    /// See [`Protocol::lies`].
+    fn lies<'a>(
+        _: Turncoat<'a, LocalCoin<Self>>,
+        _: Process,
+        _: Option<&Message>,
+    ) -> Vocabulary<'a, Message> {
+        Vocabulary::none()
+    }
 }
 
 /// Processes may crash.
@@ -79,6 +87,10 @@ pub struct Crashes;
 impl Kind for Crashes {
     const LIARS: bool = false;
     const AHEAD: u32 = u32::MAX;
+
+    fn describe() -> Description {
+        listed::describe()
+    }
 }
 
 /// The configuration; it never changes.
@@ -91,22 +103,18 @@ pub struct Config {
 }
 
 /// The one timer: begin the next round, where rounds wait for nobody.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub struct NextRound;
 
-impl Renamed for NextRound {}
-
 /// What came in one round, by sender.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Votes {
     reports: BTreeMap<Process, Value>,
     proposals: BTreeMap<Process, Option<Value>>,
 }
 
-inspect!(Votes { reports, proposals });
-
 /// What the process waits for.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub enum Step {
     /// Something to propose, or the next round's time.
     Idle,
@@ -118,29 +126,18 @@ pub enum Step {
     Done,
 }
 
-inspect!(
-    enum Step {
-        Idle,
-        Reports,
-        Proposals,
-        Done,
-    }
-);
-
 /// One process of either form.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct LocalCoin<K: Kind> {
-    round: u32,
+    round: Round,
     step: Step,
     estimate: Value,
     /// What came in this round and in later ones.
-    votes: BTreeMap<u32, Votes>,
+    votes: BTreeMap<Round, Votes>,
     /// The processes that told what they decided, each with the value.
     told: BTreeMap<Process, Value>,
     kind: PhantomData<K>,
 }
-
-inspect!(LocalCoin<K: Kind> { round, step, estimate, votes, told; kind });
 
 /// The form for crashes.
 pub type BenOr = LocalCoin<Crashes>;
@@ -166,7 +163,7 @@ fn leading(counts: [usize; 2]) -> (Value, usize) {
 impl<K: Kind> LocalCoin<K> {
     fn begin(&mut self, cx: &mut Cx<'_, K>) {
         cx.cite(REPORT);
-        self.round = self.round.saturating_add(1);
+        self.round += 1;
         self.votes = self.votes.split_off(&self.round);
         self.step = Step::Reports;
         cx.broadcast(Message::Report(self.round, self.estimate));
@@ -268,7 +265,7 @@ impl<K: Kind> LocalCoin<K> {
         } else {
             cx.cite(TOSS);
             match cx.is_flawed(COMMON) {
-                true => Value(u16::from(cx.common_coin(self.round.into()))),
+                true => Value(u16::from(cx.common_coin(self.round.0.into()))),
                 false => Value(cx.choose(2) as u16),
             }
         };
@@ -298,7 +295,7 @@ impl<K: Kind> LocalCoin<K> {
     }
 
     /// True if reports of a round, of those that are open, are still counted.
-    fn counts_reports(&self, round: u32) -> bool {
+    fn counts_reports(&self, round: Round) -> bool {
         round > self.round || self.step == Step::Reports
     }
 
@@ -330,12 +327,12 @@ impl<K: Kind> Protocol for LocalCoin<K> {
     }
 
     fn round(&self) -> u32 {
-        self.round
+        self.round.0
     }
 
     fn start(_: &mut Cx<'_, K>) -> Self {
         Self {
-            round: 0,
+            round: Round(0),
             step: Step::Idle,
             estimate: Value::DEFAULT,
             votes: BTreeMap::new(),
@@ -345,7 +342,7 @@ impl<K: Kind> Protocol for LocalCoin<K> {
     }
 
     fn on_input(&mut self, input: Value, cx: &mut Cx<'_, K>) {
-        if self.round > 0 || self.step != Step::Idle || !cx.config.domain.contains(input) {
+        if self.round.0 > 0 || self.step != Step::Idle || !cx.config.domain.contains(input) {
             return;
         }
         self.estimate = input;
@@ -356,8 +353,8 @@ impl<K: Kind> Protocol for LocalCoin<K> {
         if self.step == Step::Done || from.0 >= cx.group.n {
             return;
         }
-        let first = self.round.max(1);
-        let open = first..=first.saturating_add(K::AHEAD);
+        let first = self.round.max(Round::FIRST);
+        let open = first..=first + K::AHEAD;
         let domain = cx.config.domain;
         match message {
             Message::Report(round, value)
@@ -381,14 +378,14 @@ impl<K: Kind> Protocol for LocalCoin<K> {
     }
 
     fn on_timer(&mut self, NextRound: NextRound, cx: &mut Cx<'_, K>) {
-        if self.step == Step::Idle && self.round > 0 {
+        if self.step == Step::Idle && self.round.0 > 0 {
             self.begin(cx);
             self.advance(cx);
         }
     }
 
     fn is_past(&self, from: Process, message: &Message) -> bool {
-        let votes = |round: &u32| self.votes.get(round);
+        let votes = |round: &Round| self.votes.get(round);
         self.step == Step::Done
             || match message {
                 Message::Report(round, _) => {
@@ -402,5 +399,33 @@ impl<K: Kind> Protocol for LocalCoin<K> {
                 }
                 Message::Decided(_) => self.told.contains_key(&from),
             }
+    }
+
+    fn describe() -> Description {
+        K::describe()
+    }
+
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        configure(setup)
+    }
+
+    fn lies<'a>(
+        liar: Turncoat<'a, Self>,
+        to: Process,
+        honest: Option<&Message>,
+    ) -> Vocabulary<'a, Message> {
+        K::lies(liar, to, honest)
+    }
+
+    fn calm_ticks(group: Group, config: &Self::Config) -> u64 {
+        calm_ticks(group, config)
+    }
+
+    fn cost(group: Group, _: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        cost(group, inputs).filter(|_| (K::describe().bound.admits)(group))
+    }
+
+    fn tail(group: Group, _: &Config, inputs: &[Option<Value>], round: u32) -> Option<Tail> {
+        Some(tail(group, inputs, round)).filter(|_| (K::describe().bound.admits)(group))
     }
 }

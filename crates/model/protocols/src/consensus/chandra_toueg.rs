@@ -19,15 +19,13 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Flaw, Group, Links, Mutant, Part, Process, Protocol, Rule,
-    Timing, Value, inspect, mutants, rules,
+    Bound, Claim, Context, Data, Description, Domain, Faults, Flaw, Group, Links, Part, Process,
+    Protocol, Round, Search, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::Consensus;
 
 use crate::ballot::majority;
 use crate::detector::heartbeat::{self, Heartbeat};
-use crate::listing::{Bound, Claim, Cost, Hosted, Listed, Request, Search};
-use crate::setup::Setup;
 
 rules! {
     ESTIMATE = "P1": "send the estimate, and the round of its last update, to the coordinator";
@@ -67,29 +65,20 @@ pub struct Config {
 }
 
 /// What is sent.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// The estimate in a round, and the round of its last update.
-    Estimate(u32, Value, u32),
+    Estimate(Round, Value, Round),
     /// What the coordinator proposes in a round.
-    Propose(u32, Value),
+    Propose(Round, Value),
     /// True if the proposal of a round was taken.
-    Reply(u32, bool),
+    Reply(Round, bool),
     /// What was decided.
     Decided(Value),
     /// The sender is alive.
     Alive(heartbeat::Message),
 }
-
-inspect!(
-    enum Message {
-        Estimate(round, value, updated),
-        Propose(round, value),
-        Reply(round, taken),
-        Decided(value),
-        Alive(beat),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -107,18 +96,16 @@ impl quorate_kernel::Message for Message {
 }
 
 /// What came in one round.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Came {
     /// Estimates, by sender: the round of the last update, and the value.
-    estimates: BTreeMap<Process, (u32, Value)>,
+    estimates: BTreeMap<Process, (Round, Value)>,
     proposal: Option<Value>,
     replies: BTreeMap<Process, bool>,
 }
 
-inspect!(Came { estimates, proposal, replies });
-
 /// What the process waits for.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub enum Phase {
     /// Something to propose.
     Idle,
@@ -132,31 +119,19 @@ pub enum Phase {
     Done,
 }
 
-inspect!(
-    enum Phase {
-        Idle,
-        Estimates,
-        Proposal,
-        Replies,
-        Done,
-    }
-);
-
 /// One process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct ChandraToueg {
-    round: u32,
+    round: Round,
     phase: Phase,
     estimate: Value,
     /// In which round the estimate was updated last.
-    updated: u32,
+    updated: Round,
     /// What came in this round and in later ones.
-    came: BTreeMap<u32, Came>,
+    came: BTreeMap<Round, Came>,
     /// It becomes perfect: it errs less often each time it has erred.
     detector: Heartbeat,
 }
-
-inspect!(ChandraToueg { round, phase, estimate, updated, came, detector });
 
 type Cx<'a> = Context<'a, ChandraToueg>;
 
@@ -173,9 +148,9 @@ fn detect(cx: &mut Cx<'_>, handler: impl FnOnce(&mut Context<'_, Heartbeat>)) {
     cx.part(&part, RULES.len(), handler);
 }
 
-fn coordinator(round: u32, cx: &Cx<'_>) -> Process {
+fn coordinator(round: Round, cx: &Cx<'_>) -> Process {
     let n = u32::from(cx.group.n);
-    Process(((u32::from(cx.config.first.0) + round.saturating_sub(1) % n) % n) as u16)
+    Process(((u32::from(cx.config.first.0) + (round - 1).0 % n) % n) as u16)
 }
 
 /// A majority, unless that is what is wrong.
@@ -186,7 +161,7 @@ fn quorum(half: Flaw, cx: &Cx<'_>) -> usize {
 impl ChandraToueg {
     fn begin(&mut self, cx: &mut Cx<'_>) {
         cx.cite(ESTIMATE);
-        self.round = self.round.saturating_add(1);
+        self.round += 1;
         self.came = self.came.split_off(&self.round);
         let leads = coordinator(self.round, cx);
         self.phase = if leads == cx.me { Phase::Estimates } else { Phase::Proposal };
@@ -226,7 +201,7 @@ impl ChandraToueg {
         if let Some(value) = proposal {
             cx.cite(ACK);
             self.estimate = value;
-            self.updated = if cx.is_flawed(UNDATED) { 0 } else { self.round };
+            self.updated = if cx.is_flawed(UNDATED) { Round(0) } else { self.round };
         } else if self.detector.suspects(leads) {
             cx.cite(NACK);
         } else {
@@ -274,8 +249,8 @@ impl ChandraToueg {
     }
 
     /// What came in a round that is not over; `None` if it is.
-    fn open(&mut self, round: u32) -> Option<&mut Came> {
-        (round >= self.round.max(1)).then(|| self.came.entry(round).or_default())
+    fn open(&mut self, round: Round) -> Option<&mut Came> {
+        (round >= self.round.max(Round::FIRST)).then(|| self.came.entry(round).or_default())
     }
 
     /// Who has nothing to propose takes up the first estimate it hears.
@@ -301,17 +276,17 @@ impl Protocol for ChandraToueg {
     }
 
     fn round(&self) -> u32 {
-        self.round
+        self.round.0
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
         let detector = Heartbeat::new(&cx.config.detector, cx.group);
         detect(cx, |cx| detector.begin(cx));
         Self {
-            round: 0,
+            round: Round(0),
             phase: Phase::Idle,
             estimate: Value::DEFAULT,
-            updated: 0,
+            updated: Round(0),
             came: BTreeMap::new(),
             detector,
         }
@@ -363,68 +338,38 @@ impl Protocol for ChandraToueg {
             self.advance(cx);
         }
     }
-}
 
-impl Deceit for ChandraToueg {}
-
-impl Listed for ChandraToueg {
-    const NAME: &'static str = "chandra-toueg";
-    const ALIASES: &'static [&'static str] = &["rotating-coordinator"];
-    const TITLE: &'static str = "coordinators take turns, and a detector that may err says when";
-    const SOURCE: &'static str = "Chandra, Toueg 1996, 6.2";
-    const NOTES: &'static str = "Once a majority has acknowledged a proposal, every later \
-        coordinator finds it in any majority's estimates, as the one updated last: it is locked, \
-        and no mistake of the detector can undo that. Mistakes cost rounds only: with n <= 2f, \
-        or without any bound on time, it blocks and is not wrong. The coordinator must wait for a \
-        majority of replies of either kind: waiting for acknowledgements alone blocks on a \
-        refusal. Processes that have acknowledged go on to the next round at once; what they send \
-        there depends on the schedule. So do the heartbeats, which end with the decision: both \
-        are not in the count of messages. --set period=TICKS is how often one tells that one is \
-        alive, timeout=TICKS how long another is waited for at first, patience=TICKS how much \
-        longer after each mistake.";
-    const TIMING: Timing = Timing::Partial;
-    const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search { rounds: Some(2), timers: 1, ..Search::WHOLE };
-    const BOUND: Bound = Bound::HALF;
-    const ROUNDS: &'static str = "4 delays";
-    const MESSAGES: &'static str =
-        "(n-1)(n+3) of round 1 and the decision; later rounds and heartbeats not counted";
-    const SPECIAL: Option<&'static str> = Some("coordinator");
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["rotating-coordinator"],
+            title: "coordinators take turns, and a detector that may err says when",
+            source: "Chandra, Toueg 1996, 6.2",
+            notes: "Once a majority has acknowledged a proposal, every later coordinator finds it \
+                in any majority's estimates, as the one updated last: it is locked, and no mistake \
+                of the detector can undo that. Mistakes cost rounds only: with n <= 2f, or without \
+                any bound on time, it blocks and is not wrong. The coordinator must wait for a \
+                majority of replies of either kind: waiting for acknowledgements alone blocks on a \
+                refusal. Processes that have acknowledged go on to the next round at once; what \
+                they send there depends on the schedule. So do the heartbeats, which end with the \
+                decision: both are not in the count of messages. --set period=TICKS is how often \
+                one tells that one is alive, timeout=TICKS how long another is waited for at \
+                first, patience=TICKS how much longer after each mistake.",
+            timing: Timing::Partial,
+            faults: Faults::Crash,
+            default_search: Some(Search { rounds: Some(2), timers: 1, ..Search::WHOLE }),
+            bound: Bound::HALF,
+            rounds: "4 delays",
+            messages: "(n-1)(n+3) of round 1 and the decision; later rounds and heartbeats not \
+                counted",
+            special: Some("coordinator"),
+            mutants: MUTANTS.to_vec(),
+            rules: [RULES.to_vec(), Heartbeat::describe().rules].concat(),
+            claims: claims(),
+            ..Description::new("chandra-toueg")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        [RULES.to_vec(), Heartbeat::rules()].concat()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let safe = |requirement| {
-            Claim::new(requirement, Faults::Crash, Bound::ANY)
-                .timed(Timing::Asynchronous)
-                .over(Links::Lossy)
-        };
-        let decided = Claim::new("termination", Faults::Crash, Bound::HALF)
-            .timed(Timing::Partial)
-            .breaks(&[(2, 1), (4, 2)]);
-        [
-            safe("agreement"),
-            safe("uniform-agreement"),
-            safe("irrevocability"),
-            safe("validity-all"),
-            safe("validity-proposed"),
-            decided,
-        ]
-        .into()
-    }
-}
-
-/// What a timeout may have grown to before time was bounded, in delays.
-const GROWN: u64 = 64;
-
-impl Hosted for ChandraToueg {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
+    fn configure(setup: &Setup) -> Result<Config, String> {
         setup.only_or(&[], &["period", "timeout", "patience"])?;
         let delay = setup.delay_ticks;
         let ticks = |key, default| setup.number(key, default, 1, 1 << 40);
@@ -440,10 +385,6 @@ impl Hosted for ChandraToueg {
         Ok(Config { domain: setup.domain, first: setup.special, detector })
     }
 
-    fn requests(_: &Setup<'_>, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        Request::at_once(inputs.iter().copied())
-    }
-
     /// Every process coordinates once more, each after the longest timeout.
     fn calm_ticks(group: Group, config: &Config) -> u64 {
         let detector = &config.detector;
@@ -452,9 +393,27 @@ impl Hosted for ChandraToueg {
             + (GROWN + 8) * (detector.step_ticks + detector.period_ticks);
         (2 + u64::from(group.n)) * turn
     }
+}
 
-    /// Heartbeats and rounds begun before the decision came depend on the schedule.
-    fn cost(_: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {
-        None
-    }
+/// What a timeout may have grown to before time was bounded, in delays.
+const GROWN: u64 = 64;
+
+fn claims() -> Vec<Claim> {
+    let safe = |requirement| {
+        Claim::new(requirement, Faults::Crash, Bound::ANY)
+            .timed(Timing::Asynchronous)
+            .over(Links::Lossy)
+    };
+    let decided = Claim::new("termination", Faults::Crash, Bound::HALF)
+        .timed(Timing::Partial)
+        .breaks(&[(2, 1), (4, 2)]);
+    [
+        safe("agreement"),
+        safe("uniform-agreement"),
+        safe("irrevocability"),
+        safe("validity-all"),
+        safe("validity-proposed"),
+        decided,
+    ]
+    .into()
 }

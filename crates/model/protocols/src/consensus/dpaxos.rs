@@ -18,15 +18,13 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Links, Mutant, Process, ProcessSet, Protocol, Renamed,
-    Rule, Stable, Timing, Value, inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Process,
+    ProcessSet, Protocol, Request, Search, Setup, Stable, Timing, Value, mutants, rules,
 };
 use quorate_problems::Consensus;
 
 use super::paxos::Vote;
 use crate::ballot::{Ballot, majority};
-use crate::listing::{Bound, Claim, Cost, Hosted, Listed, Request, Search};
-use crate::setup::Setup;
 
 rules! {
     PREPARE = "1a": "choose a ballot that was never used, and send it to all: its intent is that \
@@ -61,7 +59,7 @@ pub struct Config {
 }
 
 /// What survives.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Durable {
     promised: Ballot,
     accepted: Option<Vote>,
@@ -71,10 +69,8 @@ pub struct Durable {
     own: Option<Value>,
 }
 
-inspect!(Durable { promised, accepted, intents, own });
-
 /// A change of what survives.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Record {
     /// It was given this to propose.
     Proposal(Value),
@@ -85,15 +81,6 @@ pub enum Record {
     /// It forgot the intents of all ballots before this one.
     Forgotten(Ballot),
 }
-
-inspect!(
-    enum Record {
-        Proposal(value),
-        Promised(ballot, near),
-        Accepted(ballot, value),
-        Forgotten(ballot),
-    }
-);
 
 impl Stable for Durable {
     type Record = Record;
@@ -115,7 +102,8 @@ impl Stable for Durable {
 }
 
 /// What is sent.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// Phase 1a.
     Prepare(Ballot),
@@ -130,17 +118,6 @@ pub enum Message {
     /// What was chosen.
     Decided(Value),
 }
-
-inspect!(
-    enum Message {
-        Prepare(ballot),
-        Promise(ballot, vote, named),
-        Accept(ballot, value),
-        Accepted(ballot, value),
-        Forget(ballot),
-        Decided(value),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -165,13 +142,11 @@ impl quorate_kernel::Message for Message {
 }
 
 /// The one timer: try again.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub struct Retry;
 
-impl Renamed for Retry {}
-
 /// An election: who has promised, and what was reported.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Election {
     from: ProcessSet,
     best: Option<Vote>,
@@ -179,18 +154,14 @@ pub struct Election {
     named: ProcessSet,
 }
 
-inspect!(Election { from, best, named });
-
 /// Proposer and acceptor in one; the acceptor has no state but the durable one.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Dpaxos {
     /// The own ballot under way, or the last one.
     ballot: Ballot,
     election: Option<Election>,
     decided: Option<Value>,
 }
-
-inspect!(Dpaxos { ballot, election, decided });
 
 type Cx<'a> = Context<'a, Dpaxos>;
 
@@ -203,7 +174,7 @@ impl Dpaxos {
     fn prepare(&mut self, cx: &mut Cx<'_>) {
         cx.cite(PREPARE);
         let last = cx.stable().promised.round.max(self.ballot.round);
-        self.ballot = Ballot { round: last.saturating_add(1), proposer: cx.me };
+        self.ballot = Ballot { round: last + 1, proposer: cx.me };
         // The promise to oneself makes sure that the ballot is not used again after a restart.
         cx.persist(Record::Promised(self.ballot, near(self.ballot, cx.group)));
         self.election = Some(Election::default());
@@ -304,7 +275,7 @@ impl Protocol for Dpaxos {
     }
 
     fn round(&self) -> u32 {
-        self.ballot.round
+        self.ballot.round.0
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
@@ -348,62 +319,38 @@ impl Protocol for Dpaxos {
             self.prepare(cx);
         }
     }
-}
 
-impl Deceit for Dpaxos {}
-
-impl Listed for Dpaxos {
-    const NAME: &'static str = "dpaxos";
-    const TITLE: &'static str = "a leader declares who will accept, and later leaders ask them";
-    const SOURCE: &'static str = "Nawab, Agrawal, El Abbadi 2018; repaired: Whittaker et al. 2021";
-    const NOTES: &'static str = "In Paxos a majority accepts. Here one near process is enough, and \
-        a new leader pays for it: it has to hear from everybody who may have accepted alone. If \
-        one of them is down, nothing is decided until it is back. Intents are kept until nobody \
-        needs them. The paper forgets them one message too early.";
-    const TIMING: Timing = Timing::Partial;
-    const LINKS: Links = Links::Lossy;
-    const RESTARTS: bool = true;
-    const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search { inputs: "0,1,-", ..Search::WHOLE };
-    const BOUND: Bound = Bound::NO_FAULT;
-    const ROUNDS: &'static str = "5 delays";
-    const MESSAGES: &'static str = "4(n-1) + 2";
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            title: "a leader declares who will accept, and later leaders ask them",
+            source: "Nawab, Agrawal, El Abbadi 2018; repaired: Whittaker et al. 2021",
+            notes: "In Paxos a majority accepts. Here one near process is enough, and a new leader \
+                pays for it: it has to hear from everybody who may have accepted alone. If one of \
+                them is down, nothing is decided until it is back. Intents are kept until nobody \
+                needs them. The paper forgets them one message too early.",
+            timing: Timing::Partial,
+            links: Links::Lossy,
+            restarts: true,
+            faults: Faults::Crash,
+            default_search: Some(Search { inputs: "0,1,-", ..Search::WHOLE }),
+            bound: Bound::NO_FAULT,
+            rounds: "5 delays",
+            messages: "4(n-1) + 2",
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("dpaxos")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let safe = |requirement| {
-            Claim::new(requirement, Faults::Crash, Bound::ANY)
-                .timed(Timing::Asynchronous)
-                .over(Links::Lossy)
-                .with_restarts()
-        };
-        let decided = Claim::new("termination", Faults::Crash, Bound::NO_FAULT)
-            .timed(Timing::Partial)
-            .over(Links::Lossy)
-            .with_restarts()
-            .breaks(&[(3, 1)]);
-        let safe =
-            ["agreement", "uniform-agreement", "irrevocability", "validity-proposed"].map(safe);
-        safe.into_iter().chain([decided]).collect()
-    }
-}
-
-impl Hosted for Dpaxos {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only_or(Self::PARAMETERS, &["patience"])?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], &["patience"])?;
         let patience_ticks = setup.number("patience", 6 * setup.delay_ticks, 1, 1 << 40)?;
         Ok(Config { domain: setup.domain, patience_ticks })
     }
 
     /// One after the other, so that later leaders find what earlier ones began.
-    fn requests(setup: &Setup<'_>, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
+    fn requests(setup: &Setup, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
         let all = Request::at_once(inputs.iter().copied()).into_iter().zip(0..);
         let after = |(request, place): (Request<Value>, u64)| Request {
             at_ticks: place * 2 * setup.delay_ticks,
@@ -426,4 +373,20 @@ impl Hosted for Dpaxos {
             _ => Cost { rounds: 5, messages: 4 * others + 2 },
         })
     }
+}
+
+fn claims() -> Vec<Claim> {
+    let safe = |requirement| {
+        Claim::new(requirement, Faults::Crash, Bound::ANY)
+            .timed(Timing::Asynchronous)
+            .over(Links::Lossy)
+            .with_restarts()
+    };
+    let decided = Claim::new("termination", Faults::Crash, Bound::NO_FAULT)
+        .timed(Timing::Partial)
+        .over(Links::Lossy)
+        .with_restarts()
+        .breaks(&[(3, 1)]);
+    let safe = ["agreement", "uniform-agreement", "irrevocability", "validity-proposed"].map(safe);
+    safe.into_iter().chain([decided]).collect()
 }

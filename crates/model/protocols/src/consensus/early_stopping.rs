@@ -10,18 +10,17 @@
 //! What differs: nothing. A process decides in the step in which it receives, after the sending
 //! of the same round, so whoever crashes while it sends does not decide.
 
+pub mod early_deciding;
+
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Domain, Faults, Group, Inbox, Liar, Message, Mutant, Outgoing, Process, Renamed,
-    Renaming, Rounds, Rule, Traitor, Value, View, Vocabulary, inspect, mutants, rules,
+    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Message,
+    Outgoing, Process, Renamed, Renaming, Rounds, Setup, Value, View, Vocabulary, mutants, rules,
 };
 use quorate_problems::Consensus;
-
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
-use crate::setup::Setup;
 
 rules! {
     SEND = "1": "in every round send the estimate, and whether it is known to be final, to all";
@@ -120,13 +119,12 @@ impl<const UNIFORM: bool> quorate_kernel::Fields for Early<UNIFORM> {
 }
 
 /// An estimate, and whether its sender knows that it is final.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
+#[data(except(Message))]
 pub struct Estimate {
     value: Value,
     last: bool,
 }
-
-inspect!(Estimate { value, last });
 
 impl Message for Estimate {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -233,15 +231,27 @@ impl<const UNIFORM: bool> Rounds for Early<UNIFORM> {
     fn alike(_: Process, _: Process, _: Group, _: &Config) -> bool {
         true
     }
-}
 
-impl<const UNIFORM: bool> Traitor for Early<UNIFORM> {
     fn vocabulary<'a>(liar: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Estimate> {
         let digits = [u32::from(liar.config.domain.size), 2].into();
         Vocabulary::odometer(digits, |reading| Estimate {
             value: Value(reading[0] as u16),
             last: reading[1] == 1,
         })
+    }
+
+    fn describe() -> Description {
+        if UNIFORM { describe() } else { early_deciding::describe() }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[])?;
+        Ok(Config { domain: setup.domain })
+    }
+
+    fn cost(group: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {
+        let rounds = if UNIFORM && group.f > 0 { 2 } else { 1 };
+        Some(Cost { rounds, messages: messages(group) })
     }
 }
 
@@ -253,55 +263,39 @@ pub(crate) fn messages(group: Group) -> u64 {
     exchanges * n * n.saturating_sub(1)
 }
 
-impl Listed for EarlyStopping {
-    const NAME: &'static str = "early-stopping";
-    const TITLE: &'static str = "uniform consensus in f'+2 rounds if only f' processes fail";
-    const SOURCE: &'static str = "Dolev, Reischuk, Strong 1990; Charron-Bost, Schiper 2004; \
-        Raynal 2002";
-    const NOTES: &'static str = "\"f+1 rounds are needed\" is about the worst case: if f' of the \
-        f processes that may fail do, everybody decides by round min(f'+2, f+1). The literature \
-        calls that bound tight, and it is for f' < f-1 only: for deciding, f'+1 rounds are \
-        possible if f' is f-1, so that this algorithm is one round from the optimum there. \
-        A process counts the messages it receives, its own included, and it must tell all that \
-        its estimate is final before it decides: early-deciding does it after, and is not \
-        uniform.";
-    const FAULTS: Faults = Faults::Crash;
-    const BOUND: Bound = Bound::ANY;
-    const ROUNDS: &'static str = "min(f'+2, f+1)";
-    const MESSAGES: &'static str = "2n(n-1) for f > 0";
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        const EARLY: &[(u16, u16)] = &[(3, 1), (4, 2)];
-        let claim = |requirement| Claim::new(requirement, Faults::Crash, Bound::ANY);
-        [
-            claim("agreement").breaks_early(EARLY),
-            claim("uniform-agreement").breaks_early(EARLY),
-            claim("irrevocability"),
-            claim("validity-all"),
-            claim("validity-proposed"),
-            claim("termination"),
-            claim("deadline"),
-        ]
-        .into()
+pub(crate) fn describe() -> Description {
+    Description {
+        title: "uniform consensus in f'+2 rounds if only f' processes fail",
+        source: "Dolev, Reischuk, Strong 1990; Charron-Bost, Schiper 2004; Raynal 2002",
+        notes: "\"f+1 rounds are needed\" is about the worst case: if f' of the f processes \
+            that may fail do, everybody decides by round min(f'+2, f+1). The literature calls \
+            that bound tight, and it is for f' < f-1 only: for deciding, f'+1 rounds are \
+            possible if f' is f-1, so that this algorithm is one round from the optimum there. \
+            A process counts the messages it receives, its own included, and it must tell all \
+            that its estimate is final before it decides: early-deciding does it after, and is \
+            not uniform.",
+        faults: Faults::Crash,
+        bound: Bound::ANY,
+        rounds: "min(f'+2, f+1)",
+        messages: "2n(n-1) for f > 0",
+        mutants: MUTANTS.to_vec(),
+        rules: RULES.to_vec(),
+        claims: claims(),
+        ..Description::new("early-stopping")
     }
 }
 
-impl Catalogued for EarlyStopping {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only(Self::PARAMETERS)?;
-        Ok(Config { domain: setup.domain })
-    }
-
-    fn cost(group: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {
-        let rounds = u64::from(group.f).saturating_add(1).min(2);
-        Some(Cost { rounds, messages: messages(group) })
-    }
+fn claims() -> Vec<Claim> {
+    const EARLY: &[(u16, u16)] = &[(3, 1), (4, 2)];
+    let claim = |requirement| Claim::new(requirement, Faults::Crash, Bound::ANY);
+    [
+        claim("agreement").breaks_early(EARLY),
+        claim("uniform-agreement").breaks_early(EARLY),
+        claim("irrevocability"),
+        claim("validity-all"),
+        claim("validity-proposed"),
+        claim("termination"),
+        claim("deadline"),
+    ]
+    .into()
 }

@@ -15,13 +15,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Domain, Faults, Group, Inbox, Liar, Message, Mutant, Outgoing, Process, Renamed,
-    Renaming, Rounds, Rule, Traitor, Value, View, Vocabulary, coded, inspect, mutants, rules,
+    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Message,
+    Outgoing, Process, Renamed, Renaming, Rounds, Setup, Value, View, Vocabulary, mutants, rules,
 };
 use quorate_problems::Consensus;
 
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
-use crate::setup::Setup;
 use crate::tally::majority;
 use crate::tree::{Level, Paths, affordable, deepest, levels};
 
@@ -46,19 +44,16 @@ pub struct Config {
 }
 
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Eig {
     /// The values of all paths whose length is the number of rounds gone.
     leaves: Arc<[Value]>,
 }
 
-inspect!(Eig { leaves });
-
 /// The values of all paths of one length that avoid the sender, as one message.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Renamed, Message))]
 pub struct Batch(Level);
-
-coded!(Batch(level));
 
 impl Renamed for Batch {
     fn rename(&mut self, by: &Renaming) {
@@ -205,9 +200,7 @@ impl Rounds for Eig {
     fn alike(_: Process, _: Process, _: Group, _: &Config) -> bool {
         true
     }
-}
 
-impl Traitor for Eig {
     fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, _: Process) -> Vocabulary<'a, Batch> {
         if round > depth(liar.group, liar.last) {
             return Vocabulary::none();
@@ -215,48 +208,30 @@ impl Traitor for Eig {
         let said = paths(liar.group, round - 1).without(liar.me);
         levels(said, liar.config.domain, |_| true, Batch)
     }
-}
 
-impl Listed for Eig {
-    const NAME: &'static str = "eig";
-    const TITLE: &'static str = "who said that who said what, and majorities from the leaves up";
-    const SOURCE: &'static str = "Lynch 1996, 6.3.2; Bar-Noy, Dolev, Dwork, Strong 1987";
-    const NOTES: &'static str = "om for all processes at once, in consensus form: as fast as \
-        possible, f+1 rounds, and exponential in what it sends. It differs from n runs of om in \
-        two ways: a process also relays to those who are on the path already, and at an inner \
-        node it asks the others what it said itself, where om takes its own word for it. A \
-        missing or unreadable value counts as the default at every level; leaving it out of the \
-        majority instead is a mistake.";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::THIRD;
-    const ROUNDS: &'static str = "f+1";
-    const MESSAGES: &'static str = "(f+1)n(n-1), with n(n-1)(n-1)!/(n-k)! values in round k";
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            title: "who said that who said what, and majorities from the leaves up",
+            source: "Lynch 1996, 6.3.2; Bar-Noy, Dolev, Dwork, Strong 1987",
+            notes: "om for all processes at once, in consensus form: as fast as possible, f+1 \
+                rounds, and exponential in what it sends. It differs from n runs of om in two \
+                ways: a process also relays to those who are on the path already, and at an inner \
+                node it asks the others what it said itself, where om takes its own word for it. A \
+                missing or unreadable value counts as the default at every level; leaving it out \
+                of the majority instead is a mistake.",
+            faults: Faults::Byzantine,
+            bound: Bound::THIRD,
+            rounds: "f+1",
+            messages: "(f+1)n(n-1), with n(n-1)(n-1)!/(n-k)! values in round k",
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("eig")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
-        [
-            claim("agreement").breaks(&[(3, 1)]).breaks_early(&[(4, 1)]),
-            claim("irrevocability"),
-            claim("integrity").breaks(&[(3, 1)]),
-            claim("validity-all"),
-            claim("termination"),
-            claim("deadline"),
-        ]
-        .into()
-    }
-}
-
-impl Catalogued for Eig {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only(Self::PARAMETERS)?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[])?;
         affordable(setup.group, None, 1)?;
         Ok(Config { domain: setup.domain })
     }
@@ -265,4 +240,17 @@ impl Catalogued for Eig {
         let (n, rounds) = (u64::from(group.n), u64::from(group.f) + 1);
         Some(Cost { rounds, messages: rounds * n * n.saturating_sub(1) })
     }
+}
+
+fn claims() -> Vec<Claim> {
+    let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
+    [
+        claim("agreement").breaks(&[(3, 1)]).breaks_early(&[(4, 1)]),
+        claim("irrevocability"),
+        claim("integrity").breaks(&[(3, 1)]),
+        claim("validity-all"),
+        claim("termination"),
+        claim("deadline"),
+    ]
+    .into()
 }

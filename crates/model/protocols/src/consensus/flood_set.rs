@@ -15,13 +15,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Domain, Faults, Group, Inbox, Liar, Message, Mutant, Outgoing, Process, Renamed,
-    Renaming, Rounds, Rule, Traitor, Value, View, Vocabulary, coded, inspect, mutants, rules,
+    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Message,
+    Outgoing, Parameter, Process, Renamed, Renaming, Rounds, Setup, Value, View, Vocabulary,
+    mutants, rules,
 };
 use quorate_problems::Consensus;
-
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
-use crate::setup::{Parameter, Setup};
 
 rules! {
     FLOOD = "1": "in every round send the values not sent before to all";
@@ -48,7 +46,7 @@ pub struct Config {
 }
 
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct FloodSet {
     /// W: every value seen.
     seen: BTreeSet<Value>,
@@ -56,13 +54,10 @@ pub struct FloodSet {
     sent: BTreeSet<Value>,
 }
 
-inspect!(FloodSet { seen, sent });
-
 /// Some values.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Renamed, Message))]
 pub struct Values(pub BTreeSet<Value>);
-
-coded!(Values(values));
 
 impl Renamed for Values {
     fn rename(&mut self, by: &Renaming) {
@@ -161,9 +156,7 @@ impl Rounds for FloodSet {
     fn alike(_: Process, _: Process, _: Group, _: &Config) -> bool {
         true
     }
-}
 
-impl Traitor for FloodSet {
     fn vocabulary<'a>(liar: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Values> {
         let domain = liar.config.domain;
         let digits = domain.values().map(|_| 2).collect();
@@ -173,66 +166,33 @@ impl Traitor for FloodSet {
         })
         .with_silence()
     }
-}
 
-const SEND: Parameter = Parameter {
-    key: "send",
-    words: &["new", "all"],
-    text: "what to send in a round: the values not sent before, or the whole set",
-};
-
-impl Listed for FloodSet {
-    const NAME: &'static str = "flood-set";
-    const TITLE: &'static str = "f+1 rounds of telling everybody everything";
-    const SOURCE: &'static str = "Lynch 1996, 6.2.1; Coulouris et al. 2012, 15.5.2";
-    const NOTES: &'static str = "Coulouris et al. state integrity as \"if all correct processes \
-        propose v, v is decided\", and their own algorithm, which takes the minimum, breaks it: \
-        a process that proposed the minimum and crashed in the last round has still been heard. \
-        What holds is validity-proposed and validity-all. Their printed code also stops one \
-        round early: it fills Values(r+1) in round r and takes the minimum of Values(f+1). \
-        It stands lost messages too, for those that lose none: a process that loses what it \
-        sends may itself decide something else.";
-    const FAULTS: Faults = Faults::Crash;
-    const BOUND: Bound = Bound::ANY;
-    const ROUNDS: &'static str = "f+1";
-    const MESSAGES: &'static str = "n(n-1) if all inputs are equal, else at most 2n(n-1) \
-        for two values; (f+1)n(n-1) with send=all";
-    const PARAMETERS: &'static [Parameter] = &[SEND];
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            title: "f+1 rounds of telling everybody everything",
+            source: "Lynch 1996, 6.2.1; Coulouris et al. 2012, 15.5.2",
+            notes: "Coulouris et al. state integrity as \"if all correct processes propose v, v is \
+                decided\", and their own algorithm, which takes the minimum, breaks it: a process \
+                that proposed the minimum and crashed in the last round has still been heard. What \
+                holds is validity-proposed and validity-all. Their printed code also stops one \
+                round early: it fills Values(r+1) in round r and takes the minimum of Values(f+1). \
+                It stands lost messages too, for those that lose none: a process that loses what \
+                it sends may itself decide something else.",
+            faults: Faults::Crash,
+            bound: Bound::ANY,
+            rounds: "f+1",
+            messages: "n(n-1) if all inputs are equal, else at most 2n(n-1) for two values; \
+                (f+1)n(n-1) with send=all",
+            parameters: &[SEND],
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("flood-set")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        const EARLY: &[(u16, u16)] = &[(3, 1), (4, 2)];
-        let claim = |requirement| Claim::new(requirement, Faults::Crash, Bound::ANY);
-        let omission = |requirement| Claim::new(requirement, Faults::GeneralOmission, Bound::ANY);
-        [
-            claim("agreement").breaks_early(EARLY),
-            claim("uniform-agreement").breaks_early(EARLY),
-            claim("irrevocability"),
-            claim("validity-all"),
-            claim("validity-proposed"),
-            claim("termination"),
-            claim("deadline"),
-            // A lost message is to the others what a crash in the middle of sending is.
-            omission("agreement"),
-            omission("validity-all"),
-            omission("validity-proposed"),
-            omission("termination"),
-            Claim::new("uniform-agreement", Faults::Omission, Bound::NO_FAULT).breaks(&[(3, 1)]),
-        ]
-        .into()
-    }
-}
-
-impl Catalogued for FloodSet {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only(Self::PARAMETERS)?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[SEND])?;
         Ok(Config { domain: setup.domain, send_all: setup.word(&SEND)? == "all" })
     }
 
@@ -248,4 +208,32 @@ impl Catalogued for FloodSet {
         };
         Some(Cost { rounds, messages })
     }
+}
+
+const SEND: Parameter = Parameter {
+    key: "send",
+    words: &["new", "all"],
+    text: "what to send in a round: the values not sent before, or the whole set",
+};
+
+fn claims() -> Vec<Claim> {
+    const EARLY: &[(u16, u16)] = &[(3, 1), (4, 2)];
+    let claim = |requirement| Claim::new(requirement, Faults::Crash, Bound::ANY);
+    let omission = |requirement| Claim::new(requirement, Faults::GeneralOmission, Bound::ANY);
+    [
+        claim("agreement").breaks_early(EARLY),
+        claim("uniform-agreement").breaks_early(EARLY),
+        claim("irrevocability"),
+        claim("validity-all"),
+        claim("validity-proposed"),
+        claim("termination"),
+        claim("deadline"),
+        // A lost message is to the others what a crash in the middle of sending is.
+        omission("agreement"),
+        omission("validity-all"),
+        omission("validity-proposed"),
+        omission("termination"),
+        Claim::new("uniform-agreement", Faults::Omission, Bound::NO_FAULT).breaks(&[(3, 1)]),
+    ]
+    .into()
 }

@@ -23,14 +23,12 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Mutant, Process, ProcessSet, Protocol, Rule, Timing,
-    Value, inspect, mutants, rules,
+    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Process, ProcessSet, Protocol,
+    Request, Search, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::LatticeAgreement;
 
 use crate::ballot::majority;
-use crate::listing::{Bound, Claim, Hosted, Listed, Request, Search};
-use crate::setup::Setup;
 
 rules! {
     DISCLOSE = "1a": "begin a round: tell all the values that are added in it; pass on what others \
@@ -67,7 +65,8 @@ pub struct Config {
 pub type Set = BTreeSet<Value>;
 
 /// What is sent.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// What a process adds in a round.
     Add(u32, Process, Set),
@@ -78,15 +77,6 @@ pub enum Message {
     /// It is refused, since the acceptor has this set.
     Refuse(u32, Set),
 }
-
-inspect!(
-    enum Message {
-        Add(round, whose, values),
-        Propose(number, set),
-        Accept(number),
-        Refuse(number, set),
-    }
-);
 
 fn show(set: &Set, name: &dyn Fn(Value) -> String) -> String {
     let values: Vec<String> = set.iter().map(|value| name(*value)).collect();
@@ -107,7 +97,7 @@ impl quorate_kernel::Message for Message {
 }
 
 /// What a process does in its round.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub enum Stage {
     /// Nothing: the round is over, or none has begun.
     #[default]
@@ -118,16 +108,8 @@ pub enum Stage {
     Proposing(Set, ProcessSet),
 }
 
-inspect!(
-    enum Stage {
-        Idle,
-        Adding,
-        Proposing(set, accepted_by),
-    }
-);
-
 /// Proposer and acceptor in one.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Lattice {
     /// The round, from 1.
     round: u32,
@@ -145,8 +127,6 @@ pub struct Lattice {
     /// The refusals of the current proposal that have a value that is not known yet.
     refusals: BTreeSet<Set>,
 }
-
-inspect!(Lattice { round, stage, waiting, added, number, accepted, later, refusals });
 
 type Cx<'a> = Context<'a, Lattice>;
 
@@ -295,58 +275,38 @@ impl Protocol for Lattice {
     fn on_timer(&mut self, never: Infallible, _: &mut Cx<'_>) {
         match never {}
     }
-}
 
-impl Deceit for Lattice {}
-
-impl Listed for Lattice {
-    const NAME: &'static str = "lattice-agreement";
-    const ALIASES: &'static [&'static str] = &["generalized-lattice-agreement"];
-    const TITLE: &'static str = "decide growing sets, of which one always contains the other";
-    const SOURCE: &'static str = "Di Luna, Anceaume, Querzoni 2020; repaired: Rodriguez 2026";
-    const NOTES: &'static str = "It needs no bound on delays and no luck, although consensus does: \
-        the processes need not decide the same. That is enough for counters, sets and snapshots, \
-        where the order of changes does not matter. With --set each=TIMES each process proposes \
-        as many values, one after the other: its input first, then the values that follow it. \
-        The mutants trusts-refusal and holds-last-arrived were errors of this implementation. \
-        The Quint specification of the published repair has neither.";
-    const TIMING: Timing = Timing::Asynchronous;
-    const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search::NONE;
-    const BOUND: Bound = Bound::HALF;
-    const ROUNDS: &'static str = "3 delays, and 2 for each refusal";
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["generalized-lattice-agreement"],
+            title: "decide growing sets, of which one always contains the other",
+            source: "Di Luna, Anceaume, Querzoni 2020; repaired: Rodriguez 2026",
+            notes: "It needs no bound on delays and no luck, although consensus does: the \
+                processes need not decide the same. That is enough for counters, sets and \
+                snapshots, where the order of changes does not matter. With --set each=TIMES each \
+                process proposes as many values, one after the other: its input first, then the \
+                values that follow it. The mutants trusts-refusal and holds-last-arrived were \
+                errors of this implementation. The Quint specification of the published repair has \
+                neither.",
+            timing: Timing::Asynchronous,
+            faults: Faults::Crash,
+            default_search: Some(Search::NONE),
+            bound: Bound::HALF,
+            rounds: "3 delays, and 2 for each refusal",
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("lattice-agreement")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement, bound| {
-            Claim::new(requirement, Faults::Crash, bound).timed(Timing::Asynchronous)
-        };
-        let safe = ["comparability", "stability", "validity-proposed"];
-        let safe = safe.map(|requirement| claim(requirement, Bound::ANY));
-        let decided = claim("termination", Bound::HALF).breaks(&[(2, 1)]);
-        safe.into_iter().chain([decided]).collect()
-    }
-}
-
-impl Hosted for Lattice {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only_or(Self::PARAMETERS, &["each"])?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], &["each"])?;
         let times = setup.number("each", 1, 1, 1 << 10)? as u16;
         Ok(Config { domain: setup.domain, times })
     }
 
-    fn requests(
-        setup: &Setup<'_>,
-        config: &Config,
-        inputs: &[Option<Value>],
-    ) -> Vec<Request<Value>> {
+    fn requests(setup: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
         let size = setup.domain.size.max(1);
         let all = (0..config.times).flat_map(|time| {
             let next = |value: Value| Value((value.0 + time) % size);
@@ -360,4 +320,14 @@ impl Hosted for Lattice {
     fn calm_ticks(group: Group, config: &Config) -> u64 {
         Setup::DELAY_TICKS * (4 + 2 * u64::from(group.n)) * 2 * u64::from(config.times + 1)
     }
+}
+
+fn claims() -> Vec<Claim> {
+    let claim = |requirement, bound| {
+        Claim::new(requirement, Faults::Crash, bound).timed(Timing::Asynchronous)
+    };
+    let safe = ["comparability", "stability", "validity-proposed"];
+    let safe = safe.map(|requirement| claim(requirement, Bound::ANY));
+    let decided = claim("termination", Bound::HALF).breaks(&[(2, 1)]);
+    safe.into_iter().chain([decided]).collect()
 }

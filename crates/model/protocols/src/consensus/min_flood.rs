@@ -14,13 +14,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Domain, Faults, Group, Inbox, Liar, Mutant, Outgoing, Process, Rounds, Rule, Traitor, Value,
-    View, Vocabulary, inspect, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Outgoing, Process,
+    Rounds, Setup, Value, View, Vocabulary, mutants, rules,
 };
 use quorate_problems::Consensus;
-
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
-use crate::setup::Setup;
 
 rules! {
     FLOOD = "1": "send the smallest value known to all, if it has not been sent yet";
@@ -44,15 +41,13 @@ pub struct Config {
 }
 
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct MinFlood {
     /// The smallest value known; ⊥, which is larger than all, if none is.
     smallest: Value,
     /// True if it has not been sent yet.
     news: bool,
 }
-
-inspect!(MinFlood { smallest, news });
 
 impl Rounds for MinFlood {
     type Problem = Consensus;
@@ -109,57 +104,34 @@ impl Rounds for MinFlood {
     fn alike(_: Process, _: Process, _: Group, _: &Config) -> bool {
         true
     }
-}
 
-impl Traitor for MinFlood {
     fn vocabulary<'a>(liar: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Value> {
         Vocabulary::one_of(liar.config.domain.values().collect())
     }
-}
 
-impl Listed for MinFlood {
-    const NAME: &'static str = "min-flood";
-    const TITLE: &'static str = "f+1 rounds of telling the smallest value known";
-    const SOURCE: &'static str = "after Lynch 1996, 6.2.2";
-    const NOTES: &'static str = "Lynch's OptFloodSet sends the own value and then the first \
-        different one, and decides a fixed default if it saw two; that default may have been \
-        proposed by nobody. To decide the smaller of the two instead is wrong: at n = 4, f = 2 \
-        with proposals 1 2 2 3, p0 crashes in round 1 having reached p1, p1 in round 2 having \
-        reached p2, and p2 decides 1 but p3 decides 2. Following the minimum from the start is \
-        right. Like flood-set it keeps validity-proposed but not integrity.";
-    const FAULTS: Faults = Faults::Crash;
-    const BOUND: Bound = Bound::ANY;
-    const ROUNDS: &'static str = "f+1";
-    const MESSAGES: &'static str = "n(n-1) + (n-c)(n-1) for f > 0, where c processes propose the \
-        minimum";
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            title: "f+1 rounds of telling the smallest value known",
+            source: "after Lynch 1996, 6.2.2",
+            notes: "Lynch's OptFloodSet sends the own value and then the first different one, and \
+                decides a fixed default if it saw two; that default may have been proposed by \
+                nobody. To decide the smaller of the two instead is wrong: at n = 4, f = 2 with \
+                proposals 1 2 2 3, p0 crashes in round 1 having reached p1, p1 in round 2 having \
+                reached p2, and p2 decides 1 but p3 decides 2. Following the minimum from the \
+                start is right. Like flood-set it keeps validity-proposed but not integrity.",
+            faults: Faults::Crash,
+            bound: Bound::ANY,
+            rounds: "f+1",
+            messages: "n(n-1) + (n-c)(n-1) for f > 0, where c processes propose the minimum",
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("min-flood")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        const EARLY: &[(u16, u16)] = &[(3, 1), (4, 2)];
-        let claim = |requirement| Claim::new(requirement, Faults::Crash, Bound::ANY);
-        [
-            claim("agreement").breaks_early(EARLY),
-            claim("uniform-agreement").breaks_early(EARLY),
-            claim("irrevocability"),
-            claim("validity-all"),
-            claim("validity-proposed"),
-            claim("termination"),
-            claim("deadline"),
-        ]
-        .into()
-    }
-}
-
-impl Catalogued for MinFlood {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only(Self::PARAMETERS)?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[])?;
         Ok(Config { domain: setup.domain })
     }
 
@@ -177,4 +149,19 @@ impl Catalogued for MinFlood {
         };
         Some(Cost { rounds, messages: (first + learners) * others })
     }
+}
+
+fn claims() -> Vec<Claim> {
+    const EARLY: &[(u16, u16)] = &[(3, 1), (4, 2)];
+    let claim = |requirement| Claim::new(requirement, Faults::Crash, Bound::ANY);
+    [
+        claim("agreement").breaks_early(EARLY),
+        claim("uniform-agreement").breaks_early(EARLY),
+        claim("irrevocability"),
+        claim("validity-all"),
+        claim("validity-proposed"),
+        claim("termination"),
+        claim("deadline"),
+    ]
+    .into()
 }

@@ -17,13 +17,16 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use crate::chance::{at_most, exactly, power, unanimous};
+use alloc::format;
+use alloc::string::String;
 use quorate_kernel::{
-    Context, Deceit, Domain, Process, ProcessSet, Protocol, Turncoat, Value, Vocabulary, inspect,
-    mutants, rules,
+    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Links, Parameter, Process,
+    ProcessSet, Protocol, Round, Search, Setup, Tail, Timing, Turncoat, Value, Vocabulary, mutants,
+    rules,
 };
 use quorate_problems::Consensus;
 
-mod listed;
 pub(crate) mod message;
 
 pub use self::message::{Message, Pair};
@@ -70,8 +73,8 @@ pub struct Config {
 
 /// One round: how far it is, and what came that still matters. What was counted is forgotten once
 /// it has led to something, so that no two states differ in what can change nothing any more.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Round {
+#[derive(Clone, Default, Data)]
+pub struct Tally {
     /// The senders of BVAL of 0, and those of 1; nobody once the value is valid.
     bval: (ProcessSet, ProcessSet),
     /// Of which values BVAL was sent.
@@ -91,9 +94,7 @@ pub struct Round {
     over: bool,
 }
 
-inspect!(Round { bval, said, bin, first, aux, conf, confirmed, spoke, over });
-
-impl Round {
+impl Tally {
     fn bval_of(&self, value: Value) -> &ProcessSet {
         if value == Value(0) { &self.bval.0 } else { &self.bval.1 }
     }
@@ -137,23 +138,21 @@ impl Round {
 }
 
 /// One process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Mmr {
     /// The round under way, or the last one; 0 before the input came.
-    round: u32,
+    round: Round,
     estimate: Value,
     /// Every round of which something came: the slow may need our BVAL of old ones.
-    rounds: BTreeMap<u32, Round>,
+    rounds: BTreeMap<Round, Tally>,
     /// The processes that decided, each with its last round and its value.
-    terms: BTreeMap<Process, (u32, Value)>,
+    terms: BTreeMap<Process, (Round, Value)>,
     decided: Option<Value>,
     /// True if the last round is over.
     resting: bool,
     /// True if all will hear of the decision without us.
     halted: bool,
 }
-
-inspect!(Mmr { round, estimate, rounds, terms, decided, resting, halted });
 
 type Cx<'a> = Context<'a, Mmr>;
 
@@ -163,7 +162,7 @@ const AHEAD: u32 = 1_024;
 
 impl Mmr {
     fn begin(&mut self, cx: &mut Cx<'_>) {
-        self.round = self.round.saturating_add(1);
+        self.round += 1;
         let (round, estimate) = (self.round, self.estimate);
         let now = self.rounds.entry(round).or_default();
         if !now.said.contains(estimate) {
@@ -174,13 +173,13 @@ impl Mmr {
     }
 
     /// What stands for the messages of those who had decided before `round`.
-    fn standing(&self, round: u32) -> impl Iterator<Item = (Process, Value)> + '_ {
+    fn standing(&self, round: Round) -> impl Iterator<Item = (Process, Value)> + '_ {
         let earlier = self.terms.iter().filter(move |(_, (last, _))| *last < round);
         earlier.map(|(who, (_, value))| (*who, *value))
     }
 
     /// Relays and counts the BVAL of one round.
-    fn count_bval(&mut self, round: u32, cx: &mut Cx<'_>) {
+    fn count_bval(&mut self, round: Round, cx: &mut Cx<'_>) {
         let f = usize::from(cx.group.f);
         for value in [Value(0), Value(1)] {
             let Some(now) = self.rounds.get(&round) else { return };
@@ -223,7 +222,7 @@ impl Mmr {
 
     /// Takes every step of the round for which enough has come.
     fn advance(&mut self, cx: &mut Cx<'_>) {
-        while !self.halted && !self.resting && self.round > 0 && self.step(cx) {}
+        while !self.halted && !self.resting && self.round.0 > 0 && self.step(cx) {}
     }
 
     fn step(&mut self, cx: &mut Cx<'_>) -> bool {
@@ -265,7 +264,7 @@ impl Mmr {
 
     fn toss(&mut self, values: Pair, cx: &mut Cx<'_>) {
         self.rounds.entry(self.round).or_default().close();
-        let toss = if cx.is_flawed(ONE_COIN) { 1 } else { self.round };
+        let toss = if cx.is_flawed(ONE_COIN) { 1 } else { self.round.0 };
         let coin = Value(u16::from(cx.common_coin(toss.into())));
         self.estimate = if values == Pair::BOTH {
             cx.cite(COIN);
@@ -295,7 +294,7 @@ impl Mmr {
         self.halted |= cx.is_flawed(HALTS);
     }
 
-    fn on_term(&mut self, from: Process, last: u32, value: Value, cx: &mut Cx<'_>) {
+    fn on_term(&mut self, from: Process, last: Round, value: Value, cx: &mut Cx<'_>) {
         self.terms.entry(from).or_insert((last, value));
         let f = usize::from(cx.group.f);
         let told = self.terms.values().filter(|(_, told)| *told == value).count();
@@ -311,15 +310,15 @@ impl Mmr {
             self.terms.clear();
             return;
         }
-        let open: Vec<u32> = self.rounds.keys().copied().filter(|round| *round > last).collect();
+        let open: Vec<Round> = self.rounds.keys().copied().filter(|round| *round > last).collect();
         for round in open {
             self.count_bval(round, cx);
         }
     }
 
     /// The round of a message, if it is one that a correct process could be in.
-    fn open(&mut self, round: u32) -> Option<&mut Round> {
-        let within = 1..=self.round.saturating_add(AHEAD);
+    fn open(&mut self, round: Round) -> Option<&mut Tally> {
+        let within = Round::FIRST..=self.round + AHEAD;
         within.contains(&round).then(|| self.rounds.entry(round).or_default())
     }
 }
@@ -340,12 +339,12 @@ impl Protocol for Mmr {
     }
 
     fn round(&self) -> u32 {
-        self.round
+        self.round.0
     }
 
     fn start(_: &mut Cx<'_>) -> Self {
         Self {
-            round: 0,
+            round: Round(0),
             estimate: Value::DEFAULT,
             rounds: BTreeMap::new(),
             terms: BTreeMap::new(),
@@ -356,12 +355,12 @@ impl Protocol for Mmr {
     }
 
     fn on_input(&mut self, input: Value, cx: &mut Cx<'_>) {
-        if self.round > 0 || self.decided.is_some() || !cx.config.domain.contains(input) {
+        if self.round.0 > 0 || self.decided.is_some() || !cx.config.domain.contains(input) {
             return;
         }
         self.estimate = input;
         self.begin(cx);
-        self.count_bval(1, cx);
+        self.count_bval(Round::FIRST, cx);
         self.advance(cx);
     }
 
@@ -388,10 +387,8 @@ impl Protocol for Mmr {
         self.advance(cx);
     }
 
-    fn on_timer(&mut self, (): (), _: &mut Cx<'_>) {}
-
     fn is_past(&self, from: Process, message: &Message) -> bool {
-        let known = |round: &u32| self.rounds.get(round);
+        let known = |round: &Round| self.rounds.get(round);
         self.halted
             || match message {
                 Message::Bval(round, value) => known(round).is_some_and(|now| {
@@ -399,15 +396,104 @@ impl Protocol for Mmr {
                 }),
                 Message::Aux(round, _) => {
                     let counted =
-                        |now: &Round| now.confirmed || now.over || now.aux.contains_key(&from);
+                        |now: &Tally| now.confirmed || now.over || now.aux.contains_key(&from);
                     self.resting || known(round).is_some_and(counted)
                 }
                 Message::Conf(round, _) => {
-                    let counted = |now: &Round| now.over || now.conf.contains_key(&from);
+                    let counted = |now: &Tally| now.over || now.conf.contains_key(&from);
                     self.resting || known(round).is_some_and(counted)
                 }
                 Message::Term(..) => self.terms.contains_key(&from),
             }
+    }
+
+    /// Every word of the round at hand; out of turn, whatever its receiver would count.
+    fn lies<'a>(
+        liar: Turncoat<'a, Self>,
+        _: Process,
+        honest: Option<&Message>,
+    ) -> Vocabulary<'a, Message> {
+        let (round, ahead) = match honest {
+            Some(Message::Bval(round, _) | Message::Aux(round, _) | Message::Conf(round, _)) => {
+                (*round, 1)
+            }
+            // It says nothing more of later rounds unless it does so here.
+            Some(Message::Term(..)) => (liar.state.round.max(Round::FIRST), 2),
+            None => return Vocabulary::one_of(liar.state.audible(liar.last)),
+        };
+        let word = move |digits: &[u32]| {
+            let round = round + digits[0];
+            match digits[1] {
+                value @ 0..2 => Message::Bval(round, Value(value as u16)),
+                value @ 2..4 => Message::Aux(round, Value(value as u16 - 2)),
+                value @ 4..6 => Message::Conf(round, Pair::of(Value(value as u16 - 4))),
+                6 => Message::Conf(round, Pair::BOTH),
+                // It stands from the round after the one that it names.
+                value => Message::Term(round - 1, Value(u16::from(value == 8))),
+            }
+        };
+        Vocabulary::odometer([ahead, 9].into(), word)
+    }
+
+    fn describe() -> Description {
+        Description {
+            aliases: &["mostefaoui-moumen-raynal"],
+            title: "a common coin decides in four rounds expected, unsigned, n > 3f",
+            source: "Mostéfaoui, Moumen, Raynal 2014; repaired: MacBrough 2018, Cachin, Zanolini \
+                2020",
+            notes: "As published the coin may be tossed while a slow process can still be given \
+                either value: an adversary that asks for the coin early gives it the one that the \
+                coin does not show, and the next round is as split as this one, for ever \
+                (Tholoniat, Gramoli 2019). CONF fixes the only value that anybody can hold alone \
+                before the first correct process tosses. CONF carries the values of the AUX that \
+                were counted, not all valid ones; a value held alone is kept even if the coin \
+                shows the other; every round has a coin of its own. The coin is given: shares of a \
+                threshold signature would cost n(n-1) messages more a round. With n = 3f silent \
+                traitors leave 2f to send BVAL, and nothing becomes valid.",
+            timing: Timing::Asynchronous,
+            faults: Faults::Byzantine,
+            default_search: Some(Search {
+                inputs: "0,1,0,1",
+                last_lies: true,
+                lies: Some(1),
+                ..Search::ROUND
+            }),
+            bound: Bound::THIRD,
+            rounds: "2 expected if all agree, else 4 at most",
+            messages: "3n(n-1) to 4n(n-1) a round without the coin, and n(n-1) to halt",
+            parameters: &[CONFIRM],
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("mmr")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[CONFIRM])?;
+        if setup.domain != Domain::BINARY {
+            let size = setup.domain.size;
+            return Err(format!("a coin has two sides: mmr decides among 2 values, not {size}"));
+        }
+        let confirm = setup.word(&CONFIRM)? == "yes";
+        Ok(Config { domain: setup.domain, confirm, delay_ticks: setup.delay_ticks })
+    }
+
+    /// Sixty-four rounds of five delays: all coins fail with a chance of 2^-58.
+    fn calm_ticks(_: Group, config: &Config) -> u64 {
+        64 * 6 * config.delay_ticks
+    }
+
+    /// If all agree, the first round decides whose coin shows their value. Else at most one value
+    /// can be held alone in a round, and which is fixed before its coin: a coin that shows it
+    /// makes all agree, and a second one ends it. So `round` coins may show it once at most.
+    fn tail(group: Group, _: &Config, inputs: &[Option<Value>], round: u32) -> Option<Tail> {
+        let half = power(0.5, round);
+        let tail = match unanimous(inputs) {
+            Some(_) => exactly(half),
+            None => at_most((f64::from(round) + 1.0) * half),
+        };
+        Some(tail).filter(|_| (Bound::THIRD.admits)(group))
     }
 }
 
@@ -427,8 +513,8 @@ impl Mmr {
             None => Vec::new(),
         };
         // Whoever decides before it begins has taken part in no round.
-        words.extend(values.map(|value| Message::Term(0, value)));
-        for round in 1..=self.round.max(1).saturating_add(1).min(last) {
+        words.extend(values.map(|value| Message::Term(Round(0), value)));
+        for round in (1..=self.round.0.max(1).saturating_add(1).min(last)).map(Round) {
             words.extend(values.map(|value| Message::Bval(round, value)));
             words.extend(values.map(|value| Message::Term(round, value)));
         }
@@ -436,32 +522,25 @@ impl Mmr {
     }
 }
 
-/// Every word of the round at hand; out of turn, whatever its receiver would count.
-impl Deceit for Mmr {
-    fn lies<'a>(
-        liar: Turncoat<'a, Self>,
-        _: Process,
-        honest: Option<&Message>,
-    ) -> Vocabulary<'a, Message> {
-        let (round, ahead) = match honest {
-            Some(Message::Bval(round, _) | Message::Aux(round, _) | Message::Conf(round, _)) => {
-                (*round, 1)
-            }
-            // It says nothing more of later rounds unless it does so here.
-            Some(Message::Term(..)) => (liar.state.round.max(1), 2),
-            None => return Vocabulary::one_of(liar.state.audible(liar.last)),
-        };
-        let word = move |digits: &[u32]| {
-            let round = round.saturating_add(digits[0]);
-            match digits[1] {
-                value @ 0..2 => Message::Bval(round, Value(value as u16)),
-                value @ 2..4 => Message::Aux(round, Value(value as u16 - 2)),
-                value @ 4..6 => Message::Conf(round, Pair::of(Value(value as u16 - 4))),
-                6 => Message::Conf(round, Pair::BOTH),
-                // It stands from the round after the one that it names.
-                value => Message::Term(round - 1, Value(u16::from(value == 8))),
-            }
-        };
-        Vocabulary::odometer([ahead, 9].into(), word)
-    }
+const CONFIRM: Parameter = Parameter {
+    key: "conf",
+    words: &["yes", "no"],
+    text: "whether sets are confirmed before the coin; no: as published, not live if the coin \
+        leaks",
+};
+
+fn claims() -> Vec<Claim> {
+    let claim = |requirement| {
+        Claim::new(requirement, Faults::Byzantine, Bound::THIRD).timed(Timing::Asynchronous)
+    };
+    let safe = |requirement| claim(requirement).over(Links::Lossy);
+    [
+        safe("agreement").breaks(&[(3, 1)]),
+        safe("uniform-agreement"),
+        safe("irrevocability"),
+        safe("integrity"),
+        safe("weak-integrity"),
+        claim("termination").breaks(&[(3, 1)]),
+    ]
+    .into()
 }

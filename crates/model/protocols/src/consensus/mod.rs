@@ -4,7 +4,6 @@ pub mod ben_or;
 pub mod ben_or_byzantine;
 pub mod chandra_toueg;
 pub mod dpaxos;
-pub mod early_deciding;
 pub mod early_stopping;
 pub mod eig;
 pub mod flood_set;
@@ -17,3 +16,5 @@ pub mod phase_king_3f;
 pub mod ripple;
 pub mod turpin_coan;
 pub mod wait_for_all;
+
+pub use early_stopping::early_deciding;

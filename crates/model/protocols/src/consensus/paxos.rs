@@ -17,14 +17,14 @@ use alloc::format;
 use alloc::string::String;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Process, ProcessSet, Protocol, Renamed, Stable, Value, inspect,
-    mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Parameter,
+    Process, ProcessSet, Protocol, Round, Search, Setup, Stable, Timing, Value, Weaker, mutants,
+    rules,
 };
 use quorate_problems::Consensus;
 
 use crate::ballot::{Ballot, majority};
-
-mod listed;
+use alloc::vec::Vec;
 
 rules! {
     PREPARE = "1a": "choose a ballot that was never used, store its round, and send Prepare to all";
@@ -84,41 +84,30 @@ pub struct Config {
 }
 
 /// What survives: the acceptor's promise and vote, the proposer's last round and its proposal.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Durable {
     /// No smaller ballot is heeded.
     pub promised: Ballot,
     /// The last vote.
     pub accepted: Option<Vote>,
     /// The last round that was used.
-    pub round: u32,
+    pub round: Round,
     /// What it was given to propose.
     pub own: Option<Value>,
 }
 
-inspect!(Durable { promised, accepted, round, own });
-
 /// A change of what survives.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Record {
     /// It was given this to propose.
     Proposal(Value),
     /// It used this round.
-    Round(u32),
+    Round(Round),
     /// It promised.
     Promised(Ballot),
     /// It accepted.
     Accepted(Ballot, Value),
 }
-
-inspect!(
-    enum Record {
-        Proposal(value),
-        Round(round),
-        Promised(ballot),
-        Accepted(ballot, value),
-    }
-);
 
 impl Stable for Durable {
     type Record = Record;
@@ -137,7 +126,8 @@ impl Stable for Durable {
 }
 
 /// What is sent.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// Phase 1a.
     Prepare(Ballot),
@@ -154,18 +144,6 @@ pub enum Message {
     /// What was chosen?
     Ask,
 }
-
-inspect!(
-    enum Message {
-        Prepare(ballot),
-        Promise(ballot, vote),
-        Accept(ballot, value),
-        Accepted(ballot, value),
-        Nack(ballot, promised),
-        Decided(value),
-        Ask,
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -185,13 +163,11 @@ impl quorate_kernel::Message for Message {
 }
 
 /// The one timer: try again.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub struct Retry;
 
-impl Renamed for Retry {}
-
 /// How far the own ballot is.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Phase {
     /// No ballot is under way.
     Idle,
@@ -206,24 +182,20 @@ pub enum Phase {
     Accepting,
 }
 
-inspect!(enum Phase { Idle, Preparing { from, best }, Accepting });
-
 /// Proposer, acceptor and learner in one; the acceptor has no state but the durable one.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Paxos {
     phase: Phase,
     /// The own ballot under way, or the last one.
     ballot: Ballot,
     /// The largest round that another's ballot was seen in.
-    seen: u32,
+    seen: Round,
     /// The processes that voted, by ballot.
     votes: BTreeMap<Ballot, ProcessSet>,
     /// True if it ran a ballot of its own since it last asked.
     tried: bool,
     decided: Option<Value>,
 }
-
-inspect!(Paxos { phase, ballot, seen, votes, tried, decided });
 
 type Cx<'a> = Context<'a, Paxos>;
 
@@ -235,7 +207,7 @@ fn quorum(cx: &Cx<'_>) -> usize {
 impl Paxos {
     fn prepare(&mut self, cx: &mut Cx<'_>) {
         cx.cite(PREPARE);
-        let round = cx.stable().round.max(self.seen).saturating_add(1);
+        let round = cx.stable().round.max(self.seen) + 1;
         cx.persist(Record::Round(round));
         self.ballot = Ballot { round, proposer: cx.me };
         if !cx.config.all_learn {
@@ -314,7 +286,7 @@ impl Paxos {
     }
 
     fn on_accepted(&mut self, who: Process, ballot: Ballot, value: Value, cx: &mut Cx<'_>) {
-        let of_value = Ballot { round: value.0.into(), proposer: Process(0) };
+        let of_value = Ballot { round: Round(value.0.into()), proposer: Process(0) };
         let counted = if cx.is_flawed(MIXED) { of_value } else { ballot };
         let voted = self.votes.entry(counted).or_default();
         voted.insert(who);
@@ -361,7 +333,7 @@ impl Protocol for Paxos {
     }
 
     fn round(&self) -> u32 {
-        self.ballot.round.max(self.seen)
+        self.ballot.round.max(self.seen).0
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
@@ -431,6 +403,96 @@ impl Protocol for Paxos {
             self.prepare(cx);
         }
     }
+
+    fn describe() -> Description {
+        Description {
+            aliases: &["synod", "single-decree-paxos"],
+            title: "a majority promises, a majority accepts: one value is chosen",
+            source: "Lamport 1998; Lamport 2001, 2.2 to 2.5",
+            notes: "Two proposers can each be refused for ever by turns, so that nothing is \
+                decided (set start=all and choose the schedule); what is chosen stays chosen \
+                whatever happens, as long as disks remember. The notes' \"up to n/2 failures\" \
+                must read: fewer than n/2. \"No coordinator\" means no fixed one: a leader only \
+                helps to end. Accepting raises the promise: the literal reading of the 2001 text, \
+                where it does not, loses agreement with three ballots. --set patience=TICKS sets \
+                how long a proposer waits.",
+            fields: &["ballot", "promised", "accepted", "votes", "decided"],
+            timing: Timing::Partial,
+            links: Links::Lossy,
+            restarts: true,
+            faults: Faults::Crash,
+            default_search: Some(Search {
+                inputs: "0,1,-",
+                settings: &[("start", "all")],
+                ..Search::WHOLE
+            }),
+            bound: Bound::HALF,
+            rounds: "5 delays",
+            messages: "5(n-1); (n-1)(n+3) if all learn",
+            special: Some("leader"),
+            parameters: &[START, LEARN],
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("paxos")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[START, LEARN], &["patience"])?;
+        let five_delays = 6 * setup.delay_ticks;
+        Ok(Config {
+            domain: setup.domain,
+            leader: setup.special,
+            all_at_once: setup.word(&START)? == "all",
+            all_learn: setup.word(&LEARN)? == "all",
+            patience_ticks: setup.number("patience", five_delays, 1, 1 << 40)?,
+        })
+    }
+
+    /// Each try is left alone with a chance of more than a half: after sixty, somebody was.
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        60 * config.patience_ticks * (1 + 2 * u64::from(group.n))
+    }
+
+    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        let leads = inputs.get(config.leader.index()).is_some_and(Option::is_some);
+        if config.all_at_once || !leads {
+            return None;
+        }
+        let n = u64::from(group.n);
+        Some(match config.all_learn {
+            _ if n == 1 => Cost { rounds: 0, messages: 0 },
+            true => Cost { rounds: 4, messages: (n - 1) * (n + 3) },
+            false => Cost { rounds: 5, messages: 5 * (n - 1) },
+        })
+    }
 }
 
-impl Deceit for Paxos {}
+const START: Parameter = Parameter {
+    key: "start",
+    words: &["leader", "all"],
+    text: "who proposes at once: the leader, the others after their patience; or all, who duel",
+};
+
+const LEARN: Parameter = Parameter {
+    key: "learn",
+    words: &["proposer", "all"],
+    text: "whom acceptors tell what they accepted: the proposer, which tells all; or all",
+};
+
+fn claims() -> Vec<Claim> {
+    let safe = |requirement| {
+        Claim::new(requirement, Faults::Crash, Bound::ANY)
+            .timed(Timing::Asynchronous)
+            .over(Links::Lossy)
+            .with_restarts()
+    };
+    let chosen = safe("uniform-agreement").breaks_under(&[(Weaker::Forgetful, (3, 1))]);
+    let decided = Claim::new("termination", Faults::Crash, Bound::HALF)
+        .timed(Timing::Partial)
+        .over(Links::Lossy)
+        .with_restarts()
+        .breaks(&[(2, 1), (4, 2)]);
+    [safe("agreement"), chosen, safe("irrevocability"), safe("validity-proposed"), decided].into()
+}

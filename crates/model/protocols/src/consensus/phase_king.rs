@@ -16,13 +16,11 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Domain, Faults, Group, Inbox, Liar, Mutant, Outgoing, Process, Rounds, Rule, Traitor, Value,
-    View, Vocabulary, inspect, marked, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Outgoing, Process,
+    Rounds, Setup, Value, View, Vocabulary, marked, mutants, rules,
 };
 use quorate_problems::Consensus;
 
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
-use crate::setup::Setup;
 use crate::tally::most_frequent;
 
 rules! {
@@ -77,15 +75,13 @@ pub(crate) fn reigns(p: Process, first: Process, group: Group) -> bool {
 }
 
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct PhaseKing {
     /// x at the end of a phase, maj in the middle of one.
     x: Value,
     /// True if enough sent maj to keep it, in the middle of a phase.
     sure: bool,
 }
-
-inspect!(PhaseKing { x, sure });
 
 /// True if a value that came so often is kept, whatever the king says.
 fn is_enough(mult: u32, view: &View<'_, Config>) -> bool {
@@ -176,9 +172,7 @@ impl Rounds for PhaseKing {
         let subject = |p| !reigns(p, config.first_king, group);
         a == b || subject(a) && subject(b)
     }
-}
 
-impl Traitor for PhaseKing {
     fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, Value> {
         let words = || Vocabulary::one_of(liar.config.domain.values().collect());
         if round % 2 == 1 {
@@ -188,50 +182,32 @@ impl Traitor for PhaseKing {
         // Only the king is listened to, and a silent king is taken to say the default.
         if liar.me == king && to != king { words().with_silence() } else { Vocabulary::none() }
     }
-}
 
-impl Listed for PhaseKing {
-    const NAME: &'static str = "phase-king";
-    const ALIASES: &'static [&'static str] = &["phase-queen"];
-    const TITLE: &'static str = "f+1 kings take turns in breaking ties, two rounds a phase";
-    const SOURCE: &'static str = "Berman, Garay 1989; Attiya, Welch 2004, 5.2.5";
-    const NOTES: &'static str = "Two algorithms go by this name. This one takes two rounds a phase \
-        and n > 4f; Berman, Garay and Perry call it phase queen, and phase king the one with \
-        three rounds and n > 3f, which is phase-king-3f here. The test is mult > n/2 + f: with \
-        >= it still works for odd n and breaks at n = 6, f = 1 and at n = 10, f = 2. \
-        mult >= n-f is equally right. Messages are single values, so it scales to any n that \
-        n(n-1) messages a phase allow.";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::QUARTER;
-    const ROUNDS: &'static str = "2(f+1)";
-    const MESSAGES: &'static str = "(f+1)(n^2-1)";
-    const SPECIAL: Option<&'static str> = Some("king");
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["phase-queen"],
+            title: "f+1 kings take turns in breaking ties, two rounds a phase",
+            source: "Berman, Garay 1989; Attiya, Welch 2004, 5.2.5",
+            notes: "Two algorithms go by this name. This one takes two rounds a phase and n > 4f; \
+                Berman, Garay and Perry call it phase queen, and phase king the one with three \
+                rounds and n > 3f, which is phase-king-3f here. The test is mult > n/2 + f: with \
+                >= it still works for odd n and breaks at n = 6, f = 1 and at n = 10, f = 2. mult \
+                >= n-f is equally right. Messages are single values, so it scales to any n that \
+                n(n-1) messages a phase allow.",
+            faults: Faults::Byzantine,
+            bound: Bound::QUARTER,
+            rounds: "2(f+1)",
+            messages: "(f+1)(n^2-1)",
+            special: Some("king"),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("phase-king")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::QUARTER);
-        [
-            claim("agreement").breaks(&[(4, 1)]).breaks_early(&[(5, 1)]),
-            claim("irrevocability"),
-            claim("integrity").breaks(&[(4, 1)]),
-            claim("validity-all"),
-            claim("termination"),
-            claim("deadline"),
-        ]
-        .into()
-    }
-}
-
-impl Catalogued for PhaseKing {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only(Self::PARAMETERS)?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[])?;
         Ok(Config { domain: setup.domain, first_king: setup.special })
     }
 
@@ -239,4 +215,17 @@ impl Catalogued for PhaseKing {
         let (n, phases) = (u64::from(group.n), u64::from(group.f) + 1);
         Some(Cost { rounds: 2 * phases, messages: phases * (n * n).saturating_sub(1) })
     }
+}
+
+fn claims() -> Vec<Claim> {
+    let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::QUARTER);
+    [
+        claim("agreement").breaks(&[(4, 1)]).breaks_early(&[(5, 1)]),
+        claim("irrevocability"),
+        claim("integrity").breaks(&[(4, 1)]),
+        claim("validity-all"),
+        claim("termination"),
+        claim("deadline"),
+    ]
+    .into()
 }

@@ -16,15 +16,13 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Domain, Faults, Flaw, Group, Inbox, Liar, Message, Mutant, Outgoing, Process, Renamed,
-    Renaming, Rounds, Rule, Traitor, Value, View, Vocabulary, coded, inspect, mutants, rules,
+    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Flaw, Group, Inbox, Liar, Message,
+    Outgoing, Process, Renamed, Renaming, Rounds, Setup, Value, View, Vocabulary, mutants, rules,
 };
 use quorate_problems::Consensus;
 
 pub use super::phase_king::Config;
 use super::phase_king::{king, reigns};
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
-use crate::setup::Setup;
 
 rules! {
     VOTE = "1": "in the first round of a phase send V to all";
@@ -53,7 +51,8 @@ mutants! {
 }
 
 /// 0, 1, or 2 for undecided.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Copy, Default, Data)]
+#[data(except(Bits, Renamed))]
 pub struct Ternary(u8);
 
 const UNDECIDED: Ternary = Ternary(2);
@@ -69,8 +68,6 @@ impl Ternary {
     }
 }
 
-coded!(Ternary(number));
-
 impl Renamed for Ternary {}
 
 impl Bits for Ternary {
@@ -84,20 +81,14 @@ impl Bits for Ternary {
 }
 
 /// What is sent: a bit in the first and third round of a phase, one of three values in between.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
+#[data(except(Bits, Renamed, Message))]
 pub enum Vote {
     /// 0 or 1.
     Binary(Value),
     /// 0, 1 or 2.
     Ternary(Ternary),
 }
-
-coded!(
-    enum Vote {
-        Binary(value),
-        Ternary(value),
-    }
-);
 
 impl Renamed for Vote {
     fn rename(&mut self, by: &Renaming) {
@@ -134,14 +125,12 @@ impl Message for Vote {
 }
 
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct PhaseKing3f {
     v: Ternary,
     /// True if enough sent V to keep it, between the second and the third round of a phase.
     sure: bool,
 }
-
-inspect!(PhaseKing3f { v, sure });
 
 /// How often each of 0, 1 and 2 came; garbage counts for nothing.
 fn tally(inbox: &Inbox<'_, Vote>, view: &View<'_, Config>) -> [u32; 3] {
@@ -282,9 +271,7 @@ impl Rounds for PhaseKing3f {
         let subject = |p| !reigns(p, config.first_king, group);
         a == b || subject(a) && subject(b)
     }
-}
 
-impl Traitor for PhaseKing3f {
     fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, Vote> {
         let bits = || Vocabulary::one_of([0, 1].map(|bit| Vote::Binary(Value(bit))).into());
         match place(round) {
@@ -303,49 +290,31 @@ impl Traitor for PhaseKing3f {
             }
         }
     }
-}
 
-impl Listed for PhaseKing3f {
-    const NAME: &'static str = "phase-king-3f";
-    const TITLE: &'static str = "f+1 kings take turns in breaking ties, three rounds a phase";
-    const SOURCE: &'static str = "Berman, Garay, Perry 1989";
-    const NOTES: &'static str = "The best resilience there is without signatures, with messages \
-        of two bits: eig is faster by two thirds, and its messages grow exponentially. The paper \
-        calls this one phase king, and the one with two rounds phase queen. Every threshold is \
-        tight at n = 3f+1; two wrong ones survive n = 5, f = 1. At n = 3 a liar that echoes to \
-        each process its own value keeps two correct processes apart for ever, whatever the \
-        kings say.";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::THIRD;
-    const ROUNDS: &'static str = "3(f+1)";
-    const MESSAGES: &'static str = "(f+1)(n-1)(2n+1)";
-    const SPECIAL: Option<&'static str> = Some("king");
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            title: "f+1 kings take turns in breaking ties, three rounds a phase",
+            source: "Berman, Garay, Perry 1989",
+            notes: "The best resilience there is without signatures, with messages of two bits: \
+                eig is faster by two thirds, and its messages grow exponentially. The paper calls \
+                this one phase king, and the one with two rounds phase queen. Every threshold is \
+                tight at n = 3f+1; two wrong ones survive n = 5, f = 1. At n = 3 a liar that \
+                echoes to each process its own value keeps two correct processes apart for ever, \
+                whatever the kings say.",
+            faults: Faults::Byzantine,
+            bound: Bound::THIRD,
+            rounds: "3(f+1)",
+            messages: "(f+1)(n-1)(2n+1)",
+            special: Some("king"),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("phase-king-3f")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
-        [
-            claim("agreement").breaks(&[(3, 1)]).breaks_early(&[(4, 1)]),
-            claim("irrevocability"),
-            claim("integrity").breaks(&[(2, 1), (4, 2)]),
-            claim("validity-all"),
-            claim("termination"),
-            claim("deadline"),
-        ]
-        .into()
-    }
-}
-
-impl Catalogued for PhaseKing3f {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only(Self::PARAMETERS)?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[])?;
         if setup.domain != Domain::BINARY {
             return Err(format!(
                 "phase-king-3f agrees on one of two values, not of {}; turpin-coan runs it for \
@@ -361,4 +330,17 @@ impl Catalogued for PhaseKing3f {
         let messages = phases * n.saturating_sub(1) * (2 * n + 1);
         Some(Cost { rounds: 3 * phases, messages })
     }
+}
+
+fn claims() -> Vec<Claim> {
+    let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
+    [
+        claim("agreement").breaks(&[(3, 1)]).breaks_early(&[(4, 1)]),
+        claim("irrevocability"),
+        claim("integrity").breaks(&[(2, 1), (4, 2)]),
+        claim("validity-all"),
+        claim("termination"),
+        claim("deadline"),
+    ]
+    .into()
 }

@@ -17,13 +17,10 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Links, Mutant, Process, Protocol, Rule, Timing,
-    Turncoat, Value, Vocabulary, inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Process,
+    Protocol, Search, Setup, Timing, Turncoat, Value, Vocabulary, mutants, rules,
 };
 use quorate_problems::Consensus;
-
-use crate::listing::{Bound, Claim, Cost, Hosted, Listed, Request, Search};
-use crate::setup::Setup;
 
 rules! {
     TELL = "1": "tell all what you want";
@@ -54,14 +51,12 @@ impl Config {
 }
 
 /// One process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Ripple {
     /// What the processes of its list want.
     wanted: BTreeMap<Process, Value>,
     decided: bool,
 }
-
-inspect!(Ripple { wanted, decided });
 
 impl Protocol for Ripple {
     type Problem = Consensus;
@@ -109,62 +104,40 @@ impl Protocol for Ripple {
     fn is_past(&self, from: Process, _: &Value) -> bool {
         self.decided || self.wanted.contains_key(&from)
     }
-}
 
-impl Deceit for Ripple {
     fn lies<'a>(liar: Turncoat<'a, Self>, _: Process, _: Option<&Value>) -> Vocabulary<'a, Value> {
         Vocabulary::one_of(liar.config.domain.values().collect())
     }
-}
 
-impl Listed for Ripple {
-    const NAME: &'static str = "ripple";
-    const ALIASES: &'static [&'static str] = &["xrp"];
-    const TITLE: &'static str = "accept what four fifths of your own list of processes want";
-    const SOURCE: &'static str = "Schwartz, Youngs, Britto 2014; Chase, MacBrough 2018";
-    const NOTES: &'static str = "--set list=5 gives the first half of the processes the first five \
-        as their list, and the others the last five. The paper asked for lists that share a fifth. \
-        Without a traitor two fifths are too few, and with one a half may be: at n = 3 each of two \
-        processes listens to itself and to the traitor. More than nine tenths are needed. With \
-        one list for all it is a vote that may end in a draw.";
-    const TIMING: Timing = Timing::Asynchronous;
-    const LINKS: Links = Links::Lossy;
-    const FAULTS: Faults = Faults::Byzantine;
-    const SEARCH: Search = Search { inputs: "0,1", ..Search::WHOLE };
-    const BOUND: Bound = Bound::THIRD;
-    const ROUNDS: &'static str = "1 delay";
-    const MESSAGES: &'static str = "n(n-1)";
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["xrp"],
+            title: "accept what four fifths of your own list of processes want",
+            source: "Schwartz, Youngs, Britto 2014; Chase, MacBrough 2018",
+            notes: "--set list=5 gives the first half of the processes the first five as their \
+                list, and the others the last five. The paper asked for lists that share a fifth. \
+                Without a traitor two fifths are too few, and with one a half may be: at n = 3 \
+                each of two processes listens to itself and to the traitor. More than nine tenths \
+                are needed. With one list for all it is a vote that may end in a draw.",
+            timing: Timing::Asynchronous,
+            links: Links::Lossy,
+            faults: Faults::Byzantine,
+            default_search: Some(Search { inputs: "0,1", ..Search::WHOLE }),
+            bound: Bound::THIRD,
+            rounds: "1 delay",
+            messages: "n(n-1)",
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("ripple")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement, within| {
-            Claim::new(requirement, Faults::Byzantine, within)
-                .timed(Timing::Asynchronous)
-                .over(Links::Lossy)
-                .unless(&[("list", "")])
-        };
-        [claim("agreement", Bound::THIRD).breaks(&[(5, 3)]), claim("irrevocability", Bound::ANY)]
-            .into()
-    }
-}
-
-impl Hosted for Ripple {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only_or(Self::PARAMETERS, &["list"])?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], &["list"])?;
         let n = setup.group.n.into();
         let list = setup.number("list", n, 1, n)? as u16;
         Ok(Config { domain: setup.domain, list })
-    }
-
-    fn requests(_: &Setup<'_>, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        Request::at_once(inputs.iter().copied())
     }
 
     /// Exact where all want the same.
@@ -173,4 +146,14 @@ impl Hosted for Ripple {
         let same = inputs.iter().all(|input| input.is_some() && *input == inputs[0]);
         same.then_some(Cost { rounds: (n - 1).min(1), messages: n * (n - 1) })
     }
+}
+
+fn claims() -> Vec<Claim> {
+    let claim = |requirement, within| {
+        Claim::new(requirement, Faults::Byzantine, within)
+            .timed(Timing::Asynchronous)
+            .over(Links::Lossy)
+            .unless(&[("list", "")])
+    };
+    [claim("agreement", Bound::THIRD).breaks(&[(5, 3)]), claim("irrevocability", Bound::ANY)].into()
 }

@@ -14,15 +14,13 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Domain, Faults, Group, Inbox, Liar, Mutant, Outgoing, Process, Rounds, Rule, Traitor, Value,
-    View, Vocabulary, inspect, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Outgoing, Process,
+    Rounds, Setup, Value, View, Vocabulary, mutants, rules,
 };
 use quorate_problems::Consensus;
 
 use super::phase_king_3f::PhaseKing3f;
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
 use crate::part::{PartView, Staged, sort_out, words};
-use crate::setup::Setup;
 use crate::tally::most_frequent;
 
 rules! {
@@ -50,7 +48,7 @@ pub struct Config<C> {
 }
 
 /// The state of one process, over a binary consensus `C`.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Multivalued<C: Rounds> {
     /// The proposal; after round 1 the paper's x, after round 2 its z.
     value: Value,
@@ -58,12 +56,10 @@ pub struct Multivalued<C: Rounds> {
     inner: C,
 }
 
-inspect!(Multivalued<C: Rounds> { value, inner });
-
 /// The number of rounds that are over when the inner consensus starts.
 const BEFORE: u16 = 2;
 
-impl<C: Traitor + Rounds<Problem = Consensus>> Multivalued<C> {
+impl<C: Rounds<Problem = Consensus>> Multivalued<C> {
     /// The most frequent value that came in one of the first two rounds, and whether n-f sent it.
     fn count(
         round: u16,
@@ -83,7 +79,7 @@ impl<C: Traitor + Rounds<Problem = Consensus>> Multivalued<C> {
     }
 }
 
-impl<C: Traitor + Rounds<Problem = Consensus>> Rounds for Multivalued<C> {
+impl<C: Rounds<Problem = Consensus>> Rounds for Multivalued<C> {
     type Problem = Consensus;
     type Config = Config<C::Config>;
     type Message = Staged<C::Message>;
@@ -149,9 +145,7 @@ impl<C: Traitor + Rounds<Problem = Consensus>> Rounds for Multivalued<C> {
     fn alike(a: Process, b: Process, group: Group, config: &Self::Config) -> bool {
         C::alike(a, b, group, &config.binary)
     }
-}
 
-impl<C: Traitor + Rounds<Problem = Consensus>> Traitor for Multivalued<C> {
     fn vocabulary<'a>(
         liar: Liar<'a, Self>,
         round: u16,
@@ -167,59 +161,54 @@ impl<C: Traitor + Rounds<Problem = Consensus>> Traitor for Multivalued<C> {
         let place = PartView { config: &config.binary, round: round - BEFORE, last, seen };
         words::<Self, C, _>(liar, place, to, Staged::Then)
     }
-}
 
-/// Many values over the three-round phase king.
-pub type TurpinCoan = Multivalued<PhaseKing3f>;
-
-impl Listed for TurpinCoan {
-    const NAME: &'static str = "turpin-coan";
-    const TITLE: &'static str = "two rounds that lift binary consensus to any number of values";
-    const SOURCE: &'static str = "Turpin, Coan 1984";
-    const NOTES: &'static str = "Runs over phase-king-3f. It is binary agreement on \"is there a \
-        value that enough of us saw\", so a split vote ends in the default, which perhaps nobody \
-        proposed: integrity holds, validity-proposed does not. At n = 3, f = 1 a liar that echoes \
-        to each of two correct processes its own value makes both propose 1, and each decides \
-        its own.";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::THIRD;
-    const ROUNDS: &'static str = "2 + 3(f+1)";
-    const MESSAGES: &'static str = "2n(n-1) + (f+1)(n-1)(2n+1)";
-    const SPECIAL: Option<&'static str> = Some("king");
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            title: "two rounds that lift binary consensus to any number of values",
+            source: "Turpin, Coan 1984",
+            notes: "Runs over phase-king-3f. It is binary agreement on \"is there a value that \
+                enough of us saw\", so a split vote ends in the default, which perhaps nobody \
+                proposed: integrity holds, validity-proposed does not. At n = 3, f = 1 a liar that \
+                echoes to each of two correct processes its own value makes both propose 1, and \
+                each decides its own.",
+            faults: Faults::Byzantine,
+            bound: Bound::THIRD,
+            rounds: "2 + 3(f+1)",
+            messages: "2n(n-1) + (f+1)(n-1)(2n+1)",
+            special: Some("king"),
+            mutants: MUTANTS.to_vec(),
+            rules: [RULES.to_vec(), C::describe().rules].concat(),
+            claims: claims(),
+            ..Description::new("turpin-coan")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        [RULES.to_vec(), PhaseKing3f::rules()].concat()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
-        [
-            claim("agreement").breaks(&[(3, 1)]).breaks_early(&[(4, 1)]),
-            claim("irrevocability"),
-            claim("integrity").breaks(&[(2, 1), (4, 2)]),
-            claim("validity-all"),
-            claim("termination"),
-            claim("deadline"),
-        ]
-        .into()
-    }
-}
-
-impl Catalogued for TurpinCoan {
-    fn configure(setup: &Setup<'_>) -> Result<Self::Config, String> {
-        let binary = PhaseKing3f::configure(&Setup { domain: Domain::BINARY, ..setup.clone() })?;
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        let binary = C::configure(&Setup { domain: Domain::BINARY, ..setup.clone() })?;
         Ok(Config { domain: setup.domain, binary })
     }
 
     fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        let inner = PhaseKing3f::cost(group, &config.binary, inputs)?;
+        let inner = C::cost(group, &config.binary, inputs)?;
         let n = u64::from(group.n);
         let exchanges = 2 * n * n.saturating_sub(1);
         let rounds = inner.rounds + u64::from(BEFORE);
         Some(Cost { rounds, messages: inner.messages + exchanges })
     }
+}
+
+/// Many values over the three-round phase king.
+pub type TurpinCoan = Multivalued<PhaseKing3f>;
+
+fn claims() -> Vec<Claim> {
+    let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
+    [
+        claim("agreement").breaks(&[(3, 1)]).breaks_early(&[(4, 1)]),
+        claim("irrevocability"),
+        claim("integrity").breaks(&[(2, 1), (4, 2)]),
+        claim("validity-all"),
+        claim("termination"),
+        claim("deadline"),
+    ]
+    .into()
 }

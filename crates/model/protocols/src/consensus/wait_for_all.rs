@@ -13,13 +13,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Domain, Faults, Group, Inbox, Liar, Mutant, Outgoing, Process, Rounds, Rule, Traitor, Value,
-    View, Vocabulary, inspect, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Outgoing, Parameter,
+    Process, Rounds, Setup, Value, View, Vocabulary, mutants, rules,
 };
 use quorate_problems::Consensus;
 
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
-use crate::setup::{Parameter, Setup};
 use crate::tally::majority;
 
 rules! {
@@ -42,12 +40,10 @@ pub struct Config {
 }
 
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct WaitForAll {
     proposal: Value,
 }
-
-inspect!(WaitForAll { proposal });
 
 impl Rounds for WaitForAll {
     type Problem = Consensus;
@@ -102,19 +98,48 @@ impl Rounds for WaitForAll {
     fn alike(_: Process, _: Process, _: Group, _: &Config) -> bool {
         true
     }
-}
 
-fn readable(value: Value, view: &View<'_, Config>) -> bool {
-    view.config.domain.contains(value)
-}
-
-impl Traitor for WaitForAll {
     fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, _: Process) -> Vocabulary<'a, Value> {
         if round > 1 {
             return Vocabulary::none();
         }
         Vocabulary::one_of(liar.config.domain.values().collect())
     }
+
+    fn describe() -> Description {
+        Description {
+            title: "everybody tells everybody, and waits for n values",
+            source: "Coulouris et al. 2012, 15.5.1",
+            notes: "The easy case: nothing fails. One crash, and everybody waits for ever. Waiting \
+                for n-1 values instead breaks agreement even without a crash: of the values 0 1 1, \
+                one process may take the first two and another the last two. With rule=majority, ⊥ \
+                is a decision like any other, and all reach it together; it was proposed by \
+                nobody, so validity-proposed does not hold then.",
+            faults: Faults::None,
+            bound: Bound::NO_FAULT,
+            rounds: "1",
+            messages: "n(n-1)",
+            parameters: &[RULE],
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("wait-for-all")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[RULE])?;
+        Ok(Config { domain: setup.domain, majority: setup.word(&RULE)? == "majority" })
+    }
+
+    fn cost(group: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {
+        let n = u64::from(group.n);
+        Some(Cost { rounds: 1, messages: n * n.saturating_sub(1) })
+    }
+}
+
+fn readable(value: Value, view: &View<'_, Config>) -> bool {
+    view.config.domain.contains(value)
 }
 
 const RULE: Parameter = Parameter {
@@ -123,54 +148,18 @@ const RULE: Parameter = Parameter {
     text: "what to decide of the n values: the smallest, or the strict majority and else ⊥",
 };
 
-impl Listed for WaitForAll {
-    const NAME: &'static str = "wait-for-all";
-    const TITLE: &'static str = "everybody tells everybody, and waits for n values";
-    const SOURCE: &'static str = "Coulouris et al. 2012, 15.5.1";
-    const NOTES: &'static str = "The easy case: nothing fails. One crash, and everybody waits for \
-        ever. Waiting for n-1 values instead breaks agreement even without a crash: of the values \
-        0 1 1, one process may take the first two and another the last two. With rule=majority, \
-        ⊥ is a decision like any other, and all reach it together; it was proposed by nobody, so \
-        validity-proposed does not hold then.";
-    const FAULTS: Faults = Faults::None;
-    const BOUND: Bound = Bound::NO_FAULT;
-    const ROUNDS: &'static str = "1";
-    const MESSAGES: &'static str = "n(n-1)";
-    const PARAMETERS: &'static [Parameter] = &[RULE];
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement| Claim::new(requirement, Faults::None, Bound::NO_FAULT);
-        [
-            claim("agreement"),
-            claim("uniform-agreement"),
-            claim("irrevocability"),
-            claim("integrity"),
-            claim("validity-all"),
-            claim("validity-proposed"),
-            claim("termination"),
-            claim("deadline"),
-            Claim::new("termination", Faults::Crash, Bound::NO_FAULT).breaks(&[(2, 1)]),
-        ]
-        .into()
-    }
-}
-
-impl Catalogued for WaitForAll {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only(Self::PARAMETERS)?;
-        Ok(Config { domain: setup.domain, majority: setup.word(&RULE)? == "majority" })
-    }
-
-    fn cost(group: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {
-        let n = u64::from(group.n);
-        Some(Cost { rounds: 1, messages: n * n.saturating_sub(1) })
-    }
+fn claims() -> Vec<Claim> {
+    let claim = |requirement| Claim::new(requirement, Faults::None, Bound::NO_FAULT);
+    [
+        claim("agreement"),
+        claim("uniform-agreement"),
+        claim("irrevocability"),
+        claim("integrity"),
+        claim("validity-all"),
+        claim("validity-proposed"),
+        claim("termination"),
+        claim("deadline"),
+        Claim::new("termination", Faults::Crash, Bound::NO_FAULT).breaks(&[(2, 1)]),
+    ]
+    .into()
 }

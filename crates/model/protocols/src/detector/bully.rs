@@ -13,13 +13,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Mutant, Process, Protocol, Renamed, Rule, Timing,
-    Value, inspect, mutants, rules,
+    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Process, Protocol, Renamed,
+    Request, Search, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::LeaderElection;
-
-use crate::listing::{Bound, Claim, Hosted, Listed, Request, Search};
-use crate::setup::Setup;
 
 rules! {
     CHECK = "1": "ask the leader in each period whether it leads; it answers";
@@ -46,7 +43,8 @@ pub struct Config {
 }
 
 /// What is sent.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// Do you lead?
     Check,
@@ -59,16 +57,6 @@ pub enum Message {
     /// The sender leads.
     Coordinator,
 }
-
-inspect!(
-    enum Message {
-        Check,
-        Here,
-        Election,
-        Answer,
-        Coordinator,
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, _: &dyn Fn(Value) -> String) -> String {
@@ -95,7 +83,7 @@ pub enum Timer {
 impl Renamed for Timer {}
 
 /// What a process waits for.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub enum Stage {
     /// Nothing, or the leader's answer.
     Settled,
@@ -105,22 +93,12 @@ pub enum Stage {
     Called,
 }
 
-inspect!(
-    enum Stage {
-        Settled,
-        Calling,
-        Called,
-    }
-);
-
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Bully {
     leader: Option<Process>,
     stage: Stage,
 }
-
-inspect!(Bully { leader, stage });
 
 type Cx<'a> = Context<'a, Bully>;
 
@@ -234,46 +212,36 @@ impl Protocol for Bully {
             }
         }
     }
-}
 
-impl Deceit for Bully {}
-
-impl Listed for Bully {
-    const NAME: &'static str = "bully";
-    const ALIASES: &'static [&'static str] = &["bully-election"];
-    const TITLE: &'static str = "the process with the greatest number leads";
-    const SOURCE: &'static str = "Garcia-Molina 1982; Coulouris et al. 2012, 15.3";
-    const NOTES: &'static str = "It relies on the bound on delays: a process that is slow is taken \
-        for one that has crashed, and then two lead. So nothing may depend on it that must not \
-        happen twice. Protocols that count terms, as Raft does, bear two leaders.";
-    const TIMING: Timing = Timing::Synchronous;
-    const RESTARTS: bool = true;
-    const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search::NONE;
-    const BOUND: Bound = Bound::ANY;
-    const ROUNDS: &'static str = "5 delays after the leader is missed";
-    const MESSAGES: &'static str = "n-1 at best, more than n(n-1)/2 at worst";
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["bully-election"],
+            title: "the process with the greatest number leads",
+            source: "Garcia-Molina 1982; Coulouris et al. 2012, 15.3",
+            notes: "It relies on the bound on delays: a process that is slow is taken for one that \
+                has crashed, and then two lead. So nothing may depend on it that must not happen \
+                twice. Protocols that count terms, as Raft does, bear two leaders.",
+            timing: Timing::Synchronous,
+            restarts: true,
+            faults: Faults::Crash,
+            default_search: Some(Search::NONE),
+            bound: Bound::ANY,
+            rounds: "5 delays after the leader is missed",
+            messages: "n-1 at best, more than n(n-1)/2 at worst",
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: [Claim::new("eventual-leadership", Faults::Crash, Bound::ANY).with_restarts()]
+                .into(),
+            ..Description::new("bully")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        [Claim::new("eventual-leadership", Faults::Crash, Bound::ANY).with_restarts()].into()
-    }
-}
-
-impl Hosted for Bully {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only(Self::PARAMETERS)?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[])?;
         Ok(Config { domain: setup.domain, delay_ticks: setup.delay_ticks })
     }
 
-    fn requests(_: &Setup<'_>, _: &Config, _: &[Option<Value>]) -> Vec<Request<Value>> {
+    fn requests(_: &Setup, _: &Config, _: &[Option<Value>]) -> Vec<Request<Value>> {
         Vec::new()
     }
 

@@ -15,13 +15,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Mutant, Process, ProcessSet, Protocol, Renamed,
-    Renaming, Rule, Timing, Value, inspect, mutants, rules,
+    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Process, ProcessSet, Protocol,
+    Renamed, Renaming, Request, Search, Setup, Timing, Value, Weaker, mutants, rules,
 };
 use quorate_problems::{FailureDetection, Opinion};
-
-use crate::listing::{Bound, Claim, Cost, Example, Hosted, Listed, Request, Search, Weaker};
-use crate::setup::Setup;
 
 rules! {
     BEAT = "beat": "every period T, send a heartbeat to all others";
@@ -53,17 +50,12 @@ pub struct Config {
 }
 
 /// I am up.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// I am up.
     Heartbeat,
 }
-
-inspect!(
-    enum Message {
-        Heartbeat,
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, _: &dyn Fn(Value) -> String) -> String {
@@ -89,14 +81,12 @@ impl Renamed for Timer {
 }
 
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Heartbeat {
     suspects: ProcessSet,
     /// How long each process may be silent.
     patience: Vec<u64>,
 }
-
-inspect!(Heartbeat { suspects, patience });
 
 type Cx<'a> = Context<'a, Heartbeat>;
 
@@ -189,60 +179,37 @@ impl Protocol for Heartbeat {
             }
         }
     }
-}
 
-impl Deceit for Heartbeat {}
-
-impl Listed for Heartbeat {
-    const NAME: &'static str = "heartbeat";
-    const ALIASES: &'static [&'static str] = &["failure-detector"];
-    const TITLE: &'static str = "suspect whoever is silent for too long, and learn from mistakes";
-    const SOURCE: &'static str = "Chandra, Toueg 1996, 10; Dwork, Lynch, Stockmeyer 1988";
-    const NOTES: &'static str = "Dead or slow? Two heartbeats arrive at most T + D apart if delays \
-        are at most D, so whoever is silent for longer has crashed: the detector is perfect, and \
-        takes T + 2D at worst, when the last heartbeat left just before the crash and took D. \
-        Where the bound holds from some time on only, a suspicion may be a mistake; the suspect \
-        is then given more time, and the mistakes end. Where there is no bound they never need \
-        to: a detector that suspects a silent process at some time t cannot tell it from one \
-        whose messages all take until t+1, and one that does not misses a crash. Parameters: \
-        --set period=TICKS for T, --set step=TICKS for the time added after a mistake.";
-    const TIMING: Timing = Timing::Partial;
-    const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search::NONE;
-    const BOUND: Bound = Bound::ANY;
-    const ROUNDS: &'static str = "T + 2D to detect a crash";
-    const MESSAGES: &'static str = "n(n-1) in each period";
-    const EXAMPLE: Option<Example> = Some(Example {
-        title: "A process crashes, and the others notice that it is silent",
-        options: &["--crash", "p2@45ms"],
-    });
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["failure-detector"],
+            title: "suspect whoever is silent for too long, and learn from mistakes",
+            source: "Chandra, Toueg 1996, 10; Dwork, Lynch, Stockmeyer 1988",
+            notes: "Dead or slow? Two heartbeats arrive at most T + D apart if delays are at most \
+                D, so whoever is silent for longer has crashed: the detector is perfect, and takes \
+                T + 2D at worst, when the last heartbeat left just before the crash and took D. \
+                Where the bound holds from some time on only, a suspicion may be a mistake; the \
+                suspect is then given more time, and the mistakes end. Where there is no bound \
+                they never need to: a detector that suspects a silent process at some time t \
+                cannot tell it from one whose messages all take until t+1, and one that does not \
+                misses a crash. Parameters: --set period=TICKS for T, --set step=TICKS for the \
+                time added after a mistake.",
+            timing: Timing::Partial,
+            faults: Faults::Crash,
+            default_search: Some(Search::NONE),
+            bound: Bound::ANY,
+            rounds: "T + 2D to detect a crash",
+            messages: "n(n-1) in each period",
+            example: Some(EXAMPLE),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("heartbeat")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        const PARTIAL: &[(Weaker, (u16, u16))] = &[(Weaker::Timing(Timing::Partial), (2, 1))];
-        const NEVER: &[(Weaker, (u16, u16))] = &[(Weaker::Timing(Timing::Asynchronous), (2, 1))];
-        let claim =
-            |requirement, timing| Claim::new(requirement, Faults::Crash, Bound::ANY).timed(timing);
-        [
-            claim("strong-completeness", Timing::Asynchronous),
-            claim("strong-accuracy", Timing::Synchronous).breaks_under(PARTIAL),
-            claim("eventual-accuracy", Timing::Partial).breaks_under(NEVER),
-            claim("detection-time", Timing::Synchronous).breaks_under(PARTIAL),
-        ]
-        .into()
-    }
-}
-
-impl Hosted for Heartbeat {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only_or(Self::PARAMETERS, &["period", "step"])?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], &["period", "step"])?;
         let (delay, most) = (setup.delay_ticks, 1 << 40);
         let period_ticks = setup.number("period", 2 * delay, 1, most)?;
         Ok(Config {
@@ -254,7 +221,7 @@ impl Hosted for Heartbeat {
         })
     }
 
-    fn requests(_: &Setup<'_>, _: &Config, _: &[Option<Value>]) -> Vec<Request<Value>> {
+    fn requests(_: &Setup, _: &Config, _: &[Option<Value>]) -> Vec<Request<Value>> {
         Vec::new()
     }
 
@@ -264,12 +231,28 @@ impl Hosted for Heartbeat {
         20 * (config.period_ticks + 2 * config.delay_ticks)
     }
 
-    fn cost(_: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {
-        None
-    }
-
     fn deadline_ticks(_: Group, config: &Config) -> Option<u64> {
         // The tick on top: a process is suspected when its time is over, not at the end of it.
         Some(config.period_ticks + 2 * config.delay_ticks + 1)
     }
+}
+
+/// The run that is shown if nothing is said of what fails.
+const EXAMPLE: &str = r#"
+title = "A process crashes, and the others notice that it is silent"
+crash = ["p2@45ms"]
+"#;
+
+fn claims() -> Vec<Claim> {
+    const PARTIAL: &[(Weaker, (u16, u16))] = &[(Weaker::Timing(Timing::Partial), (2, 1))];
+    const NEVER: &[(Weaker, (u16, u16))] = &[(Weaker::Timing(Timing::Asynchronous), (2, 1))];
+    let claim =
+        |requirement, timing| Claim::new(requirement, Faults::Crash, Bound::ANY).timed(timing);
+    [
+        claim("strong-completeness", Timing::Asynchronous),
+        claim("strong-accuracy", Timing::Synchronous).breaks_under(PARTIAL),
+        claim("eventual-accuracy", Timing::Partial).breaks_under(NEVER),
+        claim("detection-time", Timing::Synchronous).breaks_under(PARTIAL),
+    ]
+    .into()
 }

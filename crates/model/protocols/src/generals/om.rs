@@ -15,13 +15,12 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Domain, Faults, Group, Inbox, Liar, Message, Mutant, Outgoing, Process, Renamed,
-    Renaming, Rounds, Rule, Traitor, Value, View, Vocabulary, coded, inspect, mutants, rules,
+    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Message,
+    Outgoing, Parameter, Process, Renamed, Renaming, Rounds, Setup, Value, View, Vocabulary,
+    mutants, rules,
 };
 use quorate_problems::Generals;
 
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
-use crate::setup::{Parameter, Setup};
 use crate::tally::majority;
 use crate::tree::{Level, Paths, affordable, deepest, levels};
 
@@ -79,7 +78,7 @@ impl Config {
 }
 
 /// The state of one general.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Om {
     /// The commander's order; nothing at a lieutenant.
     order: Option<Value>,
@@ -87,13 +86,10 @@ pub struct Om {
     heard: Vec<Arc<[Value]>>,
 }
 
-inspect!(Om { order, heard });
-
 /// What a general relays of all paths of one length that avoid it.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Renamed, Message))]
 pub struct Relay(Level);
-
-coded!(Relay(level));
 
 impl Renamed for Relay {
     fn rename(&mut self, by: &Renaming) {
@@ -240,9 +236,7 @@ impl Rounds for Om {
     fn alike(a: Process, b: Process, _: Group, config: &Config) -> bool {
         a == b || a != config.commander && b != config.commander
     }
-}
 
-impl Traitor for Om {
     fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, Relay> {
         let (config, group) = (liar.config, liar.group);
         let speaks = (liar.me == config.commander) == (round == 1);
@@ -252,6 +246,50 @@ impl Traitor for Om {
         }
         let said = config.paths(group, round - 1).without(liar.me);
         levels(said, config.domain, |path| !path.contains(&to), Relay)
+    }
+
+    fn describe() -> Description {
+        Description {
+            title: "OM(f), the Byzantine generals with oral messages",
+            source: "Lamport, Shostak, Pease 1982, section 3",
+            notes: "The course's \"impossible for f <= n/3\" must read: impossible for n <= 3f. \
+                With three generals and one traitor, RETREAT on a tie breaks IC2 (a loyal \
+                commander orders 1, the traitor says 0) and keeps IC1; tie=commander keeps IC2 and \
+                breaks IC1. tie=commander is a mistake beyond n = 3 too: where no value has a \
+                majority each lieutenant follows its own word, as at n = 5, f = 1 with a traitor \
+                that orders 0 0 1 1, or at n = 4 with three values. The default and the median are \
+                both right. A value must carry its path; a missing one counts as RETREAT at every \
+                level and is not left out of the majority. With four generals, 4 4 1 gives 4, and \
+                1 3 4 the default, or 3 by the median. More rounds than f+1 do harm: OM(m) needs n \
+                > 2f + m to keep IC2, so OM(2) breaks with four generals and one traitor (--rounds \
+                3).",
+            faults: Faults::Byzantine,
+            bound: Bound::THIRD,
+            rounds: "f+1",
+            messages: "(n-1) + (n-1)(n-2) + ..., f+1 terms",
+            special: Some("commander"),
+            one_input: true,
+            parameters: &[TIE],
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("om")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[TIE])?;
+        affordable(setup.group, Some(setup.special), 1)?;
+        let tie = match setup.word(&TIE)? {
+            "commander" => Tie::Commander,
+            "median" => Tie::Median,
+            _ => Tie::Default,
+        };
+        Ok(Config { domain: setup.domain, commander: setup.special, tie })
+    }
+
+    fn cost(group: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {
+        Some(Cost { rounds: u64::from(group.f) + 1, messages: messages(group)? })
     }
 }
 
@@ -271,61 +309,13 @@ pub(crate) fn messages(group: Group) -> Option<u64> {
     Some(all)
 }
 
-impl Listed for Om {
-    const NAME: &'static str = "om";
-    const TITLE: &'static str = "OM(f), the Byzantine generals with oral messages";
-    const SOURCE: &'static str = "Lamport, Shostak, Pease 1982, section 3";
-    const NOTES: &'static str = "The course's \"impossible for f <= n/3\" must read: impossible \
-        for n <= 3f. With three generals and one traitor, RETREAT on a tie breaks IC2 (a loyal \
-        commander orders 1, the traitor says 0) and keeps IC1; tie=commander keeps IC2 and breaks \
-        IC1. tie=commander is a mistake beyond n = 3 too: where no value has a majority each \
-        lieutenant follows its own word, as at n = 5, f = 1 with a traitor that orders 0 0 1 1, \
-        or at n = 4 with three values. The default and the median are both right. A value must \
-        carry its path; a missing one counts as RETREAT at every level and is not left out of \
-        the majority. With four generals, 4 4 1 gives 4, and 1 3 4 the default, or 3 by the \
-        median. More rounds than f+1 do harm: OM(m) needs n > 2f + m to keep IC2, so OM(2) breaks \
-        with four generals and one traitor (--rounds 3).";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::THIRD;
-    const ROUNDS: &'static str = "f+1";
-    const MESSAGES: &'static str = "(n-1) + (n-1)(n-2) + ..., f+1 terms";
-    const SPECIAL: Option<&'static str> = Some("commander");
-    const ONE_INPUT: bool = true;
-    const PARAMETERS: &'static [Parameter] = &[TIE];
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
-        [
-            claim("ic1").breaks(&[(4, 2)]).breaks_early(&[(4, 1)]),
-            claim("ic2").breaks(&[(3, 1)]),
-            claim("termination"),
-            claim("deadline"),
-        ]
-        .into()
-    }
-}
-
-impl Catalogued for Om {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only(Self::PARAMETERS)?;
-        affordable(setup.group, Some(setup.special), 1)?;
-        let tie = match setup.word(&TIE)? {
-            "commander" => Tie::Commander,
-            "median" => Tie::Median,
-            _ => Tie::Default,
-        };
-        Ok(Config { domain: setup.domain, commander: setup.special, tie })
-    }
-
-    fn cost(group: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {
-        Some(Cost { rounds: u64::from(group.f) + 1, messages: messages(group)? })
-    }
+fn claims() -> Vec<Claim> {
+    let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
+    [
+        claim("ic1").breaks(&[(4, 2)]).breaks_early(&[(4, 1)]),
+        claim("ic2").breaks(&[(3, 1)]),
+        claim("termination"),
+        claim("deadline"),
+    ]
+    .into()
 }

@@ -17,13 +17,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Domain, Faults, Group, Inbox, Liar, Message, Mutant, Outgoing, Process, Rounds, Rule, Traitor,
-    Value, View, Vocabulary, inspect, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Message, Outgoing,
+    Process, Rounds, Setup, Value, View, Vocabulary, mutants, rules,
 };
 use quorate_problems::Generals;
-
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
-use crate::setup::Setup;
 
 rules! {
     ORDER = "1": "the commander sends its value to every lieutenant";
@@ -59,12 +56,11 @@ impl Config {
 }
 
 /// What a process has been told: a value, or that nothing came.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
+#[data(except(Message))]
 pub struct Word {
     received: Option<Value>,
 }
-
-inspect!(Word { received });
 
 impl Message for Word {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -73,15 +69,13 @@ impl Message for Word {
 }
 
 /// The state of one general.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Omh {
     /// The commander's order; nothing at a lieutenant.
     order: Option<Value>,
     /// What a lieutenant received from the commander.
     received: Option<Value>,
 }
-
-inspect!(Omh { order, received });
 
 /// The value that more than half of these name, if there is one.
 fn majority(words: &[Option<Value>]) -> Option<Value> {
@@ -166,9 +160,7 @@ impl Rounds for Omh {
         let subject = |p| p != config.commander && !config.is_silent(p, group);
         a == b || subject(a) && subject(b)
     }
-}
 
-impl Traitor for Omh {
     fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, Word> {
         let values = liar.config.domain.values().map(|value| Word { received: Some(value) });
         let commander = liar.config.commander;
@@ -180,55 +172,32 @@ impl Traitor for Omh {
             _ => Vocabulary::none(),
         }
     }
-}
 
-/// One liar at most.
-const ONE_LIAR: Bound = Bound { text: "n > 3f, f < 2", admits: |g| g.f < 2 && g.n > 3 * g.f };
-/// The same with one silent process besides.
-const ONE_MORE: Bound = Bound { text: "n > 4f, f < 2", admits: |g| g.f < 2 && g.n > 4 * g.f };
-
-impl Listed for Omh {
-    const NAME: &'static str = "omh";
-    const ALIASES: &'static [&'static str] = &["hybrid-oral-messages"];
-    const TITLE: &'static str = "oral messages where a missing value costs less than a lie";
-    const SOURCE: &'static str = "Thambidurai, Park 1988; Lincoln, Rushby 1993";
-    const NOTES: &'static str = "om takes a silent process for a liar and needs n > 3f for both \
-        kinds. Here n = 5 is enough for one liar and one process that says nothing: --set silent=1 \
-        silences the commander, silent=2 also the next process. The published algorithm was \
-        proved by hand. An attempt to prove it by machine found the case that breaks it, five \
-        years later.";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = ONE_LIAR;
-    const ROUNDS: &'static str = "2";
-    const MESSAGES: &'static str = "(n-1)^2";
-    const SPECIAL: Option<&'static str> = Some("commander");
-    const ONE_INPUT: bool = true;
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["hybrid-oral-messages"],
+            title: "oral messages where a missing value costs less than a lie",
+            source: "Thambidurai, Park 1988; Lincoln, Rushby 1993",
+            notes: "om takes a silent process for a liar and needs n > 3f for both kinds. Here n = \
+                5 is enough for one liar and one process that says nothing: --set silent=1 \
+                silences the commander, silent=2 also the next process. The published algorithm \
+                was proved by hand. An attempt to prove it by machine found the case that breaks \
+                it, five years later.",
+            faults: Faults::Byzantine,
+            bound: ONE_LIAR,
+            rounds: "2",
+            messages: "(n-1)^2",
+            special: Some("commander"),
+            one_input: true,
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("omh")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        const SILENT: &[(&str, &str)] = &[("silent", "")];
-        let claim = |requirement| Claim::new(requirement, Faults::Byzantine, ONE_LIAR);
-        [
-            claim("ic1").unless(SILENT).breaks_early(&[(4, 1)]),
-            Claim::new("ic1", Faults::Byzantine, ONE_MORE).only("silent", "1"),
-            claim("ic2").unless(SILENT).breaks(&[(3, 1)]),
-            claim("termination"),
-            claim("deadline"),
-        ]
-        .into()
-    }
-}
-
-impl Catalogued for Omh {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only_or(Self::PARAMETERS, &["silent"])?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], &["silent"])?;
         let silent = setup.number("silent", 0, 0, setup.group.n.into())? as u16;
         Ok(Config { domain: setup.domain, commander: setup.special, silent })
     }
@@ -238,4 +207,22 @@ impl Catalogued for Omh {
         let speak = config.silent == 0;
         speak.then_some(Cost { rounds: 2, messages: lieutenants * lieutenants })
     }
+}
+
+/// One liar at most.
+const ONE_LIAR: Bound = Bound { text: "n > 3f, f < 2", admits: &|g| g.f < 2 && g.n > 3 * g.f };
+/// The same with one silent process besides.
+const ONE_MORE: Bound = Bound { text: "n > 4f, f < 2", admits: &|g| g.f < 2 && g.n > 4 * g.f };
+
+fn claims() -> Vec<Claim> {
+    const SILENT: &[(&str, &str)] = &[("silent", "")];
+    let claim = |requirement| Claim::new(requirement, Faults::Byzantine, ONE_LIAR);
+    [
+        claim("ic1").unless(SILENT).breaks_early(&[(4, 1)]),
+        Claim::new("ic1", Faults::Byzantine, ONE_MORE).only("silent", "1"),
+        claim("ic2").unless(SILENT).breaks(&[(3, 1)]),
+        claim("termination"),
+        claim("deadline"),
+    ]
+    .into()
 }

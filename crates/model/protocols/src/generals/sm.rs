@@ -11,20 +11,19 @@
 //! given in one instance is worth nothing in another that runs beside it. All chains from one
 //! process to another in one round go as one message that counts as as many.
 
+pub mod dolev_strong;
+
 use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Domain, Faults, Fields, Group, Inbox, Liar, Message, Mutant, Outgoing, Process, Renamed,
-    Renaming, Rounds, Rule, Signed, Traitor, Value, View, Vocabulary, coded, marked, mutants,
-    rules,
+    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Fields, Group, Inbox, Liar,
+    Message, Outgoing, Process, Renamed, Renaming, Rounds, Setup, Signed, Value, View, Vocabulary,
+    marked, mutants, rules,
 };
 use quorate_problems::Generals;
-
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
-use crate::setup::Setup;
 
 rules! {
     ORDER = "1": "the commander signs its order and sends it to every lieutenant";
@@ -44,15 +43,14 @@ mutants! {
 }
 
 /// What is signed: an order, and whose it is.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
+#[data(except(Bits, Renamed))]
 pub struct Order {
     /// In which instance it counts: the one that this process commands.
     pub commander: Process,
     /// What to do.
     pub value: Value,
 }
-
-coded!(Order { commander, value });
 
 impl Renamed for Order {
     fn rename(&mut self, by: &Renaming) {
@@ -72,10 +70,9 @@ impl Bits for Order {
 }
 
 /// Signed orders, each with its chain of signatures.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Bits, Renamed, Message))]
 pub struct Chains(BTreeSet<Signed<Order>>);
-
-coded!(Chains(chains));
 
 impl Renamed for Chains {
     fn rename(&mut self, by: &Renaming) {
@@ -304,9 +301,7 @@ impl<const TWO: bool> Rounds for SignedGenerals<TWO> {
     fn alike(a: Process, b: Process, _: Group, config: &Config) -> bool {
         a == b || a != config.commander && b != config.commander
     }
-}
 
-impl<const TWO: bool> Traitor for SignedGenerals<TWO> {
     fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, Chains> {
         if to == liar.config.commander || to == liar.me {
             return Vocabulary::none();
@@ -326,6 +321,19 @@ impl<const TWO: bool> Traitor for SignedGenerals<TWO> {
             Chains(chosen.filter_map(chain).collect())
         })
         .with_silence()
+    }
+
+    fn describe() -> Description {
+        if TWO { dolev_strong::describe() } else { describe() }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[])?;
+        Ok(Config { domain: setup.domain, commander: setup.special })
+    }
+
+    fn cost(group: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {
+        Some(cost(group))
     }
 }
 
@@ -381,43 +389,25 @@ pub(crate) fn claims() -> Vec<Claim> {
     .into()
 }
 
-impl Listed for Sm {
-    const NAME: &'static str = "sm";
-    const TITLE: &'static str = "SM(f), the Byzantine generals with signed messages";
-    const SOURCE: &'static str = "Lamport, Shostak, Pease 1982, section 4";
-    const NOTES: &'static str = "With signatures any number of traitors can be borne, which the \
-        course's bound n > 3f does not say: that one is for oral messages. A lieutenant must not \
-        stop early because a round brought nothing new: at n = 4, f = 2 a traitor can hold an \
-        order back until round 2, and whoever listens no longer misses it. In round k exactly k \
-        signatures count. What is signed must name its instance: an order of one instance that \
-        is replayed in another is the classical mistake.";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::ANY;
-    const ROUNDS: &'static str = "f+1";
-    const MESSAGES: &'static str = "(n-1)^2 for f > 0";
-    const SPECIAL: Option<&'static str> = Some("commander");
-    const ONE_INPUT: bool = true;
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        claims()
-    }
-}
-
-impl Catalogued for Sm {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only(Self::PARAMETERS)?;
-        Ok(Config { domain: setup.domain, commander: setup.special })
-    }
-
-    fn cost(group: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {
-        Some(cost(group))
+pub(crate) fn describe() -> Description {
+    Description {
+        title: "SM(f), the Byzantine generals with signed messages",
+        source: "Lamport, Shostak, Pease 1982, section 4",
+        notes: "With signatures any number of traitors can be borne, which the course's bound \
+            n > 3f does not say: that one is for oral messages. A lieutenant must not stop \
+            early because a round brought nothing new: at n = 4, f = 2 a traitor can hold an \
+            order back until round 2, and whoever listens no longer misses it. In round k \
+            exactly k signatures count. What is signed must name its instance: an order of one \
+            instance that is replayed in another is the classical mistake.",
+        faults: Faults::Byzantine,
+        bound: Bound::ANY,
+        rounds: "f+1",
+        messages: "(n-1)^2 for f > 0",
+        special: Some("commander"),
+        one_input: true,
+        mutants: MUTANTS.to_vec(),
+        rules: RULES.to_vec(),
+        claims: claims(),
+        ..Description::new("sm")
     }
 }

@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::{Drain, Vec};
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Process, Value, inspect};
+use quorate_kernel::{Data, Process, Value};
 use quorate_problems::{Applied, Payload};
 
 /// The number of commands that go into one message.
@@ -14,7 +14,8 @@ pub(crate) const BATCH: usize = 1_024;
 pub(crate) const LOG_WEIGHT_MAX: usize = 128 * BATCH;
 
 /// Commands of one process that follow each other.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Debug))]
 pub struct Batch<C: Payload = Value> {
     /// The process that proposed them.
     pub client: Process,
@@ -26,8 +27,6 @@ pub struct Batch<C: Payload = Value> {
     /// What they say.
     pub payloads: Arc<[C]>,
 }
-
-inspect!(Batch<C: Payload> { client, first, session, payloads });
 
 /// The commands alone.
 impl<C: Payload> Debug for Batch<C> {
@@ -78,12 +77,11 @@ pub(crate) fn show<C: Payload>(payloads: &[C], name: &dyn Fn(Value) -> String) -
 }
 
 /// Up to which number the commands of each process are done.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Debug))]
 pub struct Done {
     through: Vec<u32>,
 }
-
-inspect!(Done { through });
 
 impl Debug for Done {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -156,14 +154,12 @@ pub(crate) fn own_from<C>(own: &[C], last: u32, number: u32) -> (u32, &[C]) {
 }
 
 /// Commands that wait at a leader, besides its own ones, which are taken from its disk.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Queue<C: Payload = Value> {
     batches: Vec<Batch<C>>,
     /// The commands that will be done once the whole log and the queue are.
     numbers: Done,
 }
-
-inspect!(Queue<C: Payload> { batches, numbers });
 
 impl<C: Payload> Queue<C> {
     /// An empty queue, with a log that is not applied yet.

@@ -19,13 +19,10 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Mutant, Process, Protocol, Rule, Timing, Value,
-    inspect, mutants, rules,
+    Bound, Context, Data, Description, Domain, Faults, Group, Process, Protocol, Request, Search,
+    Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::{Applied, Call, ReplicatedLog};
-
-use crate::listing::{Bound, Hosted, Listed, Request, Search};
-use crate::setup::Setup;
 
 rules! {
     WRITE = "1": "the head gives a write the next number, and each process keeps it as a dirty \
@@ -54,17 +51,16 @@ pub struct Config {
 }
 
 /// A version of the object: whose write it is, which of its writes, and what was written.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Version {
     client: Process,
     number: u32,
     value: Value,
 }
 
-inspect!(Version { client, number, value });
-
 /// What is sent; versions are counted from 1.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// To the head: write this.
     Request(Version),
@@ -77,16 +73,6 @@ pub enum Message {
     /// This one.
     Committed(u32, u64),
 }
-
-inspect!(
-    enum Message {
-        Request(version),
-        Write(slot, version),
-        Ack(slot),
-        Ask(read),
-        Committed(read, slot),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -101,7 +87,7 @@ impl quorate_kernel::Message for Message {
 }
 
 /// One process of the chain.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Craq {
     /// The number of own writes, and of own reads.
     writes: u32,
@@ -111,8 +97,6 @@ pub struct Craq {
     /// That version, and all newer ones that came.
     versions: BTreeMap<u64, Version>,
 }
-
-inspect!(Craq { writes, reads, clean, versions });
 
 type Cx<'a> = Context<'a, Craq>;
 
@@ -232,52 +216,44 @@ impl Protocol for Craq {
     fn on_timer(&mut self, never: Infallible, _: &mut Cx<'_>) {
         match never {}
     }
-}
 
-impl Deceit for Craq {}
-
-impl Listed for Craq {
-    const NAME: &'static str = "craq";
-    const ALIASES: &'static [&'static str] = &["chain-replication"];
-    const TITLE: &'static str = "writes go down a chain, and every process answers reads";
-    const SOURCE: &'static str = "Terrace, Freedman 2009; repaired: Whittaker 2020";
-    const NOTES: &'static str = "A process with an input writes it, and all others read once. The \
-        chain is as long as the group, and stops if one crashes: who mends it has to agree on \
-        that, which is another protocol.";
-    const TIMING: Timing = Timing::Asynchronous;
-    const FAULTS: Faults = Faults::None;
-    const SEARCH: Search = Search { inputs: "-,1", ..Search::WHOLE };
-    const BOUND: Bound = Bound::NO_FAULT;
-    const ROUNDS: &'static str = "a read 0 or 2 delays, a write 2(n-1) and 1 to the head";
-    const MESSAGES: &'static str = "2(n-1) a write, 2 a read at most";
-    const PROMISES: &'static [&'static str] = &[
-        "log-agreement",
-        "exactly-once",
-        "in-order",
-        "durability",
-        "linearizability",
-        "integrity",
-        "termination",
-        "answers",
-    ];
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["chain-replication"],
+            title: "writes go down a chain, and every process answers reads",
+            source: "Terrace, Freedman 2009; repaired: Whittaker 2020",
+            notes: "A process with an input writes it, and all others read once. The chain is as \
+                long as the group, and stops if one crashes: who mends it has to agree on that, \
+                which is another protocol.",
+            timing: Timing::Asynchronous,
+            faults: Faults::None,
+            default_search: Some(Search { inputs: "-,1", ..Search::WHOLE }),
+            bound: Bound::NO_FAULT,
+            rounds: "a read 0 or 2 delays, a write 2(n-1) and 1 to the head",
+            messages: "2(n-1) a write, 2 a read at most",
+            promises: &[
+                "log-agreement",
+                "exactly-once",
+                "in-order",
+                "durability",
+                "linearizability",
+                "integrity",
+                "termination",
+                "answers",
+            ],
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            ..Description::new("craq")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-}
-
-impl Hosted for Craq {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only(Self::PARAMETERS)?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[])?;
         Ok(Config { domain: setup.domain })
     }
 
     /// Reads come half a delay later, while writes are under way.
-    fn requests(setup: &Setup<'_>, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
+    fn requests(setup: &Setup, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
         let calls = (0..).map(Process).zip(inputs).map(|(process, input)| match input {
             Some(value) => Request { at_ticks: 0, process, input: Call::Write(*value) },
             None => Request { at_ticks: 3 * setup.delay_ticks / 2, process, input: Call::Read },
@@ -289,9 +265,5 @@ impl Hosted for Craq {
 
     fn calm_ticks(group: Group, _: &Config) -> u64 {
         Setup::DELAY_TICKS.saturating_mul(2 * u64::from(group.n) + 6)
-    }
-
-    fn show_request(input: &Call, name: &dyn Fn(Value) -> String) -> String {
-        input.show(name)
     }
 }

@@ -4,11 +4,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Process, Value, inspect};
+use quorate_kernel::{Data, Process, Value};
 use quorate_problems::{Applied, Line, LogPosition};
 
 /// A command in a log.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Data)]
+#[data(except(Debug))]
 pub struct Entry {
     /// The term, view or epoch whose leader made it.
     pub term: u32,
@@ -19,8 +20,6 @@ pub struct Entry {
     /// Its value.
     pub value: Value,
 }
-
-inspect!(Entry { term, client, number, value });
 
 /// The term and the value: `1:7`.
 impl Debug for Entry {

@@ -3,11 +3,8 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Domain, Faults, Links, Process, Timing, Value};
+use quorate_kernel::{Bound, Claim, Domain, Faults, Links, Process, Request, Setup, Timing, Value};
 use quorate_problems::Call;
-
-use crate::listing::{Bound, Claim, Request};
-use crate::setup::Setup;
 
 mod batch;
 pub mod craq;
@@ -37,7 +34,7 @@ pub struct Config {
 }
 
 impl Config {
-    fn new(setup: &Setup<'_>) -> Result<Self, String> {
+    fn new(setup: &Setup) -> Result<Self, String> {
         setup.only_or(&[], &["each"])?;
         Ok(Self {
             domain: setup.domain,
@@ -74,7 +71,7 @@ fn safe(requirements: &[&'static str]) -> Vec<Claim> {
 }
 
 /// Each process's input as a command, so many times, a delay apart.
-fn writes(times: u32, setup: &Setup<'_>, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
+fn writes(times: u32, setup: &Setup, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
     let times = (0..u64::from(times)).map(|time| time * setup.delay_ticks);
     times
         .flat_map(|at_ticks| {
@@ -85,7 +82,7 @@ fn writes(times: u32, setup: &Setup<'_>, inputs: &[Option<Value>]) -> Vec<Reques
 }
 
 /// The same a delay later: a search may then put them anywhere.
-fn later_writes(times: u64, setup: &Setup<'_>, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
+fn later_writes(times: u64, setup: &Setup, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
     let times = u32::try_from(times).unwrap_or(u32::MAX);
     let later = |one: Request<Call>| Request { at_ticks: one.at_ticks + setup.delay_ticks, ..one };
     writes(times, setup, inputs).into_iter().map(later).collect()

@@ -1,9 +1,9 @@
 //! How often a leader speaks when there is nothing to say.
 
-use quorate_kernel::inspect;
+use quorate_kernel::Data;
 
 /// What a leader expects of who hears it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub enum Pace {
     /// Nothing: more may follow at once.
     Busy,
@@ -12,14 +12,6 @@ pub enum Pace {
     /// Everybody has applied everything: no heartbeats follow.
     Quiesce,
 }
-
-inspect!(
-    enum Pace {
-        Busy,
-        Idle(beats),
-        Quiesce,
-    }
-);
 
 /// After how many questions the next ones come later, and how often that doubles: whoever answers
 /// none is down or cut off, but must not wait long when that ends.

@@ -14,14 +14,12 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Links, Message, Mutant, Process, Protocol, Rule,
-    Timing, Value, inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Message, Process,
+    Protocol, Request, Setup, Timing, Value, Weaker, mutants, rules,
 };
 use quorate_problems::Multicast;
 
 use super::letter::{Config, Id, send_others};
-use crate::listing::{Bound, Claim, Cost, Example, Hosted, Listed, Request, Weaker};
-use crate::setup::Setup;
 
 rules! {
     SEND = "B-multicast": "send the message to every process, oneself included";
@@ -33,13 +31,12 @@ mutants! {
 }
 
 /// The own message of this number.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
+#[data(except(Message))]
 pub struct Numbered {
     number: u16,
     payload: Value,
 }
-
-inspect!(Numbered { number, payload });
 
 impl Message for Numbered {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -48,12 +45,10 @@ impl Message for Numbered {
 }
 
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct BMulticast {
     sent: u16,
 }
-
-inspect!(BMulticast { sent });
 
 impl Protocol for BMulticast {
     type Problem = Multicast;
@@ -92,61 +87,34 @@ impl Protocol for BMulticast {
     fn on_timer(&mut self, never: Infallible, _: &mut Context<'_, Self>) {
         match never {}
     }
-}
 
-impl Deceit for BMulticast {}
-
-impl Listed for BMulticast {
-    const NAME: &'static str = "b-multicast";
-    const ALIASES: &'static [&'static str] = &["basic-multicast"];
-    const TITLE: &'static str = "send it to everybody: nothing is promised if the sender crashes";
-    const SOURCE: &'static str = "Coulouris et al. 2012, 15.4.1";
-    const NOTES: &'static str = "With n = 3, p0 crashes having reached p1: p1 delivers and p2 \
-        never does. That is what reliable repairs. If every receiver acknowledged, as is done \
-        over links that lose messages, n-1 acknowledgements would come at once: the implosion.";
-    const TIMING: Timing = Timing::Asynchronous;
-    const FAULTS: Faults = Faults::Crash;
-    const BOUND: Bound = Bound::NO_FAULT;
-    const ROUNDS: &'static str = "1 delay";
-    const MESSAGES: &'static str = "n-1 for each multicast";
-    const EXAMPLE: Option<Example> = Some(Example {
-        title: "The sender crashes half-way: p1 delivers, and p2 never hears of it",
-        options: &["-f", "1", "--inputs", "1,-,-", "--crash", "p0@0ms:p1"],
-    });
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["basic-multicast"],
+            title: "send it to everybody: nothing is promised if the sender crashes",
+            source: "Coulouris et al. 2012, 15.4.1",
+            notes: "With n = 3, p0 crashes having reached p1: p1 delivers and p2 never does. That \
+                is what reliable repairs. If every receiver acknowledged, as is done over links \
+                that lose messages, n-1 acknowledgements would come at once: the implosion.",
+            timing: Timing::Asynchronous,
+            faults: Faults::Crash,
+            bound: Bound::NO_FAULT,
+            rounds: "1 delay",
+            messages: "n-1 for each multicast",
+            example: Some(EXAMPLE),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("b-multicast")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        const TWICE: &[(Weaker, (u16, u16))] = &[(Weaker::Links(Links::Lossy), (2, 0))];
-        let claim = |requirement, within| {
-            Claim::new(requirement, Faults::Crash, within).timed(Timing::Asynchronous)
-        };
-        [
-            claim("validity", Bound::ANY),
-            claim("no-duplication", Bound::ANY).breaks_under(TWICE),
-            claim("integrity", Bound::ANY),
-            claim("agreement", Bound::NO_FAULT).breaks(&[(3, 1)]),
-            claim("uniform-agreement", Bound::NO_FAULT).breaks(&[(2, 1)]),
-            claim("totality", Bound::NO_FAULT).breaks(&[(3, 1)]),
-            claim("consistency", Bound::ANY),
-        ]
-        .into()
-    }
-}
-
-impl Hosted for BMulticast {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only_or(Self::PARAMETERS, Config::NUMBERS)?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], Config::NUMBERS)?;
         Config::of(setup)
     }
 
-    fn requests(_: &Setup<'_>, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
+    fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
         config.requests(inputs)
     }
 
@@ -163,4 +131,29 @@ impl Hosted for BMulticast {
         let others = u64::from(group.n) - 1;
         Some(Cost { rounds: others.min(1), messages: others })
     }
+}
+
+/// The run that is shown if nothing is said of what fails.
+const EXAMPLE: &str = r#"
+title = "The sender crashes half-way: p1 delivers, and p2 never hears of it"
+f = 1
+inputs = ["1", "-", "-"]
+crash = ["p0@0ms:p1"]
+"#;
+
+fn claims() -> Vec<Claim> {
+    const TWICE: &[(Weaker, (u16, u16))] = &[(Weaker::Links(Links::Lossy), (2, 0))];
+    let claim = |requirement, within| {
+        Claim::new(requirement, Faults::Crash, within).timed(Timing::Asynchronous)
+    };
+    [
+        claim("validity", Bound::ANY),
+        claim("no-duplication", Bound::ANY).breaks_under(TWICE),
+        claim("integrity", Bound::ANY),
+        claim("agreement", Bound::NO_FAULT).breaks(&[(3, 1)]),
+        claim("uniform-agreement", Bound::NO_FAULT).breaks(&[(2, 1)]),
+        claim("totality", Bound::NO_FAULT).breaks(&[(3, 1)]),
+        claim("consistency", Bound::ANY),
+    ]
+    .into()
 }

@@ -18,14 +18,12 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Mutant, Process, Protocol, Rule, Timing, Turncoat,
-    Value, Vocabulary, inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Parameter, Process,
+    Protocol, Request, Setup, Timing, Turncoat, Value, Vocabulary, mutants, rules,
 };
 use quorate_problems::Multicast;
 
 use super::letter::{Config as Common, Id, Letter};
-use crate::listing::{Bound, Claim, Cost, Hosted, Listed, Request};
-use crate::setup::{Parameter, Setup};
 
 rules! {
     INIT = "1": "the sender sends its message to all";
@@ -88,7 +86,8 @@ pub enum Kind {
 }
 
 /// What is sent.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// The sender's own word.
     Init(Letter),
@@ -97,14 +96,6 @@ pub enum Message {
     /// What will be delivered.
     Ready(Letter),
 }
-
-inspect!(
-    enum Message {
-        Init(letter),
-        Echo(letter),
-        Ready(letter),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -133,7 +124,7 @@ impl Message {
 }
 
 /// One message of one sender, and what was said of it.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Instance {
     echoed: bool,
     ready: bool,
@@ -143,8 +134,6 @@ pub struct Instance {
     /// What each process was ready for first.
     readies: BTreeMap<Process, Value>,
 }
-
-inspect!(Instance { echoed, ready, delivered, echoes, readies });
 
 fn count(said: &BTreeMap<Process, Value>, payload: Value) -> usize {
     said.values().filter(|value| **value == payload).count()
@@ -215,13 +204,11 @@ impl Instance {
 }
 
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Bracha {
     sent: u16,
     instances: BTreeMap<Id, Instance>,
 }
-
-inspect!(Bracha { sent, instances });
 
 impl Protocol for Bracha {
     type Problem = Multicast;
@@ -272,28 +259,7 @@ impl Protocol for Bracha {
             Message::Ready(_) => instance.is_over() || instance.readies.contains_key(&from),
         })
     }
-}
 
-/// The messages that a traitor may speak of out of turn: every one that it has heard of, and the
-/// next one of every process.
-fn known(state: &Bracha, about: Option<Process>, group: Group) -> Vec<Id> {
-    let mut ids = Vec::new();
-    let about = |sender: &Process| about.is_none_or(|one| one == *sender);
-    for sender in group.processes().filter(about) {
-        let of_sender = |number| Id { sender, number };
-        let heard = state.instances.range(of_sender(0)..=of_sender(u16::MAX));
-        let mut last = 0;
-        for (id, _) in heard {
-            ids.push(*id);
-            last = id.number;
-        }
-        // Messages do not mix, so that one more of nobody's would show nothing new.
-        ids.extend((last == 0).then(|| of_sender(1)));
-    }
-    ids
-}
-
-impl Deceit for Bracha {
     /// Any of the three words for any payload: on the message that the honest machine would speak
     /// of, or on any message out of turn. Another's first word cannot be forged.
     fn lies<'a>(
@@ -320,62 +286,37 @@ impl Deceit for Bracha {
     fn origin(&self, message: &Message) -> Option<Process> {
         Some(message.letter().id.sender)
     }
-}
 
-const THRESHOLDS: Parameter = Parameter {
-    key: "thresholds",
-    words: &["safe", "capped"],
-    text: "what to wait for when n <= 3f: the full thresholds, or never more than n-f messages",
-};
-
-impl Listed for Bracha {
-    const NAME: &'static str = "bracha";
-    const ALIASES: &'static [&'static str] = &["bracha-broadcast", "byzantine-reliable"];
-    const TITLE: &'static str = "echo, ready, deliver: reliable multicast in spite of traitors";
-    const SOURCE: &'static str = "Bracha 1987; Bracha, Toueg 1985";
-    const NOTES: &'static str = "A traitor may say one thing to some and another to others; two \
-        quorums of echoes share a correct process, which echoes once, so at most one message is \
-        ever vowed for. Vows of f+1 make everybody vow, so what one correct process delivers, all \
-        do. At n = 3f the thresholds are more than may ever come, and totality is lost: the \
-        traitor is ready for one and not for the other. Set thresholds=capped to wait for n-f \
-        messages at most: then agreement is lost at n = 3f by a traitor that sends and echoes two \
-        messages; inside n > 3f it changes nothing. What a traitor multicasts may be delivered by \
-        nobody. With --set about=0, traitors speak out of turn of the messages of p0 only.";
-    const TIMING: Timing = Timing::Asynchronous;
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::THIRD;
-    const ROUNDS: &'static str = "3 delays";
-    const MESSAGES: &'static str = "(n-1)(2n+1) for each multicast";
-    const PARAMETERS: &'static [Parameter] = &[THRESHOLDS];
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["bracha-broadcast", "byzantine-reliable"],
+            title: "echo, ready, deliver: reliable multicast in spite of traitors",
+            source: "Bracha 1987; Bracha, Toueg 1985",
+            notes: "A traitor may say one thing to some and another to others; two quorums of \
+                echoes share a correct process, which echoes once, so at most one message is ever \
+                vowed for. Vows of f+1 make everybody vow, so what one correct process delivers, \
+                all do. At n = 3f the thresholds are more than may ever come, and totality is \
+                lost: the traitor is ready for one and not for the other. Set thresholds=capped to \
+                wait for n-f messages at most: then agreement is lost at n = 3f by a traitor that \
+                sends and echoes two messages; inside n > 3f it changes nothing. What a traitor \
+                multicasts may be delivered by nobody. With --set about=0, traitors speak out of \
+                turn of the messages of p0 only.",
+            timing: Timing::Asynchronous,
+            faults: Faults::Byzantine,
+            bound: Bound::THIRD,
+            rounds: "3 delays",
+            messages: "(n-1)(2n+1) for each multicast",
+            parameters: &[THRESHOLDS],
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("bracha")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement, within| {
-            Claim::new(requirement, Faults::Byzantine, within).timed(Timing::Asynchronous)
-        };
-        [
-            claim("validity", Bound::THIRD).breaks(&[(2, 1), (3, 1)]),
-            claim("no-duplication", Bound::ANY),
-            claim("integrity", Bound::ANY),
-            claim("agreement", Bound::THIRD).breaks(&[(3, 1)]),
-            claim("totality", Bound::THIRD).breaks(&[(3, 1)]),
-            claim("consistency", Bound::ANY),
-        ]
-        .into()
-    }
-}
-
-impl Hosted for Bracha {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
+    fn configure(setup: &Setup) -> Result<Config, String> {
         let numbers: Vec<&str> = Common::NUMBERS.iter().copied().chain(["about"]).collect();
-        setup.only_or(Self::PARAMETERS, &numbers)?;
+        setup.only_or(&[THRESHOLDS], &numbers)?;
         let last = u64::from(setup.group.n.saturating_sub(1));
         let anybody = u64::MAX;
         let about = setup.number("about", anybody, 0, last)?;
@@ -384,7 +325,7 @@ impl Hosted for Bracha {
         Ok(Config { common: Common::of(setup)?, capped, about })
     }
 
-    fn requests(_: &Setup<'_>, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
+    fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
         config.common.requests(inputs)
     }
 
@@ -411,4 +352,44 @@ impl Hosted for Bracha {
         };
         Some(Cost { rounds, messages: (n - 1) * (2 * n + 1) })
     }
+}
+
+/// The messages that a traitor may speak of out of turn: every one that it has heard of, and the
+/// next one of every process.
+fn known(state: &Bracha, about: Option<Process>, group: Group) -> Vec<Id> {
+    let mut ids = Vec::new();
+    let about = |sender: &Process| about.is_none_or(|one| one == *sender);
+    for sender in group.processes().filter(about) {
+        let of_sender = |number| Id { sender, number };
+        let heard = state.instances.range(of_sender(0)..=of_sender(u16::MAX));
+        let mut last = 0;
+        for (id, _) in heard {
+            ids.push(*id);
+            last = id.number;
+        }
+        // Messages do not mix, so that one more of nobody's would show nothing new.
+        ids.extend((last == 0).then(|| of_sender(1)));
+    }
+    ids
+}
+
+const THRESHOLDS: Parameter = Parameter {
+    key: "thresholds",
+    words: &["safe", "capped"],
+    text: "what to wait for when n <= 3f: the full thresholds, or never more than n-f messages",
+};
+
+fn claims() -> Vec<Claim> {
+    let claim = |requirement, within| {
+        Claim::new(requirement, Faults::Byzantine, within).timed(Timing::Asynchronous)
+    };
+    [
+        claim("validity", Bound::THIRD).breaks(&[(2, 1), (3, 1)]),
+        claim("no-duplication", Bound::ANY),
+        claim("integrity", Bound::ANY),
+        claim("agreement", Bound::THIRD).breaks(&[(3, 1)]),
+        claim("totality", Bound::THIRD).breaks(&[(3, 1)]),
+        claim("consistency", Bound::ANY),
+    ]
+    .into()
 }

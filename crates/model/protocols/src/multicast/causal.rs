@@ -16,15 +16,13 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Message, Mutant, Process, Protocol, Rule, Timing,
-    Value, inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Message, Process,
+    Protocol, Request, Search, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::Multicast;
 
 use super::letter::{Config, Flood, Id, Letter, NEVER, send_others};
-use super::reliable::{all_flooded, flood_cost, flooded, hosts_flood};
-use crate::listing::{Bound, Claim, Cost, Hosted, Listed, Request, Search};
-use crate::setup::Setup;
+use super::reliable::{all_flooded, flood_cost, flooded};
 
 rules! {
     SEND = "CO-multicast": "count it in the clock, send both to all, and deliver it at once";
@@ -46,13 +44,12 @@ mutants! {
 }
 
 /// A message with the clock of its sender: how many messages of each process it had delivered.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub struct Stamped {
     letter: Letter,
     clock: Vec<u16>,
 }
-
-inspect!(Stamped { letter, clock });
 
 impl Message for Stamped {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -61,24 +58,20 @@ impl Message for Stamped {
 }
 
 /// A message held back.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Held {
     payload: Value,
     clock: Vec<u16>,
 }
 
-inspect!(Held { payload, clock });
-
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Causal {
     flood: Flood,
     /// The number of messages of each process are delivered.
     clock: Vec<u16>,
     held: BTreeMap<Id, Held>,
 }
-
-inspect!(Causal { flood, clock, held });
 
 impl Causal {
     /// True if a message is the next of its sender and everything before it is delivered.
@@ -158,48 +151,61 @@ impl Protocol for Causal {
     fn on_timer(&mut self, never: Infallible, _: &mut Context<'_, Self>) {
         match never {}
     }
+
+    fn describe() -> Description {
+        Description {
+            aliases: &["cbcast", "causal-multicast"],
+            title: "reliable multicast that never delivers an answer before its question",
+            source: "Birman, Schiper, Stephenson 1991; Coulouris et al. 2012, 15.4.3",
+            notes: "Every message carries how many of each process's messages its sender had \
+                delivered; it is held back until as many are delivered here. It costs n numbers in \
+                each message and no message more. The clock counts deliveries, not receipts: \
+                merging it when a message comes would let the next one overtake what is held back. \
+                Two multicasts of which neither knew of the other may be delivered in either \
+                order: for one order see sequencer, isis and consensus-order.",
+            timing: Timing::Asynchronous,
+            faults: Faults::Crash,
+            default_search: Some(Search {
+                inputs: "0,1,-",
+                settings: &[("each", "2")],
+                ..Search::WHOLE
+            }),
+            bound: Bound::ANY,
+            rounds: "1 delay; f+1 at worst",
+            messages: "n(n-1) for each multicast",
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("causal")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], Config::NUMBERS)?;
+        Config::of(setup)
+    }
+
+    fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
+        config.requests(inputs)
+    }
+
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        config.calm(group, u64::from(group.f) + 2)
+    }
+
+    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        config.only(inputs).map(|_| flood_cost(group))
+    }
 }
 
-impl Deceit for Causal {}
-
-impl Listed for Causal {
-    const NAME: &'static str = "causal";
-    const ALIASES: &'static [&'static str] = &["cbcast", "causal-multicast"];
-    const TITLE: &'static str =
-        "reliable multicast that never delivers an answer before its question";
-    const SOURCE: &'static str = "Birman, Schiper, Stephenson 1991; Coulouris et al. 2012, 15.4.3";
-    const NOTES: &'static str = "Every message carries how many of each process's messages its \
-        sender had delivered; it is held back until as many are delivered here. It costs n \
-        numbers in each message and no message more. The clock counts deliveries, not receipts: \
-        merging it when a message comes would let the next one overtake what is held back. Two \
-        multicasts of which neither knew of the other may be delivered in either order: for one \
-        order see sequencer, isis and consensus-order.";
-    const TIMING: Timing = Timing::Asynchronous;
-    const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search { inputs: "0,1,-", settings: &[("each", "2")], ..Search::WHOLE };
-    const BOUND: Bound = Bound::ANY;
-    const ROUNDS: &'static str = "1 delay; f+1 at worst";
-    const MESSAGES: &'static str = "n(n-1) for each multicast";
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let mut claims = all_flooded();
-        claims.extend([
-            flooded("fifo"),
-            flooded("causal"),
-            Claim::new("total-order", Faults::None, NEVER)
-                .timed(Timing::Asynchronous)
-                .breaks(&[(2, 0)]),
-        ]);
-        claims
-    }
+fn claims() -> Vec<Claim> {
+    let mut claims = all_flooded();
+    claims.extend([
+        flooded("fifo"),
+        flooded("causal"),
+        Claim::new("total-order", Faults::None, NEVER)
+            .timed(Timing::Asynchronous)
+            .breaks(&[(2, 0)]),
+    ]);
+    claims
 }
-
-hosts_flood!(Causal, &[]);

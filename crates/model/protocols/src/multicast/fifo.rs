@@ -13,15 +13,13 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Mutant, Process, Protocol, Rule, Timing, Value,
-    inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Process, Protocol,
+    Request, Search, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::Multicast;
 
 use super::letter::{Config, Flood, Id, Letter, NEVER};
-use super::reliable::{all_flooded, flood_cost, flooded, hosts_flood};
-use crate::listing::{Bound, Claim, Cost, Hosted, Listed, Request, Search};
-use crate::setup::Setup;
+use super::reliable::{all_flooded, flood_cost, flooded};
 
 rules! {
     SEND = "FO-multicast": "give the message the next number, and send it to all, oneself included";
@@ -36,15 +34,13 @@ mutants! {
 }
 
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Fifo {
     flood: Flood,
     /// The number of messages of each sender are delivered.
     delivered: Vec<u16>,
     held: BTreeMap<Id, Value>,
 }
-
-inspect!(Fifo { flood, delivered, held });
 
 impl Protocol for Fifo {
     type Problem = Multicast;
@@ -98,42 +94,56 @@ impl Protocol for Fifo {
     fn on_timer(&mut self, never: Infallible, _: &mut Context<'_, Self>) {
         match never {}
     }
+
+    fn describe() -> Description {
+        Description {
+            aliases: &["fifo-multicast"],
+            title: "reliable multicast in the order of each sender",
+            source: "Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.3",
+            notes: "Copies may overtake each other, so a message is held back until all earlier \
+                ones of its sender are there. It costs no message more. The order of one sender is \
+                all: p1 may deliver p0's question and answer it, and p2 delivers the answer first; \
+                for that see causal. Set each=2 or more to see it at work.",
+            timing: Timing::Asynchronous,
+            faults: Faults::Crash,
+            default_search: Some(Search { settings: &[("each", "2")], ..Search::WHOLE }),
+            bound: Bound::ANY,
+            rounds: "1 delay; f+1 at worst",
+            messages: "n(n-1) for each multicast",
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("fifo")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], Config::NUMBERS)?;
+        Config::of(setup)
+    }
+
+    fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
+        config.requests(inputs)
+    }
+
+    fn per_sender(_: &Config) -> &'static [&'static str] {
+        Multicast::PER_SENDER
+    }
+
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        config.calm(group, u64::from(group.f) + 2)
+    }
+
+    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        config.only(inputs).map(|_| flood_cost(group))
+    }
 }
 
-impl Deceit for Fifo {}
-
-impl Listed for Fifo {
-    const NAME: &'static str = "fifo";
-    const ALIASES: &'static [&'static str] = &["fifo-multicast"];
-    const TITLE: &'static str = "reliable multicast in the order of each sender";
-    const SOURCE: &'static str = "Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.3";
-    const NOTES: &'static str = "Copies may overtake each other, so a message is held back until \
-        all earlier ones of its sender are there. It costs no message more. The order of one \
-        sender is all: p1 may deliver p0's question and answer it, and p2 delivers the answer \
-        first; for that see causal. Set each=2 or more to see it at work.";
-    const TIMING: Timing = Timing::Asynchronous;
-    const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search { settings: &[("each", "2")], ..Search::WHOLE };
-    const BOUND: Bound = Bound::ANY;
-    const ROUNDS: &'static str = "1 delay; f+1 at worst";
-    const MESSAGES: &'static str = "n(n-1) for each multicast";
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let mut claims = all_flooded();
-        claims.extend([
-            flooded("fifo"),
-            Claim::new("causal", Faults::None, NEVER).timed(Timing::Asynchronous).breaks(&[(3, 0)]),
-        ]);
-        claims
-    }
+fn claims() -> Vec<Claim> {
+    let mut claims = all_flooded();
+    claims.extend([
+        flooded("fifo"),
+        Claim::new("causal", Faults::None, NEVER).timed(Timing::Asynchronous).breaks(&[(3, 0)]),
+    ]);
+    claims
 }
-
-hosts_flood!(Fifo, Multicast::PER_SENDER);

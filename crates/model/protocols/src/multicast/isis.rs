@@ -18,16 +18,14 @@ use core::convert::Infallible;
 use core::fmt;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Mutant, Process, ProcessSet, Protocol, Rule, Timing,
-    Value, inspect, mutants, rules,
+    Bound, Context, Cost, Data, Description, Domain, Faults, Group, Process, ProcessSet, Protocol,
+    Request, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::Multicast;
 
 use super::letter::{Config, Id};
 use super::sequencer::unrepaired;
 use crate::ballot::majority;
-use crate::listing::{Bound, Claim, Cost, Hosted, Listed, Request};
-use crate::setup::Setup;
 
 rules! {
     SEND = "TO-multicast": "send the message to every process, oneself included";
@@ -50,15 +48,14 @@ mutants! {
 }
 
 /// A priority: a number, and who proposed it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Copy, Default, Data)]
+#[data(except(Debug))]
 pub struct Priority {
     /// The number.
     pub number: u32,
     /// The process that proposed it.
     pub proposer: Process,
 }
-
-inspect!(Priority { number, proposer });
 
 impl fmt::Debug for Priority {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -67,7 +64,8 @@ impl fmt::Debug for Priority {
 }
 
 /// What is sent; numbers are those of the messages of one sender.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// The sender's message of this number.
     Message(u16, Value),
@@ -76,14 +74,6 @@ pub enum Message {
     /// The priority of the sender's message of this number.
     Agreed(u16, Priority),
 }
-
-inspect!(
-    enum Message {
-        Message(number, payload),
-        Propose(number, priority),
-        Agreed(number, priority),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -96,26 +86,22 @@ impl quorate_kernel::Message for Message {
 }
 
 /// A message that waits for its turn.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Held {
     priority: Priority,
     agreed: bool,
     payload: Value,
 }
 
-inspect!(Held { priority, agreed, payload });
-
 /// The proposals for an own message.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Asked {
     from: ProcessSet,
     largest: Priority,
 }
 
-inspect!(Asked { from, largest });
-
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Isis {
     sent: u16,
     asked: BTreeMap<u16, Asked>,
@@ -123,8 +109,6 @@ pub struct Isis {
     largest: u32,
     held: BTreeMap<Id, Held>,
 }
-
-inspect!(Isis { sent, asked, largest, held });
 
 impl Isis {
     fn on_new(&mut self, id: Id, payload: Value, cx: &mut Context<'_, Self>) {
@@ -232,47 +216,36 @@ impl Protocol for Isis {
     fn on_timer(&mut self, never: Infallible, _: &mut Context<'_, Self>) {
         match never {}
     }
-}
 
-impl Deceit for Isis {}
-
-impl Listed for Isis {
-    const NAME: &'static str = "isis";
-    const ALIASES: &'static [&'static str] = &["abcast"];
-    const TITLE: &'static str = "everybody proposes a place, the largest counts: total order";
-    const SOURCE: &'static str = "Birman, Joseph 1987; Coulouris et al. 2012, 15.4.3";
-    const NOTES: &'static str = "A sender needs the proposals of all, so one crash is too much; \
-        and if the sender crashes between its message and its word, the message stays tentative \
-        and blocks everything behind it for ever. Priorities are pairs: with the number alone, \
-        two messages could share one and be delivered in different orders. It gives neither FIFO \
-        nor, therefore, causal order: of two messages of one sender the second may get the \
-        smaller priority.";
-    const TIMING: Timing = Timing::Asynchronous;
-    const FAULTS: Faults = Faults::Crash;
-    const BOUND: Bound = Bound::NO_FAULT;
-    const ROUNDS: &'static str = "3 delays";
-    const MESSAGES: &'static str = "3(n-1) for each multicast";
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["abcast"],
+            title: "everybody proposes a place, the largest counts: total order",
+            source: "Birman, Joseph 1987; Coulouris et al. 2012, 15.4.3",
+            notes: "A sender needs the proposals of all, so one crash is too much; and if the \
+                sender crashes between its message and its word, the message stays tentative and \
+                blocks everything behind it for ever. Priorities are pairs: with the number alone, \
+                two messages could share one and be delivered in different orders. It gives \
+                neither FIFO nor, therefore, causal order: of two messages of one sender the \
+                second may get the smaller priority.",
+            timing: Timing::Asynchronous,
+            faults: Faults::Crash,
+            bound: Bound::NO_FAULT,
+            rounds: "3 delays",
+            messages: "3(n-1) for each multicast",
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: unrepaired(),
+            ..Description::new("isis")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        unrepaired()
-    }
-}
-
-impl Hosted for Isis {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only_or(Self::PARAMETERS, Config::NUMBERS)?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], Config::NUMBERS)?;
         Config::of(setup)
     }
 
-    fn requests(_: &Setup<'_>, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
+    fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
         config.requests(inputs)
     }
 

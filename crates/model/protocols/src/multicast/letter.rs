@@ -6,25 +6,23 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use quorate_kernel::{Cite, Context, Domain, Group, Message, Process, Protocol, Value, inspect};
+use quorate_kernel::{
+    Bound, Cite, Context, Data, Domain, Group, Message, Process, Protocol, Request, Setup, Value,
+};
 use quorate_problems::Delivery;
 
-use crate::listing::{Bound, Request};
-use crate::setup::Setup;
-
 /// What is claimed with this bound is promised to no group: the claim says where it breaks.
-pub(crate) const NEVER: Bound = Bound { text: "never", admits: |_| false };
+pub(crate) const NEVER: Bound = Bound { text: "never", admits: &|_| false };
 
 /// A message's identity: whose multicast it is, and its number among the sender's, from 1.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Copy, Default, Data)]
+#[data(except(Debug))]
 pub struct Id {
     /// The process that multicast it.
     pub sender: Process,
     /// Its number, from 1.
     pub number: u16,
 }
-
-inspect!(Id { sender, number });
 
 impl fmt::Debug for Id {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -50,15 +48,14 @@ impl Id {
 }
 
 /// A message with its identity.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
+#[data(except(Message))]
 pub struct Letter {
     /// The name of the message.
     pub id: Id,
     /// What it says.
     pub payload: Value,
 }
-
-inspect!(Letter { id, payload });
 
 impl Message for Letter {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -78,13 +75,11 @@ impl Letter {
 
 /// The part of eager reliable multicast that the others are built on: everybody passes on every
 /// message that is new to it.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Flood {
     sent: u16,
     received: BTreeSet<Id>,
 }
-
-inspect!(Flood { sent, received });
 
 impl Flood {
     /// The identity of the next own message; none once the numbers are used up.
@@ -143,7 +138,7 @@ impl Config {
     /// The number that every multicast protocol can be set: how often everybody multicasts.
     pub(crate) const NUMBERS: &'static [&'static str] = &["each"];
 
-    pub(crate) fn of(setup: &Setup<'_>) -> Result<Self, String> {
+    pub(crate) fn of(setup: &Setup) -> Result<Self, String> {
         let each = setup.number("each", 1, 1, 100)?;
         Ok(Self { domain: setup.domain, each, delay_ticks: setup.delay_ticks })
     }

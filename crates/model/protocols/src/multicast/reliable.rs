@@ -13,14 +13,12 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Links, Mutant, Process, Protocol, Rule, Timing, Value,
-    inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Process,
+    Protocol, Request, Setup, Timing, Value, Weaker, mutants, rules,
 };
 use quorate_problems::Multicast;
 
 use super::letter::{Config, Flood, Letter, NEVER, send_others};
-use crate::listing::{Bound, Claim, Cost, Example, Hosted, Listed, Request, Weaker};
-use crate::setup::Setup;
 
 rules! {
     SEND = "R-multicast": "send the message to every process, oneself included";
@@ -38,12 +36,10 @@ mutants! {
 }
 
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Reliable {
     flood: Flood,
 }
-
-inspect!(Reliable { flood });
 
 impl Protocol for Reliable {
     type Problem = Multicast;
@@ -96,9 +92,53 @@ impl Protocol for Reliable {
     fn on_timer(&mut self, never: Infallible, _: &mut Context<'_, Self>) {
         match never {}
     }
-}
 
-impl Deceit for Reliable {}
+    fn describe() -> Description {
+        Description {
+            aliases: &["r-multicast", "reliable-broadcast"],
+            title: "pass it on, then deliver: all correct processes deliver the same",
+            source: "Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.2",
+            notes: "Relaying comes first: whoever delivers first and relays after may crash in \
+                between, and nobody else ever hears of the message. Even so agreement is uniform \
+                only over strong links, where what was sent arrives although its sender has \
+                crashed. Over links as TCP gives them, what a crashed process sent may be lost: p0 \
+                delivers its own message and crashes, and no copy arrives. For uniform agreement \
+                over such links see uniform. A chain of f relays, each of which crashes having \
+                reached one other, takes f+1 delays; without failures one is enough.",
+            timing: Timing::Asynchronous,
+            faults: Faults::Crash,
+            bound: Bound::ANY,
+            rounds: "1 delay; f+1 at worst",
+            messages: "n(n-1) for each multicast",
+            example: Some(EXAMPLE),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("reliable")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], Config::NUMBERS)?;
+        Config::of(setup)
+    }
+
+    fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
+        config.requests(inputs)
+    }
+
+    fn per_sender(_: &Config) -> &'static [&'static str] {
+        Multicast::PER_SENDER
+    }
+
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        config.calm(group, u64::from(group.f) + 2)
+    }
+
+    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        config.only(inputs).map(|_| flood_cost(group))
+    }
+}
 
 /// What every protocol promises that floods its messages, under any number of crashes.
 pub(super) fn flooded(requirement: &'static str) -> Claim {
@@ -112,89 +152,30 @@ pub(super) fn all_flooded() -> Vec<Claim> {
         .into()
 }
 
-impl Listed for Reliable {
-    const NAME: &'static str = "reliable";
-    const ALIASES: &'static [&'static str] = &["r-multicast", "reliable-broadcast"];
-    const TITLE: &'static str = "pass it on, then deliver: all correct processes deliver the same";
-    const SOURCE: &'static str = "Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.2";
-    const NOTES: &'static str = "Relaying comes first: whoever delivers first and relays after may \
-        crash in between, and nobody else ever hears of the message. Even so agreement is uniform \
-        only over strong links, where what was sent arrives although its sender has crashed. Over \
-        links as TCP gives them, what a crashed process sent may be lost: p0 delivers its own \
-        message and crashes, and no copy arrives. For uniform agreement over such links see \
-        uniform. A chain of f relays, each of which crashes having reached one other, takes f+1 \
-        delays; without failures one is enough.";
-    const TIMING: Timing = Timing::Asynchronous;
-    const FAULTS: Faults = Faults::Crash;
-    const BOUND: Bound = Bound::ANY;
-    const ROUNDS: &'static str = "1 delay; f+1 at worst";
-    const MESSAGES: &'static str = "n(n-1) for each multicast";
-    const EXAMPLE: Option<Example> = Some(Example {
-        title: "The sender crashes half-way: p1 has passed it on, so that p2 delivers too",
-        options: &["--inputs", "1,-,-", "--crash", "p0@0ms:p1"],
-    });
+/// The run that is shown if nothing is said of what fails.
+const EXAMPLE: &str = r#"
+title = "The sender crashes half-way: p1 has passed it on, so that p2 delivers too"
+inputs = ["1", "-", "-"]
+crash = ["p0@0ms:p1"]
+"#;
 
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        const LOST: &[(Weaker, (u16, u16))] =
-            &[(Weaker::Links(Links::Reliable), (2, 1)), (Weaker::Links(Links::Reliable), (3, 1))];
-        [
-            flooded("validity"),
-            flooded("no-duplication"),
-            flooded("integrity"),
-            flooded("agreement"),
-            flooded("uniform-agreement").over(Links::Strong).breaks_under(LOST),
-            flooded("totality"),
-            flooded("consistency"),
-            Claim::new("total-order", Faults::None, NEVER)
-                .timed(Timing::Asynchronous)
-                .breaks(&[(2, 0)]),
-        ]
-        .into()
-    }
+fn claims() -> Vec<Claim> {
+    const LOST: &[(Weaker, (u16, u16))] =
+        &[(Weaker::Links(Links::Reliable), (2, 1)), (Weaker::Links(Links::Reliable), (3, 1))];
+    [
+        flooded("validity"),
+        flooded("no-duplication"),
+        flooded("integrity"),
+        flooded("agreement"),
+        flooded("uniform-agreement").over(Links::Strong).breaks_under(LOST),
+        flooded("totality"),
+        flooded("consistency"),
+        Claim::new("total-order", Faults::None, NEVER)
+            .timed(Timing::Asynchronous)
+            .breaks(&[(2, 0)]),
+    ]
+    .into()
 }
-
-/// Hosts a protocol that floods its messages: all such protocols are set, asked and counted alike.
-macro_rules! hosts_flood {
-    ($protocol:ty, $per_sender:expr) => {
-        impl Hosted for $protocol {
-            fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-                setup.only_or(Self::PARAMETERS, Config::NUMBERS)?;
-                Config::of(setup)
-            }
-
-            fn requests(
-                _: &Setup<'_>,
-                config: &Config,
-                inputs: &[Option<Value>],
-            ) -> Vec<Request<Value>> {
-                config.requests(inputs)
-            }
-
-            fn per_sender(_: &Config) -> &'static [&'static str] {
-                $per_sender
-            }
-
-            fn calm_ticks(group: Group, config: &Config) -> u64 {
-                config.calm(group, u64::from(group.f) + 2)
-            }
-
-            fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-                config.only(inputs).map(|_| flood_cost(group))
-            }
-        }
-    };
-}
-pub(super) use hosts_flood;
-
-hosts_flood!(Reliable, Multicast::PER_SENDER);
 
 /// The sender's copies and everybody's relays; all have it after the first of these.
 pub(super) fn flood_cost(group: Group) -> Cost {

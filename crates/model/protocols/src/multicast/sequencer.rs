@@ -18,14 +18,12 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Mutant, Process, Protocol, Rule, Timing, Value,
-    inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Parameter, Process,
+    Protocol, Request, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::Multicast;
 
 use super::letter::{Config as Common, Id, Letter};
-use crate::listing::{Bound, Claim, Cost, Hosted, Listed, Request};
-use crate::setup::{Parameter, Setup};
 
 rules! {
     SEND = "TO-multicast": "send the message to all, or to the sequencer alone";
@@ -55,7 +53,8 @@ pub struct Config {
 }
 
 /// What is sent.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// The sender's message of this number.
     Message(u16, Value),
@@ -64,14 +63,6 @@ pub enum Message {
     /// A message with its place.
     Placed(u32, Letter),
 }
-
-inspect!(
-    enum Message {
-        Message(number, payload),
-        Place(place, id),
-        Placed(place, letter),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -84,7 +75,7 @@ impl quorate_kernel::Message for Message {
 }
 
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Sequencer {
     sent: u16,
     /// Messages not delivered yet.
@@ -96,8 +87,6 @@ pub struct Sequencer {
     /// At the sequencer: what has a place.
     ordered: BTreeSet<Id>,
 }
-
-inspect!(Sequencer { sent, messages, places, delivered, ordered });
 
 impl Sequencer {
     fn on_letter(&mut self, letter: Letter, cx: &mut Context<'_, Self>) {
@@ -192,9 +181,59 @@ impl Protocol for Sequencer {
     fn on_timer(&mut self, never: Infallible, _: &mut Context<'_, Self>) {
         match never {}
     }
-}
 
-impl Deceit for Sequencer {}
+    fn describe() -> Description {
+        Description {
+            title: "one process numbers all messages: total order, until it crashes",
+            source: "Kaashoek, Tanenbaum, Hummel, Bal 1989; Coulouris et al. 2012, 15.4.3",
+            notes: "One crash is too much: without the sequencer nothing is ever delivered again, \
+                and what it had ordered for one process another may not know. The order itself \
+                never breaks. It is not FIFO unless links are: the sequencer numbers messages as \
+                they come. Form ub sends n messages where bb sends 2(n-1), but every payload \
+                passes the sequencer twice as often.",
+            timing: Timing::Asynchronous,
+            faults: Faults::Crash,
+            bound: Bound::NO_FAULT,
+            rounds: "2 delays",
+            messages: "2(n-1) for each multicast; with form=ub n, or n-1 from the sequencer",
+            special: Some("sequencer"),
+            parameters: &[FORM],
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: unrepaired(),
+            ..Description::new("sequencer")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[FORM], Common::NUMBERS)?;
+        Ok(Config {
+            common: Common::of(setup)?,
+            sequencer: setup.special,
+            through: setup.word(&FORM)? == "ub",
+        })
+    }
+
+    fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
+        config.common.requests(inputs)
+    }
+
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        config.common.calm(group, 3)
+    }
+
+    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        let from_it = config.common.only(inputs)? == config.sequencer;
+        let others = u64::from(group.n) - 1;
+        let messages = match (config.through, from_it) {
+            (false, _) => 2 * others,
+            (true, true) => others,
+            (true, false) => 1 + others,
+        };
+        let rounds = if from_it { 1 } else { 2 };
+        Some(Cost { rounds: if group.n == 1 { 0 } else { rounds }, messages })
+    }
+}
 
 const FORM: Parameter = Parameter {
     key: "form",
@@ -220,67 +259,4 @@ pub(super) fn unrepaired() -> Vec<Claim> {
         claim("uniform-total-order", Bound::ANY),
     ]
     .into()
-}
-
-impl Listed for Sequencer {
-    const NAME: &'static str = "sequencer";
-    const TITLE: &'static str = "one process numbers all messages: total order, until it crashes";
-    const SOURCE: &'static str =
-        "Kaashoek, Tanenbaum, Hummel, Bal 1989; Coulouris et al. 2012, 15.4.3";
-    const NOTES: &'static str = "One crash is too much: without the sequencer nothing is ever \
-        delivered again, and what it had ordered for one process another may not know. The order \
-        itself never breaks. It is not FIFO unless links are: the sequencer numbers messages as \
-        they come. Form ub sends n messages where bb sends 2(n-1), but every payload passes the \
-        sequencer twice as often.";
-    const TIMING: Timing = Timing::Asynchronous;
-    const FAULTS: Faults = Faults::Crash;
-    const BOUND: Bound = Bound::NO_FAULT;
-    const ROUNDS: &'static str = "2 delays";
-    const MESSAGES: &'static str = "2(n-1) for each multicast; with form=ub n, or n-1 from the \
-        sequencer";
-    const SPECIAL: Option<&'static str> = Some("sequencer");
-    const PARAMETERS: &'static [Parameter] = &[FORM];
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        unrepaired()
-    }
-}
-
-impl Hosted for Sequencer {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only_or(Self::PARAMETERS, Common::NUMBERS)?;
-        Ok(Config {
-            common: Common::of(setup)?,
-            sequencer: setup.special,
-            through: setup.word(&FORM)? == "ub",
-        })
-    }
-
-    fn requests(_: &Setup<'_>, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        config.common.requests(inputs)
-    }
-
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        config.common.calm(group, 3)
-    }
-
-    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        let from_it = config.common.only(inputs)? == config.sequencer;
-        let others = u64::from(group.n) - 1;
-        let messages = match (config.through, from_it) {
-            (false, _) => 2 * others,
-            (true, true) => others,
-            (true, false) => 1 + others,
-        };
-        let rounds = if from_it { 1 } else { 2 };
-        Some(Cost { rounds: if group.n == 1 { 0 } else { rounds }, messages })
-    }
 }

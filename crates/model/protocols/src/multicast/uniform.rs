@@ -16,16 +16,14 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Mutant, Process, ProcessSet, Protocol, Rule, Timing,
-    Value, inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Process, ProcessSet,
+    Protocol, Request, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::Multicast;
 
 use super::letter::{Config, Id, Letter, send_others};
 use super::reliable::flood_cost;
 use crate::ballot::majority;
-use crate::listing::{Bound, Claim, Cost, Example, Hosted, Listed, Request};
-use crate::setup::Setup;
 
 rules! {
     SEND = "URB-multicast": "send the message to every process, oneself included";
@@ -42,23 +40,19 @@ mutants! {
 }
 
 /// A message that is not delivered yet.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Pending {
     payload: Value,
     acks: ProcessSet,
 }
 
-inspect!(Pending { payload, acks });
-
 /// The state of one process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Uniform {
     sent: u16,
     pending: BTreeMap<Id, Pending>,
     delivered: BTreeSet<Id>,
 }
-
-inspect!(Uniform { sent, pending, delivered });
 
 impl Uniform {
     fn on_new(&mut self, letter: Letter, cx: &mut Context<'_, Self>) {
@@ -119,67 +113,40 @@ impl Protocol for Uniform {
     fn on_timer(&mut self, never: Infallible, _: &mut Context<'_, Self>) {
         match never {}
     }
-}
 
-impl Deceit for Uniform {}
-
-impl Listed for Uniform {
-    const NAME: &'static str = "uniform";
-    const ALIASES: &'static [&'static str] = &["urb", "uniform-reliable"];
-    const TITLE: &'static str = "deliver what a majority passed on: even the crashed agree";
-    const SOURCE: &'static str = "Cachin, Guerraoui, Rodrigues 2011, algorithm 3.5";
-    const NOTES: &'static str = "A majority has one correct member, and what a correct process \
-        passes on reaches everybody: so what anybody delivers, all correct processes deliver. At \
-        n = 2f no majority need be left: the correct wait for ever, and of two correct processes \
-        one may have the last acknowledgement of a crashed process and the other not. With fewer \
-        acknowledgements a process could deliver, crash, and take the message with it. Without \
-        a failure detector n > 2f is necessary (Aguilera, Toueg, Deianov 1999). With three \
-        processes a receiver delivers at once: the sender's copy and its own relay are two. What \
-        only failed processes passed on may be delivered or not.";
-    const TIMING: Timing = Timing::Asynchronous;
-    const FAULTS: Faults = Faults::Crash;
-    const BOUND: Bound = Bound::HALF;
-    const ROUNDS: &'static str = "2 delays";
-    const MESSAGES: &'static str = "n(n-1) for each multicast";
-    const EXAMPLE: Option<Example> = Some(Example {
-        title: "The sender crashes half-way: who is left delivers once a majority has it",
-        options: &["--inputs", "1,-,-", "--crash", "p0@0ms:p1"],
-    });
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["urb", "uniform-reliable"],
+            title: "deliver what a majority passed on: even the crashed agree",
+            source: "Cachin, Guerraoui, Rodrigues 2011, algorithm 3.5",
+            notes: "A majority has one correct member, and what a correct process passes on \
+                reaches everybody: so what anybody delivers, all correct processes deliver. At n = \
+                2f no majority need be left: the correct wait for ever, and of two correct \
+                processes one may have the last acknowledgement of a crashed process and the other \
+                not. With fewer acknowledgements a process could deliver, crash, and take the \
+                message with it. Without a failure detector n > 2f is necessary (Aguilera, Toueg, \
+                Deianov 1999). With three processes a receiver delivers at once: the sender's copy \
+                and its own relay are two. What only failed processes passed on may be delivered \
+                or not.",
+            timing: Timing::Asynchronous,
+            faults: Faults::Crash,
+            bound: Bound::HALF,
+            rounds: "2 delays",
+            messages: "n(n-1) for each multicast",
+            example: Some(EXAMPLE),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("uniform")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        // Of two processes both have it once one delivers: only the wait for ever is left there.
-        const FOUR: &[(u16, u16)] = &[(4, 2)];
-        let claim = |requirement, within| {
-            Claim::new(requirement, Faults::Crash, within).timed(Timing::Asynchronous)
-        };
-        [
-            claim("validity", Bound::HALF).breaks(&[(2, 1), (4, 2)]),
-            claim("no-duplication", Bound::ANY),
-            claim("integrity", Bound::ANY),
-            claim("agreement", Bound::HALF).breaks(FOUR),
-            claim("uniform-agreement", Bound::HALF).breaks(FOUR),
-            claim("totality", Bound::HALF).breaks(FOUR),
-            claim("consistency", Bound::ANY),
-        ]
-        .into()
-    }
-}
-
-impl Hosted for Uniform {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        setup.only_or(Self::PARAMETERS, Config::NUMBERS)?;
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], Config::NUMBERS)?;
         Config::of(setup)
     }
 
-    fn requests(_: &Setup<'_>, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
+    fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
         config.requests(inputs)
     }
 
@@ -195,4 +162,29 @@ impl Hosted for Uniform {
         config.only(inputs)?;
         Some(Cost { rounds: if group.n == 1 { 0 } else { 2 }, ..flood_cost(group) })
     }
+}
+
+/// The run that is shown if nothing is said of what fails.
+const EXAMPLE: &str = r#"
+title = "The sender crashes half-way: who is left delivers once a majority has it"
+inputs = ["1", "-", "-"]
+crash = ["p0@0ms:p1"]
+"#;
+
+fn claims() -> Vec<Claim> {
+    // Of two processes both have it once one delivers: only the wait for ever is left there.
+    const FOUR: &[(u16, u16)] = &[(4, 2)];
+    let claim = |requirement, within| {
+        Claim::new(requirement, Faults::Crash, within).timed(Timing::Asynchronous)
+    };
+    [
+        claim("validity", Bound::HALF).breaks(&[(2, 1), (4, 2)]),
+        claim("no-duplication", Bound::ANY),
+        claim("integrity", Bound::ANY),
+        claim("agreement", Bound::HALF).breaks(FOUR),
+        claim("uniform-agreement", Bound::HALF).breaks(FOUR),
+        claim("totality", Bound::HALF).breaks(FOUR),
+        claim("consistency", Bound::ANY),
+    ]
+    .into()
 }

@@ -11,15 +11,13 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Links, Mutant, OutputOf, Part, Process, Protocol, Rule,
-    Timing, Value, inspect, mutants, rules,
+    Bound, Claim, Context, Data, Description, Domain, Faults, Group, OutputOf, Part, Process,
+    Protocol, Search, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::{Consensus, Delivery, Multicast};
 
 use super::order_from_consensus::ConsensusOrder;
 use crate::consensus::paxos::Paxos;
-use crate::listing::{Bound, Claim, Cost, Hosted, Listed, Request, Search};
-use crate::setup::Setup;
 
 rules! {
     PROPOSE = "C1": "multicast the proposal in total order";
@@ -32,14 +30,12 @@ mutants! {
 }
 
 /// The state of one process, over a total order `M`.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct FromOrder<M: Protocol> {
     proposed: bool,
     decided: bool,
     order: M,
 }
-
-inspect!(FromOrder<M: Protocol> { proposed, decided, order });
 
 type Cx<'a, M> = Context<'a, FromOrder<M>>;
 
@@ -110,72 +106,57 @@ impl<M: Protocol<Problem = Multicast>> Protocol for FromOrder<M> {
         let (_, delivered) = Self::below(cx, |cx| self.order.on_timer(timer, cx));
         self.decide(&delivered, cx);
     }
-}
 
-impl<M: Protocol<Problem = Multicast>> Deceit for FromOrder<M> {}
+    fn describe() -> Description {
+        Description {
+            title: "multicast the proposals in total order, decide the first",
+            source: "Chandra, Toueg 1996, 7; Coulouris et al. 2012, 15.5",
+            notes: "The way back from consensus-order, which is the order below: the two problems \
+                are one. Since the order below decides on bits and this on any value, the two \
+                together make consensus on many values from consensus on two. Against traitors the \
+                first message does not do, as it may be a traitor's: one would take the majority \
+                of the first n-f, which needs n > 3f.",
+            timing: M::describe().timing,
+            links: M::describe().links,
+            faults: Faults::Crash,
+            default_search: Some(Search { inputs: "1,-", ..Search::ROUND }),
+            bound: Bound::HALF,
+            rounds: "those of consensus-order",
+            messages: "those of consensus-order",
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.iter().copied().chain(M::describe().rules).collect(),
+            claims: claims(),
+            ..Description::new("consensus-from-order")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        setup.only(&[])?;
+        M::configure(setup)
+    }
+
+    fn calm_ticks(group: Group, config: &Self::Config) -> u64 {
+        M::calm_ticks(group, config)
+    }
+}
 
 /// The order of the catalogue's line.
 type Order = ConsensusOrder<Paxos>;
 
-impl Listed for FromOrder<Order> {
-    const NAME: &'static str = "consensus-from-order";
-    const TITLE: &'static str = "multicast the proposals in total order, decide the first";
-    const SOURCE: &'static str = "Chandra, Toueg 1996, 7; Coulouris et al. 2012, 15.5";
-    const NOTES: &'static str = "The way back from consensus-order, which is the order below: \
-        the two problems are one. Since the order below decides on bits and this on any value, \
-        the two together make consensus on many values from consensus on two. Against traitors \
-        the first message does not do, as it may be a traitor's: one would take the majority of \
-        the first n-f, which needs n > 3f.";
-    const TIMING: Timing = Order::TIMING;
-    const LINKS: Links = Order::LINKS;
-    const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search { inputs: "1,-", ..Search::ROUND };
-    const BOUND: Bound = Bound::HALF;
-    const ROUNDS: &'static str = "those of consensus-order";
-    const MESSAGES: &'static str = "those of consensus-order";
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        RULES.iter().copied().chain(Order::rules()).collect()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let safe = |requirement| {
-            Claim::new(requirement, Faults::Crash, Bound::ANY).timed(Timing::Asynchronous)
-        };
-        let decided = Claim::new("termination", Faults::Crash, Bound::HALF)
-            .timed(Order::TIMING)
-            .breaks(&[(2, 1), (4, 2)]);
-        [
-            safe("agreement"),
-            safe("uniform-agreement"),
-            safe("irrevocability"),
-            safe("validity-all"),
-            safe("validity-proposed"),
-            decided,
-        ]
-        .into()
-    }
-}
-
-impl Hosted for FromOrder<Order> {
-    fn configure(setup: &Setup<'_>) -> Result<Self::Config, String> {
-        setup.only(Self::PARAMETERS)?;
-        Order::configure(setup)
-    }
-
-    fn requests(_: &Setup<'_>, _: &Self::Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        Request::at_once(inputs.iter().copied())
-    }
-
-    fn calm_ticks(group: Group, config: &Self::Config) -> u64 {
-        Order::calm_ticks(group, config)
-    }
-
-    fn cost(_: Group, _: &Self::Config, _: &[Option<Value>]) -> Option<Cost> {
-        None
-    }
+fn claims() -> Vec<Claim> {
+    let safe = |requirement| {
+        Claim::new(requirement, Faults::Crash, Bound::ANY).timed(Timing::Asynchronous)
+    };
+    let decided = Claim::new("termination", Faults::Crash, Bound::HALF)
+        .timed(Order::describe().timing)
+        .breaks(&[(2, 1), (4, 2)]);
+    [
+        safe("agreement"),
+        safe("uniform-agreement"),
+        safe("irrevocability"),
+        safe("validity-all"),
+        safe("validity-proposed"),
+        decided,
+    ]
+    .into()
 }

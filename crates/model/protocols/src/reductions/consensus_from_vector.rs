@@ -13,14 +13,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Domain, Faults, Group, Inbox, Liar, Mutant, Outgoing, Process, Rounds, Rule, Traitor, Value,
-    View, Vocabulary, inspect, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Outgoing, Process,
+    Rounds, Setup, Value, View, Vocabulary, mutants, rules,
 };
 use quorate_problems::{Consensus, InteractiveConsistency as Problem};
 
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
 use crate::part::{PartView, words};
-use crate::setup::{Parameter, Setup};
 use crate::tally::most_frequent;
 use crate::vector::interactive_consistency::InteractiveConsistency;
 use crate::vector::interactive_consistency_signed::InteractiveConsistencySigned;
@@ -35,14 +33,12 @@ mutants! {
 }
 
 /// The state of one process, over an interactive consistency `V`.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct FromVector<V: Rounds> {
     inner: V,
 }
 
-inspect!(FromVector<V: Rounds> { inner });
-
-impl<V: Traitor + Rounds<Problem = Problem>> Rounds for FromVector<V> {
+impl<V: Rounds<Problem = Problem>> Rounds for FromVector<V> {
     type Problem = Consensus;
     type Config = V::Config;
     type Message = V::Message;
@@ -91,14 +87,24 @@ impl<V: Traitor + Rounds<Problem = Problem>> Rounds for FromVector<V> {
     fn alike(a: Process, b: Process, group: Group, config: &V::Config) -> bool {
         V::alike(a, b, group, config)
     }
-}
 
-impl<V: Traitor + Rounds<Problem = Problem>> Traitor for FromVector<V> {
     fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, V::Message> {
         let (config, seen) = (liar.config, liar.seen.to_vec());
         words::<Self, V, _>(liar, PartView { config, round, last: liar.last, seen }, to, |word| {
             word
         })
+    }
+
+    fn describe() -> Description {
+        if V::SIGNED { describe_signed() } else { describe_oral() }
+    }
+
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        V::configure(setup)
+    }
+
+    fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        V::cost(group, config, inputs)
     }
 }
 
@@ -126,78 +132,44 @@ pub type ConsensusFromVector = FromVector<InteractiveConsistency>;
 /// Consensus over the interactive consistency of sm.
 pub type ConsensusFromVectorSigned = FromVector<InteractiveConsistencySigned>;
 
-impl Listed for ConsensusFromVector {
-    const NAME: &'static str = "consensus-from-vector";
-    const ALIASES: &'static [&'static str] = &["consensus-from-generals"];
-    const TITLE: &'static str = "agree on the vector of proposals, and take the most frequent";
-    const SOURCE: &'static str = "Coulouris et al. 2012, 15.5.2; Pease, Shostak, Lamport 1980";
-    const NOTES: &'static str = "The vector comes from n generals with oral messages side by side, \
-        so this is consensus from the generals as well, and it is known by that name too. The \
-        bound n > 3f is that of the generals; the reduction itself needs n > 2f. With ⊥ instead \
-        of the most frequent entry it is consensus all the same, with a decision that nobody \
-        proposed.";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::THIRD;
-    const ROUNDS: &'static str = "f+1";
-    const MESSAGES: &'static str = "n times those of om";
-    const PARAMETERS: &'static [Parameter] = InteractiveConsistency::PARAMETERS;
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        [RULES.to_vec(), InteractiveConsistency::rules()].concat()
-    }
-
-    fn claims() -> Vec<Claim> {
-        claims(Bound::THIRD, &[(3, 1)], &[(3, 1)], &[(4, 1)])
+fn describe_oral() -> Description {
+    Description {
+        aliases: &["consensus-from-generals"],
+        title: "agree on the vector of proposals, and take the most frequent",
+        source: "Coulouris et al. 2012, 15.5.2; Pease, Shostak, Lamport 1980",
+        notes: "The vector comes from n generals with oral messages side by side, so this is \
+            consensus from the generals as well, and it is known by that name too. The bound n \
+            > 3f is that of the generals; the reduction itself needs n > 2f. With ⊥ instead of \
+            the most frequent entry it is consensus all the same, with a decision that nobody \
+            proposed.",
+        faults: Faults::Byzantine,
+        bound: Bound::THIRD,
+        rounds: "f+1",
+        messages: "n times those of om",
+        parameters: InteractiveConsistency::describe().parameters,
+        mutants: MUTANTS.to_vec(),
+        rules: [RULES.to_vec(), InteractiveConsistency::describe().rules].concat(),
+        claims: claims(Bound::THIRD, &[(3, 1)], &[(3, 1)], &[(4, 1)]),
+        ..Description::new("consensus-from-vector")
     }
 }
 
-impl Catalogued for ConsensusFromVector {
-    fn configure(setup: &Setup<'_>) -> Result<Self::Config, String> {
-        InteractiveConsistency::configure(setup)
-    }
-
-    fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        InteractiveConsistency::cost(group, config, inputs)
-    }
-}
-
-impl Listed for ConsensusFromVectorSigned {
-    const NAME: &'static str = "consensus-from-vector-signed";
-    const ALIASES: &'static [&'static str] = &["consensus-from-generals-signed"];
-    const TITLE: &'static str = "agree on the signed vector, and take the most frequent entry";
-    const SOURCE: &'static str = "Pease, Shostak, Lamport 1980; Coulouris et al. 2012, 15.5.2";
-    const NOTES: &'static str = "Where the three problems are not equivalent: with signatures the \
-        generals and the vector can be had with any number of traitors, consensus with integrity \
-        with a minority only. At n = 2, f = 1 with proposals 0 and 1 each must decide its own, \
-        since the other may be the traitor. Agreement has no such bound.";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::HALF;
-    const ROUNDS: &'static str = "f+1";
-    const MESSAGES: &'static str = "n(n-1)^2 for f > 0";
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        [RULES.to_vec(), InteractiveConsistencySigned::rules()].concat()
-    }
-
-    fn claims() -> Vec<Claim> {
-        claims(Bound::HALF, &[], &[(2, 1), (4, 2)], &[(3, 1)])
-    }
-}
-
-impl Catalogued for ConsensusFromVectorSigned {
-    fn configure(setup: &Setup<'_>) -> Result<Self::Config, String> {
-        InteractiveConsistencySigned::configure(setup)
-    }
-
-    fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        InteractiveConsistencySigned::cost(group, config, inputs)
+fn describe_signed() -> Description {
+    Description {
+        aliases: &["consensus-from-generals-signed"],
+        title: "agree on the signed vector, and take the most frequent entry",
+        source: "Pease, Shostak, Lamport 1980; Coulouris et al. 2012, 15.5.2",
+        notes: "Where the three problems are not equivalent: with signatures the generals and \
+            the vector can be had with any number of traitors, consensus with integrity with a \
+            minority only. At n = 2, f = 1 with proposals 0 and 1 each must decide its own, \
+            since the other may be the traitor. Agreement has no such bound.",
+        faults: Faults::Byzantine,
+        bound: Bound::HALF,
+        rounds: "f+1",
+        messages: "n(n-1)^2 for f > 0",
+        mutants: MUTANTS.to_vec(),
+        rules: [RULES.to_vec(), InteractiveConsistencySigned::describe().rules].concat(),
+        claims: claims(Bound::HALF, &[], &[(2, 1), (4, 2)], &[(3, 1)]),
+        ..Description::new("consensus-from-vector-signed")
     }
 }

@@ -13,15 +13,13 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Domain, Faults, Group, Inbox, Liar, Mutant, Outgoing, Process, Rounds, Rule, Traitor, Value,
-    View, Vocabulary, inspect, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Outgoing, Process,
+    Rounds, Setup, Value, View, Vocabulary, mutants, rules,
 };
 use quorate_problems::{Consensus, Generals};
 
 use crate::consensus::eig::Eig;
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
 use crate::part::{PartView, Staged, sort_out, words};
-use crate::setup::Setup;
 
 rules! {
     TELL = "R1": "in round 1 the commander sends its value to all";
@@ -44,7 +42,7 @@ pub struct Config<C> {
 }
 
 /// The state of one general, over a consensus `C`.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct FromConsensus<C: Rounds> {
     /// The commander's order until it is sent; the default otherwise.
     order: Value,
@@ -52,9 +50,7 @@ pub struct FromConsensus<C: Rounds> {
     inner: C,
 }
 
-inspect!(FromConsensus<C: Rounds> { order, inner });
-
-impl<C: Traitor + Rounds<Problem = Consensus>> Rounds for FromConsensus<C> {
+impl<C: Rounds<Problem = Consensus>> Rounds for FromConsensus<C> {
     type Problem = Generals;
     type Config = Config<C::Config>;
     type Message = Staged<C::Message>;
@@ -123,9 +119,7 @@ impl<C: Traitor + Rounds<Problem = Consensus>> Rounds for FromConsensus<C> {
         let lieutenants = a != config.commander && b != config.commander;
         a == b || lieutenants && C::alike(a, b, group, &config.consensus)
     }
-}
 
-impl<C: Traitor + Rounds<Problem = Consensus>> Traitor for FromConsensus<C> {
     fn vocabulary<'a>(
         liar: Liar<'a, Self>,
         round: u16,
@@ -144,57 +138,52 @@ impl<C: Traitor + Rounds<Problem = Consensus>> Traitor for FromConsensus<C> {
         let values = Self::domain(config).values();
         Vocabulary::one_of(values.map(Staged::First).collect()).with_silence()
     }
+
+    fn describe() -> Description {
+        Description {
+            title: "the commander tells all, and all agree on what they were told",
+            source: "Coulouris et al. 2012, 15.5.2; Lynch 1996, chapter 6",
+            notes: "Runs over eig: any number of values at n > 3f. The reduction costs one round, \
+                so it is not optimal: om needs f+1. It needs integrity in the form \"all correct \
+                propose v, so v\"; a consensus with validity-proposed only will not do. At n = 2, \
+                f = 1 the generals are trivial, one lieutenant obeys, and the reduction still \
+                fails, because consensus is not. In the asynchronous model the reduction fails: a \
+                silent commander cannot be told from a slow one, so the generals cannot be had \
+                there even where consensus can.",
+            faults: Faults::Byzantine,
+            bound: Bound::THIRD,
+            rounds: "f+2",
+            messages: "(n-1) + (f+1)n(n-1)",
+            special: Some("commander"),
+            one_input: true,
+            mutants: MUTANTS.to_vec(),
+            rules: [RULES.to_vec(), C::describe().rules].concat(),
+            claims: claims(),
+            ..Description::new("generals-from-consensus")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        Ok(Config { consensus: C::configure(setup)?, commander: setup.special })
+    }
+
+    fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        let inner = C::cost(group, &config.consensus, inputs)?;
+        let told = u64::from(group.n).saturating_sub(1);
+        Some(Cost { rounds: inner.rounds + 1, messages: inner.messages + told })
+    }
 }
 
 /// Generals over exponential information gathering.
 pub type GeneralsFromConsensus = FromConsensus<Eig>;
 
-impl Listed for GeneralsFromConsensus {
-    const NAME: &'static str = "generals-from-consensus";
-    const TITLE: &'static str = "the commander tells all, and all agree on what they were told";
-    const SOURCE: &'static str = "Coulouris et al. 2012, 15.5.2; Lynch 1996, chapter 6";
-    const NOTES: &'static str = "Runs over eig: any number of values at n > 3f. The reduction \
-        costs one round, so it is not optimal: om needs f+1. It needs integrity in the form \"all \
-        correct propose v, so v\"; a consensus with validity-proposed only will not do. At n = 2, \
-        f = 1 the generals are trivial, one lieutenant obeys, and the reduction still fails, \
-        because consensus is not. In the \
-        asynchronous model the reduction fails: a silent commander cannot be told from a slow \
-        one, so the generals cannot be had there even where consensus can.";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::THIRD;
-    const ROUNDS: &'static str = "f+2";
-    const MESSAGES: &'static str = "(n-1) + (f+1)n(n-1)";
-    const SPECIAL: Option<&'static str> = Some("commander");
-    const ONE_INPUT: bool = true;
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        [RULES.to_vec(), Eig::rules()].concat()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
-        [
-            claim("ic1").breaks(&[(3, 1)]).breaks_early(&[(4, 1)]),
-            claim("ic2").breaks(&[(2, 1), (3, 1)]),
-            claim("termination"),
-            claim("deadline"),
-        ]
-        .into()
-    }
-}
-
-impl Catalogued for GeneralsFromConsensus {
-    fn configure(setup: &Setup<'_>) -> Result<Self::Config, String> {
-        Ok(Config { consensus: Eig::configure(setup)?, commander: setup.special })
-    }
-
-    fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        let inner = Eig::cost(group, &config.consensus, inputs)?;
-        let told = u64::from(group.n).saturating_sub(1);
-        Some(Cost { rounds: inner.rounds + 1, messages: inner.messages + told })
-    }
+fn claims() -> Vec<Claim> {
+    let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
+    [
+        claim("ic1").breaks(&[(3, 1)]).breaks_early(&[(4, 1)]),
+        claim("ic2").breaks(&[(2, 1), (3, 1)]),
+        claim("termination"),
+        claim("deadline"),
+    ]
+    .into()
 }

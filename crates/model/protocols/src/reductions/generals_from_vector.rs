@@ -13,14 +13,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Domain, Faults, Group, Inbox, Liar, Mutant, Outgoing, Process, Rounds, Rule, Traitor, Value,
-    View, Vocabulary, inspect, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Outgoing, Process,
+    Rounds, Setup, Value, View, Vocabulary, mutants, rules,
 };
 use quorate_problems::{Generals, InteractiveConsistency as Problem};
 
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
 use crate::part::{PartView, words};
-use crate::setup::{Parameter, Setup};
 use crate::tally::most_frequent;
 use crate::vector::interactive_consistency::InteractiveConsistency;
 
@@ -44,14 +42,12 @@ pub struct Config<C> {
 }
 
 /// The state of one general, over an interactive consistency `V`.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct FromVector<V: Rounds> {
     inner: V,
 }
 
-inspect!(FromVector<V: Rounds> { inner });
-
-impl<V: Traitor + Rounds<Problem = Problem>> Rounds for FromVector<V> {
+impl<V: Rounds<Problem = Problem>> Rounds for FromVector<V> {
     type Problem = Generals;
     type Config = Config<V::Config>;
     type Message = V::Message;
@@ -105,62 +101,55 @@ impl<V: Traitor + Rounds<Problem = Problem>> Rounds for FromVector<V> {
         let lieutenants = a != config.commander && b != config.commander;
         a == b || lieutenants && V::alike(a, b, group, &config.vector)
     }
-}
 
-impl<V: Traitor + Rounds<Problem = Problem>> Traitor for FromVector<V> {
     fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, V::Message> {
         let (config, seen) = (&liar.config.vector, liar.seen.to_vec());
         words::<Self, V, _>(liar, PartView { config, round, last: liar.last, seen }, to, |word| {
             word
         })
     }
+
+    fn describe() -> Description {
+        Description {
+            title: "agree on everybody's value, and use the commander's",
+            source: "Coulouris et al. 2012, 15.5.2",
+            notes: "Runs over interactive-consistency with oral messages. It shows that one \
+                problem solves the other, and nothing more: om alone does it with a share of 1/n \
+                of the messages.",
+            faults: Faults::Byzantine,
+            bound: Bound::THIRD,
+            rounds: "f+1",
+            messages: "n times those of om",
+            special: Some("commander"),
+            one_input: true,
+            parameters: V::describe().parameters,
+            mutants: MUTANTS.to_vec(),
+            rules: [RULES.to_vec(), V::describe().rules].concat(),
+            claims: claims(),
+            ..Description::new("generals-from-vector")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        let vector = V::configure(setup)?;
+        Ok(Config { vector, commander: setup.special })
+    }
+
+    fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        V::cost(group, &config.vector, inputs)
+    }
 }
 
 /// Generals over the interactive consistency of om.
 pub type GeneralsFromVector = FromVector<InteractiveConsistency>;
 
-impl Listed for GeneralsFromVector {
-    const NAME: &'static str = "generals-from-vector";
-    const TITLE: &'static str = "agree on everybody's value, and use the commander's";
-    const SOURCE: &'static str = "Coulouris et al. 2012, 15.5.2";
-    const NOTES: &'static str = "Runs over interactive-consistency with oral messages. It shows \
-        that one problem solves the other, and nothing more: om alone does it with a share of \
-        1/n of the messages.";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::THIRD;
-    const ROUNDS: &'static str = "f+1";
-    const MESSAGES: &'static str = "n times those of om";
-    const SPECIAL: Option<&'static str> = Some("commander");
-    const ONE_INPUT: bool = true;
-    const PARAMETERS: &'static [Parameter] = InteractiveConsistency::PARAMETERS;
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        [RULES.to_vec(), InteractiveConsistency::rules()].concat()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
-        [
-            claim("ic1").breaks(&[(4, 2)]).breaks_early(&[(4, 1)]),
-            claim("ic2").breaks(&[(3, 1)]),
-            claim("termination"),
-            claim("deadline"),
-        ]
-        .into()
-    }
-}
-
-impl Catalogued for GeneralsFromVector {
-    fn configure(setup: &Setup<'_>) -> Result<Self::Config, String> {
-        let vector = InteractiveConsistency::configure(setup)?;
-        Ok(Config { vector, commander: setup.special })
-    }
-
-    fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        InteractiveConsistency::cost(group, &config.vector, inputs)
-    }
+fn claims() -> Vec<Claim> {
+    let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
+    [
+        claim("ic1").breaks(&[(4, 2)]).breaks_early(&[(4, 1)]),
+        claim("ic2").breaks(&[(3, 1)]),
+        claim("termination"),
+        claim("deadline"),
+    ]
+    .into()
 }

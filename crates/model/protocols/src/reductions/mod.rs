@@ -5,7 +5,6 @@ pub mod consensus_from_vector;
 pub mod generals_from_consensus;
 pub mod generals_from_vector;
 pub mod order_from_consensus;
-pub(crate) mod orders;
 pub mod vector_from_consensus;
 
-pub use orders::Orders;
+pub use order_from_consensus::orders::Orders;

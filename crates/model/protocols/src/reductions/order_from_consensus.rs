@@ -15,6 +15,8 @@
 //! process had when it proposed 1, all correct ones will have. Who decides tells all, and runs the
 //! instance no longer.
 
+pub(crate) mod orders;
+
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
@@ -22,11 +24,12 @@ use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{
-    Bits, Context, Data, Deceit, Domain, Fields, Part, Process, Protocol, Renamed, Renaming, Rule,
-    Stable, Value, coded, inspect, mutants, rules,
+    Context, Data, Description, Domain, Fields, Group, Part, Process, Protocol, Renamed, Renaming,
+    Request, Rule, Setup, Stable, Value, mutants, rules,
 };
-use quorate_problems::{Consensus, Delivery, Multicast};
+use quorate_problems::{Delivery, Multicast};
 
+use self::orders::Orders;
 use crate::multicast::letter::{Config as Common, Id, Letter, send_others};
 use crate::multicast::uniform::{self, Uniform};
 
@@ -71,7 +74,8 @@ pub struct Config<C> {
 }
 
 /// What is sent.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message<M> {
     /// A message on its way to all.
     Letter(Letter),
@@ -80,14 +84,6 @@ pub enum Message<M> {
     /// What an instance decided: whether the message comes now.
     Decided(u32, bool),
 }
-
-inspect!(
-    enum Message<M: Bits> {
-        Letter(letter),
-        Inner(instance, message),
-        Decided(instance, comes),
-    }
-);
 
 impl<M: quorate_kernel::Message> quorate_kernel::Message for Message<M> {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
@@ -118,7 +114,7 @@ impl<T: Renamed> Renamed for Timer<T> {
 }
 
 /// A record of a part.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Record<R> {
     /// Of the multicast below, which never stores anything.
     Nothing,
@@ -128,32 +124,10 @@ pub enum Record<R> {
     Done(u32),
 }
 
-inspect!(
-    enum Record<R: Bits> {
-        Nothing,
-        Inner(instance, record),
-        Done(instance),
-    }
-);
-
 /// What each instance has stored.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Default, Data)]
 pub struct Durable<S> {
     instances: BTreeMap<u32, S>,
-}
-
-coded!(Durable<S: Data> { instances });
-
-impl<S> Default for Durable<S> {
-    fn default() -> Self {
-        Self { instances: BTreeMap::new() }
-    }
-}
-
-impl<S: Renamed> Renamed for Durable<S> {
-    fn rename(&mut self, by: &Renaming) {
-        self.instances.rename(by);
-    }
 }
 
 impl<S: Stable> Stable for Durable<S> {
@@ -168,17 +142,12 @@ impl<S: Stable> Stable for Durable<S> {
     }
 }
 
-impl<S: Debug> Fields for Durable<S> {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
-        each("instances", &self.instances);
-    }
-}
-
 /// Messages of one instance, and who sent them.
 type Mail<C> = Vec<(Process, <C as Protocol>::Message)>;
 
 /// The state of one process, over a consensus `C`.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, Data)]
+#[data(except(Debug))]
 pub struct ConsensusOrder<C: Protocol> {
     multicast: Uniform,
     /// Messages that are here and not delivered.
@@ -195,10 +164,6 @@ pub struct ConsensusOrder<C: Protocol> {
     decided: BTreeMap<u32, bool>,
 }
 
-inspect!(ConsensusOrder<C: Protocol> {
-    multicast, waiting, delivered, turn, running, early, decided
-});
-
 impl<C: Protocol> Debug for ConsensusOrder<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut shown = out.debug_struct("ConsensusOrder");
@@ -211,7 +176,7 @@ impl<C: Protocol> Debug for ConsensusOrder<C> {
 
 type Cx<'a, C> = Context<'a, ConsensusOrder<C>>;
 
-impl<C: Protocol<Problem = Consensus>> ConsensusOrder<C> {
+impl<C: Orders> ConsensusOrder<C> {
     /// Runs a handler of the multicast below; what it delivers waits for its turn here.
     fn below(
         &mut self,
@@ -368,7 +333,7 @@ impl<C: Protocol<Problem = Consensus>> ConsensusOrder<C> {
     }
 }
 
-impl<C: Protocol<Problem = Consensus>> Protocol for ConsensusOrder<C> {
+impl<C: Orders> Protocol for ConsensusOrder<C> {
     type Problem = Multicast;
     type Config = Config<C::Config>;
     type Message = Message<C::Message>;
@@ -420,6 +385,27 @@ impl<C: Protocol<Problem = Consensus>> Protocol for ConsensusOrder<C> {
             self.advance(cx);
         }
     }
-}
 
-impl<C: Protocol<Problem = Consensus>> Deceit for ConsensusOrder<C> {}
+    fn describe() -> Description {
+        orders::describe::<C>()
+    }
+
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        setup.only_or(&[], Common::NUMBERS)?;
+        let bits = Setup { domain: Domain::BINARY, settings: Vec::new(), ..setup.clone() };
+        Ok(Config { common: Common::of(setup)?, consensus: C::configure(&bits)? })
+    }
+
+    fn requests(_: &Setup, config: &Self::Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
+        config.common.requests(inputs)
+    }
+
+    /// Each turn of all processes delivers one message of everybody who has one. That every
+    /// instance takes as long as one may is next to impossible, so a fortieth is allowed for.
+    fn calm_ticks(group: Group, config: &Self::Config) -> u64 {
+        let instances = u64::from(group.n).saturating_mul(config.common.each + 3);
+        let one = C::calm_ticks(group, &config.consensus);
+        let all = one.saturating_add((one / 40).saturating_mul(instances));
+        config.common.calm(group, 4).saturating_add(all)
+    }
+}

@@ -14,13 +14,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Links, Mutant, Process, Protocol, Renamed, Rule, Value,
-    inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Process,
+    Protocol, Search, Setup, Timing, Value, Weaker, mutants, rules,
 };
 use quorate_problems::CoordinatedAttack;
-
-use crate::listing::{Bound, Claim, Cost, Example, Hosted, Listed, Request, Search, Weaker};
-use crate::setup::Setup;
 
 rules! {
     PROPOSE = "1": "the first general, if it is ready, proposes the attack";
@@ -51,20 +48,14 @@ pub struct Config {
 }
 
 /// What is sent.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// Message 1: let us attack.
     Attack,
     /// The message of this number, from 2: the one before it came.
     Acknowledge(u32),
 }
-
-inspect!(
-    enum Message {
-        Attack,
-        Acknowledge(number),
-    }
-);
 
 impl Message {
     fn number(self) -> u32 {
@@ -85,21 +76,17 @@ impl quorate_kernel::Message for Message {
 }
 
 /// The one timer: the time of all messages is over.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub struct Over;
 
-impl Renamed for Over {}
-
 /// One general.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct TwoGenerals {
     /// True if it is ready to attack.
     ready: bool,
     /// The number of the last message that came; 0 before the first.
     heard: u32,
 }
-
-inspect!(TwoGenerals { ready, heard });
 
 type Cx<'a> = Context<'a, TwoGenerals>;
 
@@ -166,64 +153,42 @@ impl Protocol for TwoGenerals {
         cx.cite(if attacks { ATTACK } else { RETREAT });
         cx.output(Value(u16::from(attacks)));
     }
-}
 
-impl Deceit for TwoGenerals {}
-
-pub(super) const PAIR: Bound =
-    Bound { text: "n = 2", admits: |group| group.n == 2 && group.f == 0 };
-
-impl Listed for TwoGenerals {
-    const NAME: &'static str = "two-generals";
-    const ALIASES: &'static [&'static str] = &["two-armies"];
-    const TITLE: &'static str =
-        "acknowledge the acknowledgement: the last message can still be lost";
-    const SOURCE: &'static str = "Akkoyunlu, Ekanadham, Huber 1975; Gray 1978; Lynch 1996, 5.1";
-    const NOTES: &'static str = "Whoever sends the last message attacks without knowing that it \
-        came, and if it did not, attacks alone. One message more only changes who that is: drop \
-        the last message from a run in which both attack and its sender cannot tell, so both must \
-        attack still; and so on until no message is left, and they attack without a word. So no \
-        protocol does it if messages may be lost, however many it sends. Over links that lose \
-        nothing two messages are enough: with one the first general would never learn whether \
-        the other is ready. --set messages=K, from 2, is how many are sent. Real systems give up \
-        knowing at the same time: they retry, and make a repeated request harmless.";
-    const FAULTS: Faults = Faults::None;
-    const SEARCH: Search = Search { inputs: "1,1", links: Some(Links::Lossy), ..Search::WHOLE };
-    const BOUND: Bound = PAIR;
-    const ROUNDS: &'static str = "3, or as many as messages are set";
-    const MESSAGES: &'static str = "3 unless set";
-    const SPECIAL: Option<&'static str> = Some("general");
-    const AT_STAKE: Option<Value> = Some(Value(1));
-    const EXAMPLE: Option<Example> = Some(Example {
-        title: "Both armies are ready, and the last messenger is caught: one attacks alone",
-        options: &["--inputs", "attack,attack", "--message", "p0>p1#1=lost"],
-    });
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["two-armies"],
+            title: "acknowledge the acknowledgement: the last message can still be lost",
+            source: "Akkoyunlu, Ekanadham, Huber 1975; Gray 1978; Lynch 1996, 5.1",
+            timing: Timing::Synchronous,
+            notes: "Whoever sends the last message attacks without knowing that it came, and if it \
+                did not, attacks alone. One message more only changes who that is: drop the last \
+                message from a run in which both attack and its sender cannot tell, so both must \
+                attack still; and so on until no message is left, and they attack without a word. \
+                So no protocol does it if messages may be lost, however many it sends. Over links \
+                that lose nothing two messages are enough: with one the first general would never \
+                learn whether the other is ready. --set messages=K, from 2, is how many are sent. \
+                Real systems give up knowing at the same time: they retry, and make a repeated \
+                request harmless.",
+            faults: Faults::None,
+            default_search: Some(Search {
+                inputs: "1,1",
+                links: Some(Links::Lossy),
+                ..Search::WHOLE
+            }),
+            bound: PAIR,
+            rounds: "3, or as many as messages are set",
+            messages: "3 unless set",
+            special: Some("general"),
+            at_stake: Some(Value(1)),
+            example: Some(EXAMPLE),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("two-generals")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let agree = Claim::new("agreement", Faults::None, PAIR)
-            .breaks_under(&[(Weaker::Links(Links::Lossy), (2, 0))]);
-        let lossy = |requirement| Claim::new(requirement, Faults::None, PAIR).over(Links::Lossy);
-        [
-            agree,
-            lossy("irrevocability"),
-            lossy("validity-retreat"),
-            lossy("validity-attack"),
-            lossy("termination"),
-        ]
-        .into()
-    }
-}
-
-impl Hosted for TwoGenerals {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
+    fn configure(setup: &Setup) -> Result<Config, String> {
         setup.only_or(&[], &["messages"])?;
         if setup.group.n != 2 {
             let n = setup.group.n;
@@ -237,10 +202,6 @@ impl Hosted for TwoGenerals {
             messages: messages as u32,
             over_ticks: (messages * setup.delay_ticks).saturating_add(1),
         })
-    }
-
-    fn requests(_: &Setup<'_>, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        Request::at_once(inputs.iter().copied())
     }
 
     fn calm_ticks(_: Group, config: &Config) -> u64 {
@@ -257,4 +218,28 @@ impl Hosted for TwoGenerals {
     fn round_ticks(config: &Config) -> Option<u64> {
         Some(config.over_ticks / u64::from(config.messages))
     }
+}
+
+pub(super) const PAIR: Bound =
+    Bound { text: "n = 2", admits: &|group| group.n == 2 && group.f == 0 };
+
+/// The run that is shown if nothing is said of what fails.
+const EXAMPLE: &str = r#"
+title = "Both armies are ready, and the last messenger is caught: one attacks alone"
+inputs = ["attack", "attack"]
+message = ["p0>p1#1=lost"]
+"#;
+
+fn claims() -> Vec<Claim> {
+    let agree = Claim::new("agreement", Faults::None, PAIR)
+        .breaks_under(&[(Weaker::Links(Links::Lossy), (2, 0))]);
+    let lossy = |requirement| Claim::new(requirement, Faults::None, PAIR).over(Links::Lossy);
+    [
+        agree,
+        lossy("irrevocability"),
+        lossy("validity-retreat"),
+        lossy("validity-attack"),
+        lossy("termination"),
+    ]
+    .into()
 }

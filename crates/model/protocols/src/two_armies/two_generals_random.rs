@@ -13,13 +13,10 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Group, Links, Message, Mutant, Process, Protocol, Rule, Value,
-    inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Message, Process,
+    Protocol, Search, Setup, Timing, Value, Weaker, mutants, rules,
 };
 use quorate_problems::CoordinatedAttack;
-
-use crate::listing::{Bound, Claim, Cost, Example, Hosted, Listed, Request, Search, Weaker};
-use crate::setup::Setup;
 
 rules! {
     DRAW = "1": "the first general draws the key, from 1 to r";
@@ -49,7 +46,8 @@ pub struct Config {
 }
 
 /// All that a general knows, which is also what it sends.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub struct Knowledge {
     /// The highest level of each general that is known; none before anything is.
     levels: Vec<Option<u32>>,
@@ -58,8 +56,6 @@ pub struct Knowledge {
     /// From which level on to attack, if known.
     key: Option<u32>,
 }
-
-inspect!(Knowledge { levels, inputs, key });
 
 impl Message for Knowledge {
     fn label(&self, _: &dyn Fn(Value) -> String) -> String {
@@ -84,14 +80,12 @@ impl Knowledge {
 }
 
 /// One general.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct TwoGeneralsRandom {
     /// The round under way; 0 before the first.
     round: u32,
     known: Knowledge,
 }
-
-inspect!(TwoGeneralsRandom { round, known });
 
 type Cx<'a> = Context<'a, TwoGeneralsRandom>;
 
@@ -184,64 +178,36 @@ impl Protocol for TwoGeneralsRandom {
         self.round += 1;
         self.send(cx);
     }
-}
 
-impl Deceit for TwoGeneralsRandom {}
-
-const NO_FAULT: Bound =
-    Bound { text: "n >= 2, f = 0", admits: |group| group.n >= 2 && group.f == 0 };
-
-impl Listed for TwoGeneralsRandom {
-    const NAME: &'static str = "two-generals-random";
-    const ALIASES: &'static [&'static str] = &["random-attack"];
-    const TITLE: &'static str =
-        "a secret level from which to attack: they part with probability 1/r";
-    const SOURCE: &'static str = "Varghese, Lynch 1996; Lynch 1996, 5.2";
-    const NOTES: &'static str = "Whatever is lost, levels of two generals differ by one at most, \
-        so that they part only if the key is the higher of two different levels: with r rounds \
-        and a key drawn from r numbers with a probability of 1/r at most, and exactly that for \
-        the worst loss. No protocol of r rounds does better than 1/(r+1). So doubling the rounds \
-        halves the risk, and nothing ends it: agreement as such is promised only over links that \
-        lose nothing. If nothing is lost and all are ready, all attack for certain. \
-        --set rounds=R is how many rounds there are.";
-    const FAULTS: Faults = Faults::None;
-    const SEARCH: Search = Search::NONE;
-    const BOUND: Bound = NO_FAULT;
-    const ROUNDS: &'static str = "r, 8 unless set";
-    const MESSAGES: &'static str = "r n(n-1)";
-    const SPECIAL: Option<&'static str> = Some("general");
-    const AT_STAKE: Option<Value> = Some(Value(1));
-    const EXAMPLE: Option<Example> = Some(Example {
-        title: "A messenger is caught, and both attack all the same: the secret level was not his",
-        options: &["-n", "2", "--set", "rounds=3", "--message", "p0>p1#1=lost"],
-    });
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
+    fn describe() -> Description {
+        Description {
+            aliases: &["random-attack"],
+            title: "a secret level from which to attack: they part with probability 1/r",
+            source: "Varghese, Lynch 1996; Lynch 1996, 5.2",
+            timing: Timing::Synchronous,
+            notes: "Whatever is lost, levels of two generals differ by one at most, so that they \
+                part only if the key is the higher of two different levels: with r rounds and a \
+                key drawn from r numbers with a probability of 1/r at most, and exactly that for \
+                the worst loss. No protocol of r rounds does better than 1/(r+1). So doubling the \
+                rounds halves the risk, and nothing ends it: agreement as such is promised only \
+                over links that lose nothing. If nothing is lost and all are ready, all attack for \
+                certain. --set rounds=R is how many rounds there are.",
+            faults: Faults::None,
+            default_search: Some(Search::NONE),
+            bound: NO_FAULT,
+            rounds: "r, 8 unless set",
+            messages: "r n(n-1)",
+            special: Some("general"),
+            at_stake: Some(Value(1)),
+            example: Some(EXAMPLE),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("two-generals-random")
+        }
     }
 
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let agree = Claim::new("agreement", Faults::None, NO_FAULT)
-            .breaks_under(&[(Weaker::Links(Links::Lossy), (2, 0))]);
-        let lossy =
-            |requirement| Claim::new(requirement, Faults::None, NO_FAULT).over(Links::Lossy);
-        [
-            agree,
-            lossy("irrevocability"),
-            lossy("validity-retreat"),
-            lossy("validity-attack"),
-            lossy("termination"),
-        ]
-        .into()
-    }
-}
-
-impl Hosted for TwoGeneralsRandom {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
+    fn configure(setup: &Setup) -> Result<Config, String> {
         setup.only_or(&[], &["rounds"])?;
         if setup.group.n < 2 {
             return Err("one general agrees with itself; give at least n = 2".into());
@@ -253,10 +219,6 @@ impl Hosted for TwoGeneralsRandom {
             rounds: setup.number("rounds", 8, 1, 1 << 16)? as u32,
             round_ticks: setup.delay_ticks.saturating_add(1),
         })
-    }
-
-    fn requests(_: &Setup<'_>, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        Request::at_once(inputs.iter().copied())
     }
 
     fn calm_ticks(_: Group, config: &Config) -> u64 {
@@ -271,4 +233,29 @@ impl Hosted for TwoGeneralsRandom {
     fn round_ticks(config: &Config) -> Option<u64> {
         Some(config.round_ticks)
     }
+}
+
+const NO_FAULT: Bound =
+    Bound { text: "n >= 2, f = 0", admits: &|group| group.n >= 2 && group.f == 0 };
+
+/// The run that is shown if nothing is said of what fails.
+const EXAMPLE: &str = r#"
+title = "A messenger is caught, and both attack all the same: the secret level was not his"
+n = 2
+set = { rounds = 3 }
+message = ["p0>p1#1=lost"]
+"#;
+
+fn claims() -> Vec<Claim> {
+    let agree = Claim::new("agreement", Faults::None, NO_FAULT)
+        .breaks_under(&[(Weaker::Links(Links::Lossy), (2, 0))]);
+    let lossy = |requirement| Claim::new(requirement, Faults::None, NO_FAULT).over(Links::Lossy);
+    [
+        agree,
+        lossy("irrevocability"),
+        lossy("validity-retreat"),
+        lossy("validity-attack"),
+        lossy("termination"),
+    ]
+    .into()
 }

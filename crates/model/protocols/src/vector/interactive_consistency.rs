@@ -14,60 +14,50 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Faults, Group, Mutant, Rule, Value};
+use quorate_kernel::{Bound, Claim, Description, Faults, Rounds, Setup};
 
-use super::side_by_side::{Config, MUTANTS, RULES, Vector, configure, cost};
-use crate::generals::om::{Config as OmConfig, Om};
-use crate::listing::{Bound, Catalogued, Claim, Cost, Listed};
-use crate::setup::{Parameter, Setup};
+use super::side_by_side::{MUTANTS, RULES, SideBySide, Vector};
+use crate::generals::om::Om;
 use crate::tree::affordable;
 
 /// n generals with oral messages side by side.
 pub type InteractiveConsistency = Vector<Om>;
 
-impl Listed for InteractiveConsistency {
-    const NAME: &'static str = "interactive-consistency";
-    const ALIASES: &'static [&'static str] = &["vector-from-generals"];
-    const TITLE: &'static str = "n generals side by side, with oral messages";
-    const SOURCE: &'static str = "Pease, Shostak, Lamport 1980";
-    const NOTES: &'static str = "It is the reduction of interactive consistency to the generals: \
-        n times the messages, no more rounds, the same bound. eig gathers the same hearsay with \
-        one batch a round and takes one majority more. At n = 3, f = 1 both requirements break: \
-        a liar makes one correct process doubt the other, whose own entry in its own vector is \
-        right all the same.";
-    const FAULTS: Faults = Faults::Byzantine;
-    const BOUND: Bound = Bound::THIRD;
-    const ROUNDS: &'static str = "f+1";
-    const MESSAGES: &'static str = "n times those of om";
-    const PARAMETERS: &'static [Parameter] = Om::PARAMETERS;
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-
-    fn rules() -> Vec<Rule> {
-        [RULES.to_vec(), Om::rules()].concat()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
-        [
-            claim("vector-agreement").breaks(&[(3, 1)]).breaks_early(&[(4, 1)]),
-            claim("vector-integrity").breaks(&[(3, 1)]),
-            claim("termination"),
-            claim("deadline"),
-        ]
-        .into()
-    }
+fn claims() -> Vec<Claim> {
+    let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
+    [
+        claim("vector-agreement").breaks(&[(3, 1)]).breaks_early(&[(4, 1)]),
+        claim("vector-integrity").breaks(&[(3, 1)]),
+        claim("termination"),
+        claim("deadline"),
+    ]
+    .into()
 }
 
-impl Catalogued for InteractiveConsistency {
-    fn configure(setup: &Setup<'_>) -> Result<Config<OmConfig>, String> {
-        affordable(setup.group, Some(setup.special), u64::from(setup.group.n))?;
-        configure::<Om>(setup)
+impl SideBySide for Om {
+    fn describe_vector() -> Description {
+        Description {
+            aliases: &["vector-from-generals"],
+            title: "n generals side by side, with oral messages",
+            source: "Pease, Shostak, Lamport 1980",
+            notes: "It is the reduction of interactive consistency to the generals: n times the \
+                messages, no more rounds, the same bound. eig gathers the same hearsay with one \
+                batch a round and takes one majority more. At n = 3, f = 1 both requirements \
+                break: a liar makes one correct process doubt the other, whose own entry in its \
+                own vector is right all the same.",
+            faults: Faults::Byzantine,
+            bound: Bound::THIRD,
+            rounds: "f+1",
+            messages: "n times those of om",
+            parameters: Om::describe().parameters,
+            mutants: MUTANTS.to_vec(),
+            rules: [RULES.to_vec(), Om::describe().rules].concat(),
+            claims: claims(),
+            ..Description::new("interactive-consistency")
+        }
     }
 
-    fn cost(group: Group, config: &Config<OmConfig>, inputs: &[Option<Value>]) -> Option<Cost> {
-        cost::<Om>(group, config, inputs)
+    fn fits(setup: &Setup) -> Result<(), String> {
+        affordable(setup.group, Some(setup.special), u64::from(setup.group.n))
     }
 }

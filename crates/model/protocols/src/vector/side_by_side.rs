@@ -9,14 +9,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Data, Domain, Group, Inbox, Liar, Message, Outgoing, Process, Renamed, Renaming, Rounds,
-    Traitor, Value, View, Vocabulary, coded, inspect, mutants, rules,
+    Bits, Cost, Data, Description, Domain, Group, Inbox, Liar, Message, Outgoing, Process, Renamed,
+    Renaming, Rounds, Setup, Value, View, Vocabulary, mutants, rules,
 };
 use quorate_problems::{Generals, InteractiveConsistency};
 
-use crate::listing::{Catalogued, Cost};
 use crate::part::{PartView, sort_out};
-use crate::setup::Setup;
 
 rules! {
     COMMAND = "V1": "command the instance that bears one's name, with one's value as the order";
@@ -38,20 +36,17 @@ pub struct Config<C> {
 }
 
 /// The state of one process: its part in every instance.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Vector<G: Rounds> {
     instances: Vec<G>,
     /// What the instances that are over have decided.
     decided: Vec<Option<Value>>,
 }
 
-inspect!(Vector<G: Rounds> { instances, decided });
-
 /// Messages of several instances, by commander.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Renamed, Message))]
 pub struct Envelope<M>(BTreeMap<Process, M>);
-
-coded!(Envelope<M: Data>(messages));
 
 impl<M: Renamed> Renamed for Envelope<M> {
     fn rename(&mut self, by: &Renaming) {
@@ -121,7 +116,21 @@ fn envelopes<M: Message>(
     Outgoing::To(filled.map(|(to, envelope)| (to, Envelope(envelope))).collect())
 }
 
-impl<G: Traitor + Rounds<Problem = Generals>> Rounds for Vector<G> {
+/// An algorithm for the generals, of which the catalogue runs one instance for each commander.
+pub trait SideBySide: Rounds<Problem = Generals> {
+    /// The description of all instances together.
+    fn describe_vector() -> Description;
+
+    /// Checks that so many instances fit into memory.
+    ///
+    /// # Errors
+    /// A sentence that says what would.
+    fn fits(_: &Setup) -> Result<(), String> {
+        Ok(())
+    }
+}
+
+impl<G: SideBySide> Rounds for Vector<G> {
     type Problem = InteractiveConsistency;
     type Config = Config<G::Config>;
     type Message = Envelope<G::Message>;
@@ -193,9 +202,7 @@ impl<G: Traitor + Rounds<Problem = Generals>> Rounds for Vector<G> {
             commander == a || commander == b || G::alike(a, b, group, instance)
         })
     }
-}
 
-impl<G: Traitor + Rounds<Problem = Generals>> Traitor for Vector<G> {
     fn vocabulary<'a>(
         liar: Liar<'a, Self>,
         round: u16,
@@ -234,31 +241,32 @@ impl<G: Traitor + Rounds<Problem = Generals>> Traitor for Vector<G> {
         })
         .with_silence()
     }
-}
 
-/// One configuration for each commander.
-pub(crate) fn configure<G: Catalogued>(setup: &Setup<'_>) -> Result<Config<G::Config>, String> {
-    let commanders = setup.group.processes();
-    let of = |special| G::configure(&Setup { special, ..setup.clone() });
-    let instances: Result<Vec<G::Config>, String> = commanders.map(of).collect();
-    Ok(Config { instances: instances?, domain: setup.domain })
-}
-
-/// The messages of all instances, in the rounds of one.
-pub(crate) fn cost<G: Catalogued>(
-    group: Group,
-    config: &Config<G::Config>,
-    inputs: &[Option<Value>],
-) -> Option<Cost> {
-    let mut all = Cost { rounds: 1, messages: 0 };
-    for (at, instance) in config.instances.iter().enumerate() {
-        let mut order = alloc::vec![None; group.size()];
-        if let (Some(place), Some(input)) = (order.get_mut(at), inputs.get(at)) {
-            *place = *input;
-        }
-        let one = G::cost(group, instance, &order)?;
-        all.rounds = all.rounds.max(one.rounds);
-        all.messages = all.messages.checked_add(one.messages)?;
+    fn describe() -> Description {
+        G::describe_vector()
     }
-    Some(all)
+
+    /// One configuration for each commander.
+    fn configure(setup: &Setup) -> Result<Config<G::Config>, String> {
+        G::fits(setup)?;
+        let commanders = setup.group.processes();
+        let of = |special| G::configure(&Setup { special, ..setup.clone() });
+        let instances: Result<Vec<G::Config>, String> = commanders.map(of).collect();
+        Ok(Config { instances: instances?, domain: setup.domain })
+    }
+
+    /// The messages of all instances, in the rounds of one.
+    fn cost(group: Group, config: &Config<G::Config>, inputs: &[Option<Value>]) -> Option<Cost> {
+        let mut all = Cost { rounds: 1, messages: 0 };
+        for (at, instance) in config.instances.iter().enumerate() {
+            let mut order = alloc::vec![None; group.size()];
+            if let (Some(place), Some(input)) = (order.get_mut(at), inputs.get(at)) {
+                *place = *input;
+            }
+            let one = G::cost(group, instance, &order)?;
+            all.rounds = all.rounds.max(one.rounds);
+            all.messages = all.messages.checked_add(one.messages)?;
+        }
+        Some(all)
+    }
 }

@@ -20,15 +20,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Domain, Group, Process, ProcessSet, Protocol, Renamed, Value, inspect, mutants, rules,
+    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Process, ProcessSet,
+    Protocol, Search, Setup, Timing, Turncoat, Value, Vocabulary, mutants, rules,
 };
 use quorate_problems::Consensus;
 
 use super::sealed::sealed;
 use super::{leader, quorum};
 use crate::multicast::letter::send_others;
-
-mod listed;
 
 rules! {
     PROPOSE = "1": "the leader of a view adds a block to the certified chain that ends latest, and \
@@ -70,13 +69,11 @@ impl Config {
 }
 
 /// A chain of blocks: the value of the first, and the views of all.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Chain {
     views: Vec<u32>,
     value: Value,
 }
-
-inspect!(Chain { views, value });
 
 impl Chain {
     /// The view of the last block; 0 before the first.
@@ -107,7 +104,8 @@ impl Chain {
 }
 
 /// What is sent.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Message))]
 pub enum Message {
     /// A chain with a new block, and the certificate of all before it.
     Propose(Chain),
@@ -144,13 +142,11 @@ impl quorate_kernel::Message for Message {
 }
 
 /// The one timer: enter the next view.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub struct Impatience;
 
-impl Renamed for Impatience {}
-
 /// One process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct HotStuff {
     view: u32,
     own: Option<Value>,
@@ -169,19 +165,6 @@ pub struct HotStuff {
     timed: bool,
     decided: Option<Value>,
 }
-
-inspect!(HotStuff {
-    view,
-    own,
-    voted,
-    proposed,
-    certified,
-    locked,
-    votes,
-    entered,
-    timed,
-    decided
-});
 
 type Cx<'a> = Context<'a, HotStuff>;
 
@@ -402,4 +385,103 @@ impl Protocol for HotStuff {
                 }
             }
     }
+
+    /// A leader may go on from any certified chain that it knows, and begin a chain with any value;
+    /// a report may keep certificates back. Out of turn, any vote that the receiver counts.
+    fn lies<'a>(
+        liar: Turncoat<'a, Self>,
+        _: Process,
+        honest: Option<&Message>,
+    ) -> Vocabulary<'a, Message> {
+        let Turncoat { me, state, .. } = liar;
+        let domain = liar.config.domain;
+        let words: Vec<Message> = match honest {
+            Some(Message::Propose(chain)) => {
+                let view = chain.last();
+                let next = |chain: Chain, value| {
+                    let views = chain.views.into_iter().chain([view]).collect();
+                    Message::Propose(Chain { views, value })
+                };
+                let old = state.known().filter(|chain| !chain.views.is_empty());
+                let new = domain.values().map(|value| next(Chain::default(), value));
+                let old = old.filter(|chain| chain.last() < view);
+                old.map(|chain| next(chain.clone(), chain.value)).chain(new).collect()
+            }
+            Some(Message::NewView(view, _)) => {
+                state.known().map(|chain| Message::NewView(*view, chain)).collect()
+            }
+            Some(message) => [message.clone()].into(),
+            None => {
+                let votes = state.votes.keys().cloned().map(Message::Vote);
+                votes.filter(|word| !state.is_past(me, word)).collect()
+            }
+        };
+        Vocabulary::one_of(words)
+    }
+
+    fn describe() -> Description {
+        Description {
+            aliases: &["chained-hotstuff"],
+            title: "a chain of blocks, each with a quorum's votes for the last one",
+            source: "Yin, Malkhi, Reiter, Gueta, Abraham 2019",
+            notes: "All votes go to the next leader, so that a view costs 2(n-1) messages and not \
+                n(n-1). A block is decided three views later. In the paper views without a block \
+                are filled with dummy blocks, and \"parent\" means \"of the view before\". \
+                Programs leave the dummy blocks out; if they do not compare views then, two chains \
+                that take turns are both decided. A decision takes four views in a row whose \
+                leaders are correct, so each leader has four; with --set turn=1 they change in \
+                every view, and with n = 4 one crash stops everything.",
+            timing: Timing::Partial,
+            faults: Faults::Byzantine,
+            default_search: Some(Search {
+                inputs: "0,1",
+                last_lies: true,
+                lies: Some(1),
+                ..Search::ROUND
+            }),
+            bound: Bound::THIRD,
+            rounds: "7 delays",
+            messages: "(n+7)(n-1)",
+            special: Some("leader"),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("hotstuff")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], &["patience", "turn"])?;
+        let patience_ticks = setup.number("patience", 6 * setup.delay_ticks, 1, 1 << 40)?;
+        let turn = setup.number("turn", 4, 1, 1 << 16)? as u32;
+        Ok(Config { domain: setup.domain, first: setup.special, turn, patience_ticks })
+    }
+
+    /// The turns of f+1 leaders, the one that was under way, and what it takes to meet in a view.
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        let views = u64::from(config.turn).saturating_mul(u64::from(group.f) + 3);
+        2 * views.saturating_mul(config.patience_ticks)
+    }
+
+    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        let leads = inputs.get(config.first.index()).is_some_and(Option::is_some);
+        let n = u64::from(group.n);
+        let rounds = if n == 1 { 0 } else { 7 };
+        leads.then_some(Cost { rounds, messages: (n - 1) * (n + 7) })
+    }
+}
+
+impl HotStuff {
+    /// The certified chains that a process in this state can show, the empty one included.
+    fn known(&self) -> impl Iterator<Item = Chain> + '_ {
+        self.certified.values().cloned().chain([Chain::default()])
+    }
+}
+
+fn claims() -> Vec<Claim> {
+    let mut claims = crate::views::pbft::claims();
+    for claim in claims.iter_mut().filter(|claim| claim.requirement == "termination") {
+        claim.unless = &[("turn", "")];
+    }
+    claims
 }

@@ -20,7 +20,8 @@ use alloc::string::String;
 use core::marker::PhantomData;
 
 use quorate_kernel::{
-    Context, Data, Domain, Process, ProcessSet, Protocol, Renamed, Value, inspect, mutants, rules,
+    Context, Cost, Data, Description, Domain, Group, Process, ProcessSet, Protocol, Setup,
+    Turncoat, Value, Vocabulary, mutants, rules,
 };
 use quorate_problems::Consensus;
 
@@ -32,7 +33,7 @@ mod choice;
 mod lies;
 mod listed;
 
-pub(crate) use self::listed::{OWN_MUTANTS, calm_ticks, claims, configure, hosts_views};
+pub(crate) use self::listed::{OWN_MUTANTS, claims};
 
 use self::choice::Scale;
 
@@ -81,6 +82,9 @@ const AHEAD: u32 = 8;
 pub trait Form: Data {
     /// True if a value is decided after the first exchange where all n accepted it.
     const FAST: bool;
+
+    /// The description of this form.
+    fn describe() -> Description;
 }
 
 /// The form with two exchanges.
@@ -89,6 +93,10 @@ pub struct TwoExchanges;
 
 impl Form for TwoExchanges {
     const FAST: bool = false;
+
+    fn describe() -> Description {
+        listed::describe()
+    }
 }
 
 /// The configuration; it never changes.
@@ -103,7 +111,7 @@ pub struct Config {
 }
 
 /// What a process reports of earlier views.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Copy, Default, Data)]
 pub struct Report {
     /// What it accepted last; said only where a first exchange can decide.
     pub accepted: Option<Evidence>,
@@ -111,10 +119,9 @@ pub struct Report {
     pub prepared: Option<Evidence>,
 }
 
-inspect!(Report { accepted, prepared });
-
 /// What is sent, with the view that it is about.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Message))]
 pub enum Message {
     /// The leader's proposal.
     PrePrepare(u32, Value),
@@ -164,13 +171,11 @@ impl quorate_kernel::Message for Message {
 }
 
 /// The one timer: leave the view.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub struct Impatience;
 
-impl Renamed for Impatience {}
-
 /// What came in a view, by sender. The leader's proposal is among the PREPAREs.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Votes {
     prepares: BTreeMap<Process, Value>,
     commits: BTreeMap<Process, Value>,
@@ -178,10 +183,8 @@ pub struct Votes {
     reports: BTreeMap<Process, Report>,
 }
 
-inspect!(Votes { prepares, commits, reports });
-
 /// One process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Pbft<F: Form> {
     view: u32,
     own: Option<Value>,
@@ -196,8 +199,6 @@ pub struct Pbft<F: Form> {
     decided: Option<Value>,
     form: PhantomData<F>,
 }
-
-inspect!(Pbft<F: Form> { view, own, accepted, prepared, votes, timed, decided; form });
 
 type Cx<'a, F> = Context<'a, Pbft<F>>;
 
@@ -470,5 +471,36 @@ impl<F: Form> Protocol for Pbft<F> {
                 Message::Decided(_) => false,
                 Message::Garbled => true,
             }
+    }
+
+    fn describe() -> Description {
+        F::describe()
+    }
+
+    /// A view takes five delays if its leader is correct.
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], &["patience"])?;
+        let patience_ticks = setup.number("patience", 8 * setup.delay_ticks, 1, 1 << 40)?;
+        Ok(Config { domain: setup.domain, first: setup.special, patience_ticks })
+    }
+
+    fn lies<'a>(
+        liar: Turncoat<'a, Self>,
+        to: Process,
+        honest: Option<&Message>,
+    ) -> Vocabulary<'a, Message> {
+        lies::lies(liar, to, honest)
+    }
+
+    /// Of f+2 leaders in a row one is correct and has all its time.
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        2 * (u64::from(group.f) + 3) * config.patience_ticks
+    }
+
+    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        let leads = inputs.get(config.first.index()).is_some_and(Option::is_some);
+        let n = u64::from(group.n);
+        let rounds = super::delays(group, if F::FAST { 2 } else { 3 });
+        leads.then_some(Cost { rounds, messages: 3 * n * (n - 1) })
     }
 }

@@ -18,14 +18,17 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 
-use quorate_kernel::{Context, Domain, Process, Protocol, Value, inspect, mutants, rules};
+use quorate_kernel::{
+    Bound, Context, Cost, Data, Description, Domain, Faults, Group, Process, Protocol, Search,
+    Setup, Timing, Turncoat, Value, Vocabulary, mutants, rules,
+};
 use quorate_problems::Consensus;
 
 use super::sealed::sealed;
 use super::{count, leader, quorum};
 use crate::multicast::letter::send_others;
-
-mod listed;
+use crate::views::delays;
+use alloc::vec::Vec;
 
 rules! {
     PROPOSE = "14-19": "the proposer of a round proposes the last value that a quorum prevoted, or \
@@ -66,7 +69,8 @@ pub struct Config {
 }
 
 /// What is sent, with its round.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Bits, Message))]
 pub enum Message {
     /// A value, and the round in which a quorum prevoted it, if one did.
     Proposal(u32, Value, Option<u32>),
@@ -111,7 +115,7 @@ impl quorate_kernel::Message for Message {
 }
 
 /// The steps of a round, and what ends them if nothing else does.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Copy, Default, Data)]
 pub enum Step {
     /// Waits for the proposal.
     #[default]
@@ -124,27 +128,16 @@ pub enum Step {
     Over,
 }
 
-inspect!(
-    enum Step {
-        Propose,
-        Prevote,
-        Precommit,
-        Over,
-    }
-);
-
 /// What came in a round, by sender.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Votes {
     proposal: Option<(Value, Option<u32>)>,
     prevotes: BTreeMap<Process, Option<Value>>,
     precommits: BTreeMap<Process, Option<Value>>,
 }
 
-inspect!(Votes { proposal, prevotes, precommits });
-
 /// One process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Tendermint {
     round: u32,
     step: Step,
@@ -157,8 +150,6 @@ pub struct Tendermint {
     votes: BTreeMap<u32, Votes>,
     decided: Option<Value>,
 }
-
-inspect!(Tendermint { round, step, own, locked, prevoted, votes, decided });
 
 type Cx<'a> = Context<'a, Tendermint>;
 
@@ -389,5 +380,106 @@ impl Protocol for Tendermint {
                 Message::Decided(_) => false,
                 Message::Garbled => true,
             }
+    }
+
+    /// In place of a message, one of the same kind; out of turn, any vote that the receiver counts,
+    /// and any proposal in a round of one's own.
+    fn lies<'a>(
+        liar: Turncoat<'a, Self>,
+        _: Process,
+        honest: Option<&Message>,
+    ) -> Vocabulary<'a, Message> {
+        let Turncoat { me, group, state, .. } = liar;
+        let values = || liar.config.domain.values();
+        let votes = || [None].into_iter().chain(values().map(Some));
+        let words: Vec<Message> = match honest {
+            Some(Message::Proposal(round, ..)) => {
+                let new = values().map(|value| Message::Proposal(*round, value, None));
+                let old = state.prevoted.range(..round);
+                new.chain(old.map(|(at, value)| Message::Proposal(*round, *value, Some(*at))))
+                    .collect()
+            }
+            Some(Message::Prevote(round, _)) => {
+                votes().map(|value| Message::Prevote(*round, value)).collect()
+            }
+            Some(Message::Precommit(round, _)) => {
+                let shown = |value: &Option<Value>| {
+                    value.is_none_or(|value| state.shows(me, liar.pens.len(), group, value))
+                };
+                votes().filter(shown).map(|value| Message::Precommit(*round, value)).collect()
+            }
+            Some(Message::Next(_) | Message::Decided(_) | Message::Garbled) => {
+                honest.into_iter().cloned().collect()
+            }
+            None => {
+                let round = state.round;
+                let leads = leader(round, liar.config.first, group) == me;
+                let proposals = values().filter(|_| leads);
+                let proposals = proposals.map(|value| Message::Proposal(round, value, None));
+                let prevotes = votes().map(|value| Message::Prevote(round, value));
+                let words = proposals.chain(prevotes).chain([Message::Precommit(round, None)]);
+                words.filter(|word| !state.is_past(me, word)).collect()
+            }
+        };
+        Vocabulary::one_of(words)
+    }
+
+    fn describe() -> Description {
+        Description {
+            title: "locks that give way to a value which a later quorum prevoted",
+            source: "Buchman, Kwon, Milosevic 2018",
+            notes: "A lock keeps what may have been decided, and it can keep a value that was not. \
+                So locks must come together in the end: a proposer proposes the last value that it \
+                knows a quorum to have prevoted, locked or not. As first written up in 2016 it \
+                proposed anything new, and a single traitor could have one process locked in each \
+                round, always another one, for ever.",
+            timing: Timing::Partial,
+            faults: Faults::Byzantine,
+            default_search: Some(Search {
+                inputs: "0,1",
+                last_lies: true,
+                lies: Some(1),
+                ..Search::ROUND
+            }),
+            bound: Bound::THIRD,
+            rounds: "3 delays",
+            messages: "(n-1)(3n+1)",
+            special: Some("leader"),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: crate::views::pbft::claims(),
+            ..Description::new("tendermint")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[], &["patience"])?;
+        let patience_ticks = setup.number("patience", 6 * setup.delay_ticks, 1, 1 << 40)?;
+        Ok(Config { domain: setup.domain, first: setup.special, patience_ticks })
+    }
+
+    /// Of f+1 proposers in a row one is correct, and another turn may go by until all locks know of
+    /// each other.
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        4 * (2 * u64::from(group.n) + 2) * config.patience_ticks
+    }
+
+    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        let leads = inputs.get(config.first.index()).is_some_and(Option::is_some);
+        let n = u64::from(group.n);
+        let rounds = delays(group, 3);
+        leads.then_some(Cost { rounds, messages: (n - 1) * (3 * n + 1) })
+    }
+}
+
+impl Tendermint {
+    /// The values that a traitor can show a quorum of prevotes for in this round: all traitors sign
+    /// for it.
+    fn shows(&self, me: Process, traitors: usize, group: Group, value: Value) -> bool {
+        let known = self.prevoted.get(&self.round) == Some(&value);
+        let votes = self.votes.get(&self.round).map(|votes| &votes.prevotes);
+        let own = votes.is_some_and(|votes| votes.get(&me) == Some(&Some(value)));
+        let others = votes.map_or(0, |votes| count(votes, Some(value))) - usize::from(own);
+        known || others + traitors >= quorum(group)
     }
 }

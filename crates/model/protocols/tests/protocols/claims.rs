@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
-use quorate_kernel::{Faults, Group, Liar, Message, Problem, Process, engine};
-use quorate_protocols::{Catalogued, Claim, Visitor, cards, visit};
+use quorate_kernel::{Claim, Faults, Group, Liar, Message, Problem, Process, engine};
+use quorate_protocols::{Catalogued, Visitor, cards, visit};
 
 use crate::driver::{Experiment, Random, broken, fault_event, group, inputs, outcomes, run, setup};
 
@@ -39,16 +39,38 @@ impl Visitor for CostsWhatItSays {
                 };
                 let run = run(&quiet, &mut Random(1), None);
                 let cost = R::cost(group, &config, &inputs).expect("these are small");
-                assert_eq!(run.messages, cost.messages, "{} at n={n} f={f} {values:?}", R::NAME);
+                assert_eq!(
+                    run.messages,
+                    cost.messages,
+                    "{} at n={n} f={f} {values:?}",
+                    R::describe().name
+                );
                 let late = run.decisions.iter().map(|d| d.as_ref().map_or(0, |(_, at)| *at)).max();
-                assert_eq!(late.map(u64::from), Some(cost.rounds), "{} n={n} f={f}", R::NAME);
-                assert!(run.decisions.iter().all(Option::is_some), "{} n={n} f={f}", R::NAME);
+                assert_eq!(
+                    late.map(u64::from),
+                    Some(cost.rounds),
+                    "{} n={n} f={f}",
+                    R::describe().name
+                );
+                assert!(
+                    run.decisions.iter().all(Option::is_some),
+                    "{} n={n} f={f}",
+                    R::describe().name
+                );
                 let promised: BTreeSet<&str> =
-                    R::claims().iter().map(|claim| claim.requirement).collect();
+                    R::describe().claims.iter().map(|claim| claim.requirement).collect();
                 let broken: Vec<_> = run.broken.iter().filter(|r| promised.contains(*r)).collect();
-                assert!(broken.is_empty(), "{} n={n} f={f} {values:?} {broken:?}", R::NAME);
-                assert!(run.cited != 0, "{}", R::NAME);
-                assert!(run.cited < 1 << R::rules().len(), "{} cites unknown rules", R::NAME);
+                assert!(
+                    broken.is_empty(),
+                    "{} n={n} f={f} {values:?} {broken:?}",
+                    R::describe().name
+                );
+                assert!(run.cited != 0, "{}", R::describe().name);
+                assert!(
+                    run.cited < 1 << R::describe().rules.len(),
+                    "{} cites unknown rules",
+                    R::describe().name
+                );
             }
         }
     }
@@ -87,7 +109,7 @@ impl Visitor for EndsWhenever {
                     let run = run(&experiment, &mut Random(u64::from(last)), None);
                     if faulty.is_empty() {
                         let all = run.decisions.iter().all(Option::is_some);
-                        assert!(all, "{} n={n} f={f} last={last}", R::NAME);
+                        assert!(all, "{} n={n} f={f} last={last}", R::describe().name);
                     }
                 }
             }
@@ -110,7 +132,7 @@ impl BreaksWhereItSays {
         assert!(
             found.contains(claim.requirement),
             "{}: {} does not break at n={n} f={f}, {less} rounds less; what does: {found:?}",
-            R::NAME,
+            R::describe().name,
             claim.requirement
         );
     }
@@ -121,14 +143,19 @@ impl Visitor for BreaksWhereItSays {
 
     fn visit<R: Catalogued>(self) {
         let known: Vec<_> = R::Problem::requirements().iter().map(|r| r.name).collect();
-        for claim in R::claims() {
-            assert!(known.contains(&claim.requirement), "{}: {}", R::NAME, claim.requirement);
+        for claim in R::describe().claims {
+            assert!(
+                known.contains(&claim.requirement),
+                "{}: {}",
+                R::describe().name,
+                claim.requirement
+            );
             for (n, f) in claim.breaks {
-                assert!(!(claim.within.admits)(group(*n, *f)), "{} {n} {f}", R::NAME);
+                assert!(!(claim.within.admits)(group(*n, *f)), "{} {n} {f}", R::describe().name);
                 Self::breaks::<R>(&claim, *n, *f, 0);
             }
             for (n, f) in claim.breaks_early {
-                assert!((claim.within.admits)(group(*n, *f)), "{} {n} {f}", R::NAME);
+                assert!((claim.within.admits)(group(*n, *f)), "{} {n} {f}", R::describe().name);
                 Self::breaks::<R>(&claim, *n, *f, 1);
             }
         }
@@ -149,8 +176,11 @@ impl Visitor for HoldsWhereItSays {
     fn visit<R: Catalogued>(self) {
         for (n, f) in [(1, 0), (2, 0), (2, 1), (3, 1), (3, 2), (4, 1), (4, 2), (5, 1)] {
             let group: Group = group(n, f);
-            let holds: Vec<Claim> =
-                R::claims().into_iter().filter(|claim| (claim.within.admits)(group)).collect();
+            let holds: Vec<Claim> = R::describe()
+                .claims
+                .into_iter()
+                .filter(|claim| (claim.within.admits)(group))
+                .collect();
             for faults in Faults::ALL {
                 let promised = holds.iter().filter(|claim| claim.faults >= faults);
                 let promised: Vec<_> = promised.map(|claim| claim.requirement).collect();
@@ -165,7 +195,11 @@ impl Visitor for HoldsWhereItSays {
                 };
                 let found = broken::<R>(group, faults, 0, budget, &[]);
                 let wrong: Vec<_> = found.iter().filter(|name| promised.contains(*name)).collect();
-                assert!(wrong.is_empty(), "{} n={n} f={f} {faults:?}: {wrong:?}", R::NAME);
+                assert!(
+                    wrong.is_empty(),
+                    "{} n={n} f={f} {faults:?}: {wrong:?}",
+                    R::describe().name
+                );
             }
         }
     }
@@ -219,7 +253,7 @@ impl Visitor for LabelsDiffer {
                 let labels: Vec<String> =
                     words.words().take(2_000).map(|w| w.label(&|v| v.to_string())).collect();
                 let different: BTreeSet<&String> = labels.iter().collect();
-                assert_eq!(different.len(), labels.len(), "{} round {round}", R::NAME);
+                assert_eq!(different.len(), labels.len(), "{} round {round}", R::describe().name);
             }
         }
     }
@@ -239,10 +273,11 @@ impl Visitor for TwinsAreAlike {
     fn visit<R: Catalogued>(self) {
         let group = group(3, 1);
         let config = R::configure(&setup(group, 2, &[])).expect("two values always fit");
-        let faults = if R::FAULTS == Faults::None { Faults::Crash } else { R::FAULTS };
+        let faults =
+            if R::describe().faults == Faults::None { Faults::Crash } else { R::describe().faults };
         for (a, b) in [(0, 1), (0, 2), (1, 2)] {
             if !R::alike(Process(a), Process(b), group, &config) {
-                assert!(!R::ANONYMOUS, "{}: {a} and {b} are not alike", R::NAME);
+                assert!(!R::ANONYMOUS, "{}: {a} and {b} are not alike", R::describe().name);
                 continue;
             }
             let swap = |p: u16| {
@@ -272,7 +307,7 @@ impl Visitor for TwinsAreAlike {
                 else {
                     break;
                 };
-                assert_eq!(one, other, "{} {a} {b} {values:?} p{faulty}", R::NAME);
+                assert_eq!(one, other, "{} {a} {b} {values:?} p{faulty}", R::describe().name);
             }
         }
     }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use quorate_kernel::{
     Bits, Domain, End, Faults, Group, Inbox, Ledger, Liar, Margin, Message, Outgoing, Pen, Problem,
-    Process, ProcessSet, RoundOutput, Rounds, Seen, Value, View, engine,
+    Process, ProcessSet, RoundOutput, Rounds, Seen, Setup, Value, View, engine,
 };
-use quorate_protocols::{Catalogued, Setup};
+use quorate_protocols::Catalogued;
 
 /// Whose choices decide what the faulty do: numbers below the number of options.
 pub(crate) trait Fate {
@@ -272,13 +272,13 @@ pub(crate) fn group(n: u16, f: u16) -> Group {
     Group { n, f }
 }
 
-pub(crate) fn setup(group: Group, size: u16, settings: &[(String, String)]) -> Setup<'_> {
-    Setup { settings, ..Setup::of(group, Domain { size }) }
+pub(crate) fn setup(group: Group, size: u16, settings: &[(String, String)]) -> Setup {
+    Setup { settings: settings.to_vec(), ..Setup::of(group, Domain { size }) }
 }
 
 /// The inputs that a protocol takes: everybody's, or the commander's alone.
 pub(crate) fn inputs<R: Catalogued>(values: &[u16]) -> Vec<Option<Value>> {
-    let own = |at: usize| at == 0 || !R::ONE_INPUT;
+    let own = |at: usize| at == 0 || !R::describe().one_input;
     values.iter().enumerate().map(|(at, v)| Some(Value(*v)).filter(|_| own(at))).collect()
 }
 

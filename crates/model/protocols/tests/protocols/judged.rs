@@ -3,11 +3,11 @@
 use std::collections::VecDeque;
 
 use quorate_kernel::{
-    Domain, Effects, Group, Margin, Oracle, Process, Protocol, RecordOf, TimerAsk, Value, engine,
+    Domain, Effects, Group, Margin, Oracle, Process, Protocol, RecordOf, Setup, TimerAsk, Value,
+    engine,
 };
 use quorate_problems::{Applied, Call};
 use quorate_protocols::log::raft::{Config, Message, Raft, Timer};
-use quorate_protocols::{Hosted, Setup};
 
 const GROUP: Group = Group { n: 3, f: 1 };
 
@@ -87,7 +87,7 @@ fn run(config: &Config, margin: &Margin) -> Asked {
 #[test]
 fn without_judges_raft_does_the_same_and_says_less() {
     let settings = [("snapshot".to_string(), "5".to_string())];
-    let setup = Setup { settings: &settings, ..Setup::of(GROUP, Domain::BINARY) };
+    let setup = Setup { settings: settings.to_vec(), ..Setup::of(GROUP, Domain::BINARY) };
     let config = Raft::<Value>::configure(&setup).expect("a sound setup");
     let mut judged = run(&config, &Margin::new(false));
     let unjudged = run(&config, &Margin::new(false).unjudged());

@@ -1,20 +1,13 @@
 //! The register of Attiya, Bar-Noy and Dolev, for many writers, as a problem of one's own.
 
-use quorate::kernel::{Judge, Seen};
+use quorate::kernel::Renamed;
 use quorate::prelude::*;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub(crate) enum Op {
     Write(Value),
     Read,
 }
-inspect!(
-    enum Op {
-        Write(value),
-        Read,
-    }
-);
-
 /// `TIMES`: the ledger orders operations by the time that it is handed; otherwise by its own count.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Register<const TIMES: bool>;
@@ -57,18 +50,11 @@ impl<const TIMES: bool> Ledger<Register<TIMES>> for History {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub(crate) enum Note {
     Began(Op),
     Ended(Value),
 }
-inspect!(
-    enum Note {
-        Began(op),
-        Ended(value),
-    }
-);
-
 fn linearizable<const TIMES: bool>(history: &History, _: &End) -> Result<(), Breach> {
     fn go(h: &[Vec<Call>], next: &mut Vec<usize>, now: Value, times: bool) -> bool {
         if (0..h.len()).all(|p| h[p].get(next[p]).is_none_or(|c| c.ended.is_none())) {
@@ -132,24 +118,14 @@ mutants! {
 }
 
 type Tagged = ((u16, Process), Value);
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) enum Word {
     Ask(u16),
     Tell(u16, Tagged),
     Put(u16, Tagged),
     Done(u16),
 }
-inspect!(
-    enum Word {
-        Ask(n),
-        Tell(n, t),
-        Put(n, t),
-        Done(n),
-    }
-);
-impl Message for Word {}
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct State {
     held: Tagged,
     queue: Vec<Op>,
@@ -158,16 +134,14 @@ pub(crate) struct State {
     heard: ProcessSet,
     storing: bool,
 }
-inspect!(State { held, queue, number, best, heard, storing });
 const BLANK: Tagged = ((0, Process(0)), Value::BOTTOM);
 
 macro_rules! abd {
     ($name:ident, $word:literal, $times:literal) => {
-        #[derive(Clone, PartialEq, Eq, Hash, Debug)]
+        #[derive(Clone, Data)]
         pub(crate) struct $name {
             s: State,
         }
-        inspect!($name { s });
         impl $name {
             fn begin(&mut self, cx: &mut Context<'_, Self>) {
                 let Some(op) = self.s.queue.first() else { return };
@@ -189,9 +163,7 @@ macro_rules! abd {
             type Message = Word;
             type Timer = ();
             type Stable = ();
-            fn domain(domain: &Domain) -> Domain {
-                *domain
-            }
+
             fn start(_: &mut Context<'_, Self>) -> Self {
                 Self {
                     s: State {
@@ -257,29 +229,26 @@ macro_rules! abd {
                     _ => {}
                 }
             }
-            fn on_timer(&mut self, (): (), _: &mut Context<'_, Self>) {}
-        }
-        impl Deceit for $name {}
-        impl Listed for $name {
-            const NAME: &'static str = $word;
-            const TITLE: &'static str = "an atomic register by majorities";
-            const TIMING: Timing = Timing::Asynchronous;
-            const BOUND: Bound = Bound::HALF;
-            const PROMISES: &'static [&'static str] = &["atomic"];
-            fn rules() -> Vec<Rule> {
-                RULES.to_vec()
+
+            fn describe() -> Description {
+                Description {
+                    title: "an atomic register by majorities",
+                    timing: Timing::Asynchronous,
+                    bound: Bound::HALF,
+                    promises: &["atomic"],
+                    rules: RULES.to_vec(),
+                    mutants: MUTANTS.to_vec(),
+                    ..Description::new($word)
+                }
             }
-            fn mutants() -> Vec<Mutant> {
-                MUTANTS.to_vec()
+
+            fn configure(setup: &Setup) -> Result<Domain, String> {
+                setup.only_or(&[], &["work", "at"]).map(|()| setup.domain)
             }
-        }
-        impl Hosted for $name {
-            fn configure(setup: &Setup<'_>) -> Result<Domain, String> {
-                Ok(setup.domain)
-            }
+
             /// `--set work=w,r,r` says what each process does.
             /// `--set at=1` asks all one tick after the start.
-            fn requests(setup: &Setup<'_>, _: &Domain, _: &[Option<Value>]) -> Vec<Request<Op>> {
+            fn requests(setup: &Setup, _: &Domain, _: &[Option<Value>]) -> Vec<Request<Op>> {
                 let mut all = Vec::new();
                 for (p, work) in
                     setup.group.processes().zip(setup.text("work").unwrap_or("w,r,r").split(','))

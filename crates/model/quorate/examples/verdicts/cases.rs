@@ -154,12 +154,10 @@ small! { Floods {} = "floods", Consensus, &["agreement"];
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Service<const STRICT: bool>;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub(crate) struct Waiting {
     who: ProcessSet,
 }
-
-inspect!(Waiting { who });
 
 impl<const STRICT: bool> Ledger<Service<STRICT>> for Waiting {
     fn open(_: Group) -> Self {
@@ -263,12 +261,10 @@ small! { Token { wants: bool } = "token", Service<false>, &["served"];
 }
 
 /// Broken: p0 decides 1 if it alone proposed 1. It says that all processes play the same part.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Alike {
     value: Value,
 }
-
-inspect!(Alike { value });
 
 impl Rounds for Alike {
     type Problem = Consensus;
@@ -282,10 +278,6 @@ impl Rounds for Alike {
 
     fn rounds(_: Group, _: &Domain) -> u16 {
         1
-    }
-
-    fn domain(domain: &Domain) -> Domain {
-        *domain
     }
 
     fn start(input: Option<Value>, _: &View<'_, Domain>) -> Self {
@@ -305,24 +297,18 @@ impl Rounds for Alike {
         let ones = all.iter().filter(|(_, value)| **value == Value(1)).count();
         Some(Value((view.me == Process(0) && self.value == Value(1) && ones == 1).into()))
     }
-}
 
-impl Traitor for Alike {
     fn vocabulary<'a>(_: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Value> {
         Vocabulary::none()
     }
-}
 
-impl Listed for Alike {
-    const NAME: &'static str = "alike";
-    const TITLE: &'static str = "alike";
-    const FAULTS: Faults = Faults::None;
-    const BOUND: Bound = Bound::NO_FAULT;
-    const PROMISES: &'static [&'static str] = &["agreement"];
-}
-
-impl Catalogued for Alike {
-    fn configure(setup: &Setup<'_>) -> Result<Domain, String> {
-        Ok(setup.domain)
+    fn describe() -> Description {
+        Description {
+            title: "alike",
+            faults: Faults::None,
+            bound: Bound::NO_FAULT,
+            promises: &["agreement"],
+            ..Description::new("alike")
+        }
     }
 }

@@ -129,12 +129,10 @@ mutants! {
 
 /// Right without faults: all send their values, from the last process to the first, and decide the
 /// least. p0 does so in round 1, and the others in round 2. It declares no lies.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Minimum {
     values: BTreeSet<Value>,
 }
-
-inspect!(Minimum { values });
 
 impl Rounds for Minimum {
     type Problem = Consensus;
@@ -143,10 +141,6 @@ impl Rounds for Minimum {
 
     fn rounds(_: Group, _: &Domain) -> u16 {
         2
-    }
-
-    fn domain(domain: &Domain) -> Domain {
-        *domain
     }
 
     fn start(input: Option<Value>, _: &View<'_, Domain>) -> Self {
@@ -172,33 +166,21 @@ impl Rounds for Minimum {
         self.values.extend(all.iter().map(|(_, value)| *value));
         self.values.first().copied().filter(|_| round == 2 || view.me == Process(0))
     }
-}
 
-impl Traitor for Minimum {
     fn vocabulary<'a>(_: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Value> {
         Vocabulary::none()
     }
-}
 
-impl Listed for Minimum {
-    const NAME: &'static str = "minimum";
-    const TITLE: &'static str = "minimum";
-    const FAULTS: Faults = Faults::None;
-    const BOUND: Bound = Bound::NO_FAULT;
-    const PROMISES: &'static [&'static str] = &["agreement", "termination"];
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
-    }
-
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS.to_vec()
-    }
-}
-
-impl Catalogued for Minimum {
-    fn configure(setup: &Setup<'_>) -> Result<Domain, String> {
-        Ok(setup.domain)
+    fn describe() -> Description {
+        Description {
+            title: "minimum",
+            faults: Faults::None,
+            bound: Bound::NO_FAULT,
+            promises: &["agreement", "termination"],
+            rules: RULES.to_vec(),
+            mutants: MUTANTS.to_vec(),
+            ..Description::new("minimum")
+        }
     }
 }
 

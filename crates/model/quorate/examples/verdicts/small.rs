@@ -7,10 +7,8 @@ macro_rules! small {
      input($value:pat) $input:block
      message($from:pat, $message:pat) $receive:block
      $(timer $timer:block)? $(hosted { $($more:item)* })?) => {
-        #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+        #[derive(Clone, Default, Data)]
         pub(crate) struct $name { $($field: $kind),* }
-
-        inspect!($name { $($field),* });
 
         #[allow(unused_variables)]
         impl Protocol for $name {
@@ -19,10 +17,6 @@ macro_rules! small {
             type Message = Value;
             type Timer = ();
             type Stable = ();
-
-            fn domain(domain: &Domain) -> Domain {
-                *domain
-            }
 
             fn start(_: &mut Context<'_, Self>) -> Self {
                 Self::default()
@@ -42,30 +36,15 @@ macro_rules! small {
                 let $this = self;
                 $($timer)?
             }
-        }
 
-        impl Deceit for $name {}
-
-        impl Listed for $name {
-            const NAME: &'static str = $word;
-            const TITLE: &'static str = $word;
-            const TIMING: Timing = Timing::Asynchronous;
-            const FAULTS: Faults = Faults::None;
-            const BOUND: Bound = Bound::NO_FAULT;
-            const PROMISES: &'static [&'static str] = $promises;
-        }
-
-        impl Hosted for $name {
-            fn configure(setup: &Setup<'_>) -> Result<Domain, String> {
-                Ok(setup.domain)
-            }
-
-            fn requests(
-                _: &Setup<'_>,
-                _: &Domain,
-                inputs: &[Option<Value>],
-            ) -> Vec<Request<Value>> {
-                Request::at_once(inputs.iter().copied())
+            fn describe() -> Description {
+                Description {
+                    title: $word,
+                    faults: Faults::None,
+                    bound: Bound::NO_FAULT,
+                    promises: $promises,
+                    ..Description::new($word)
+                }
             }
 
             $($($more)*)?

@@ -66,6 +66,9 @@ pub(crate) fn scope_text(
     if scope.links == Links::Lossy && !scope.any_number && found.broken.is_empty() {
         all.push("no duplicates".into());
     }
+    if let Some(most) = scope.losses {
+        all.push(losses_text(most.into()));
+    }
     if found.cut_off.tosses {
         all.push("tosses 0 to 15 of the coin".into());
     }
@@ -119,8 +122,9 @@ pub(crate) fn bounds(orders: &Orders, experiment: &Experiment) -> Vec<String> {
         all.push(liars::bound(scope));
     }
     all.push(match (scope.links, scope.any_number) {
-        (Links::Lossy, true) => "every message lost, or repeated any number of times".into(),
-        (Links::Lossy, false) => "every message lost, none repeated".into(),
+        _ if scope.losses.is_some() => losses_text(scope.losses.unwrap_or(0).into()),
+        (Links::Lossy, true) => "any message lost, or repeated any number of times".into(),
+        (Links::Lossy, false) => "any message lost, none repeated".into(),
         (Links::Reliable, _) => "no message lost between correct processes".into(),
         (Links::Strong, _) => "no message lost".into(),
     });
@@ -141,4 +145,9 @@ pub(crate) fn bounds(orders: &Orders, experiment: &Experiment) -> Vec<String> {
         (None, inputs) => count(inputs as u64, "input vector", "input vectors"),
     });
     all
+}
+
+/// A bound on losses, in words.
+fn losses_text(most: u128) -> String {
+    format!("at most {} and no duplicates", plural(most, "lost message"))
 }

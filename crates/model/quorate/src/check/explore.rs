@@ -3,23 +3,22 @@
 use std::time::{Duration, Instant};
 
 use quorate_checker::network::{
-    Broken, Fairness, Findings, Move, Order, Orders, PACED_MAX, Scope, Symmetry, Told, What,
+    Broken, Fairness, Findings, LOSSES_MAX, Move, Orders, PACED_MAX, Scope, Symmetry, Told, What,
     all_inputs,
 };
 use quorate_checker::{Budget, Progress, Work};
 use quorate_kernel::any::NO_PANIC;
-use quorate_kernel::{Faults, Process, ProcessSet, Timing, Value};
+use quorate_kernel::{Faults, Links, Process, ProcessSet, Timing, Value};
 
 use super::bounds::{absent_faults, bounds, faults_searched, scope_text};
 use super::given::{Given, line_of};
-use super::order::{is_swarm, walked};
 use super::{kept, liars};
 use crate::engine::demands::left_out_note;
 use crate::engine::network::NetworkRunner;
 use crate::engine::rounds::{CHECK_BUDGET, SEARCHED_MAX};
 use crate::engine::{place, progress};
-use crate::input::args::FairnessWord;
 use crate::input::experiment::Experiment;
+use crate::input::question;
 use crate::input::written::Behaviour;
 use crate::report::coverage::Coverage;
 use crate::report::stopped::why;
@@ -57,7 +56,7 @@ impl NetworkRunner<'_> {
         let line = line_of(self.experiment, given.bounds);
         let (orders, told, seconds) = self.search(given, &line)?;
         let found = &told.findings;
-        let mut report = self.counterexample(&told, orders.order, &line)?;
+        let mut report = self.counterexample(&told, &line)?;
         self.judge(&mut report, found, (&orders, given));
         report.seed = self.experiment.seed;
         let names = self.demands.iter().map(|demand| demand.name);
@@ -78,7 +77,7 @@ impl NetworkRunner<'_> {
         report.scope =
             scope_text(&orders, found, self.experiment, counts_timeouts(&report, &orders, found));
         report.faults = faults_searched(&orders, report.faults);
-        report.notes.extend(notes(found, orders.order, given.is_narrow));
+        report.notes.extend(notes(found, given.is_narrow));
         report.notes.extend(liars::note(&orders.scope));
         report.notes.extend(interchangeable(&found.symmetry, self.experiment));
         report.notes.extend(orders.is_split().then(|| PER_SENDER.into()));
@@ -88,9 +87,6 @@ impl NetworkRunner<'_> {
         report.premises.extend(is_assumed.then(|| "independent senders assumed".into()));
         if found.kept.is_none() {
             self.confirm(&mut report, &orders, found, &line)?;
-        }
-        if given.bounds.savings {
-            report.notes.extend(self.savings(&orders, found, seconds));
         }
         report.notes.extend(kept::notes(given, &line, found));
         report.notes.extend(self.export(given)?);
@@ -153,7 +149,7 @@ impl NetworkRunner<'_> {
 
     /// What is said of every requirement, and of all of them.
     fn judge(&self, report: &mut Report, found: &Findings, (orders, given): (&Orders, &Given<'_>)) {
-        let (order, against) = (orders.order, liars::against(&orders.scope));
+        let against = liars::against(&orders.scope);
         if report.requirements.is_empty() {
             report.requirements = self.lines(&[], &[]);
         }
@@ -166,10 +162,6 @@ impl NetworkRunner<'_> {
             }
             (line.verdict, line.remark) = match broken {
                 Some(broken) => (Verdict::Violated, suffice(broken)),
-                None if is_swarm(order) && found.owed >> at & 1 == 1 => {
-                    (Verdict::NoViolation, "in runs that end: a swarm looks for no loops".into())
-                }
-                None if is_swarm(order) => (Verdict::NoViolation, String::new()),
                 None if !covered => (Verdict::Inconclusive, String::new()),
                 None if found.cut_off.tosses => {
                     let remark = "the search follows only tosses 0 to 15 of the common coin";
@@ -212,7 +204,7 @@ impl NetworkRunner<'_> {
         }
         if !self.place.declares_lies && !liars::are_twins(given.bounds) {
             report.unprove();
-            report.notes.push(liars::undeclared_note("Deceit::lies", self.place.signed()));
+            report.notes.push(liars::undeclared_note("Protocol::lies", self.place.signed()));
         }
     }
 
@@ -231,22 +223,30 @@ impl NetworkRunner<'_> {
         let bounds = given.bounds;
         // Timed rounds come to an end of themselves.
         let timers = scope.timers.filter(|_| !experiment.card.in_rounds);
-        scope.timers = bounds.timers.or(timers);
+        scope.timers = bounds.max_timeouts.or(timers);
         if conditions.timing == Timing::Synchronous {
             (scope.calm, scope.timers) = (true, Some(0));
         }
-        scope.crashes = bounds.crashes.unwrap_or(scope.crashes);
-        scope.restarts = bounds.restarts.unwrap_or(scope.restarts);
+        scope.crashes = bounds.max_crashes.unwrap_or(scope.crashes);
+        scope.restarts = bounds.max_restarts.unwrap_or(scope.restarts);
         if conditions.faults == Faults::Byzantine && (scope.crashes > 0 || scope.restarts > 0) {
             return Err(Failure::usage(
                 "a traitor can fall silent by itself, and a crash beside it would be more than f \
-                 faults: leave out --crashes and --restarts, or take --faults crash",
+                 faults: leave out --max-crashes and --max-restarts, or take --faults crash",
             ));
         }
-        scope.lies = bounds.lies;
+        scope.lies = bounds.max_lies;
         let must_twin = !self.place.declares_lies && self.place.signed();
         let values = liars::set(&mut scope, bounds, experiment, must_twin)?;
         scope.any_number &= !bounds.once && !self.place.counts_losses();
+        if let Some(most) = bounds.max_losses {
+            if most > LOSSES_MAX {
+                let text =
+                    format!("a search counts at most {LOSSES_MAX} losses: take --links lossy");
+                return Err(Failure::usage(text));
+            }
+            (scope.links, scope.any_number, scope.losses) = (Links::Reliable, false, Some(most));
+        }
         scope.rounds = experiment.rounds.filter(|_| !experiment.card.in_rounds).map(u32::from);
         let group = experiment.group;
         let inputs = self.input_vectors()?;
@@ -259,24 +259,12 @@ impl NetworkRunner<'_> {
         scope.collapse = !bounds.no_reduction;
         scope.per_sender = self.is_per_sender(given);
         scope.pace = bounds.pace.or(scope.pace).filter(|_| scope.calm && group.n <= PACED_MAX);
-        let strong = bounds.fairness == FairnessWord::Strong;
+        let strong = bounds.fairness == Some(question::Fairness::Strong);
         scope.fairness = Some(Fairness { strong, chance: !bounds.any_lots });
         scope.symmetry = !bounds.no_symmetry;
         let budget = budget(experiment, given);
         let (wide, threads) = (bounds.wide, given.threads);
-        let order = bounds.search.order(experiment.seed);
-        Ok(Orders {
-            scope,
-            inputs,
-            values,
-            faulty,
-            budget,
-            wide,
-            threads,
-            order,
-            keep: None,
-            hosts: None,
-        })
+        Ok(Orders { scope, inputs, values, faulty, budget, wide, threads, keep: None, hosts: None })
     }
 
     /// The vectors of inputs that are searched.
@@ -347,6 +335,7 @@ impl NetworkRunner<'_> {
             || !said.faulty.is_empty()
             || !said.fates.is_empty()
             || !said.choices.is_empty()
+            || !said.timers.is_empty()
             || said.loss.is_some()
             || said.slow.is_some()
             || said.again.is_some()
@@ -355,8 +344,9 @@ impl NetworkRunner<'_> {
         if fixed {
             return Err(Failure::usage(
                 "check tries every crash, restart, loss, lie and lot within the bounds: name \
-                 single ones with `quorate run`, and say how many there may be with --crashes, \
-                 --restarts, --timers, --lies and --flips",
+                 single ones with `quorate run`, and say how many there may be with \
+                 --max-crashes, --max-restarts, --max-timeouts, --max-losses, --max-lies and \
+                 --max-flips",
             ));
         }
         Ok(())
@@ -402,7 +392,7 @@ fn counts_timeouts(report: &Report, orders: &Orders, found: &Findings) -> bool {
 fn suffice(broken: &Broken) -> String {
     let moves = broken.run.moves.len();
     match broken.run.circle {
-        None => format!("in {moves} steps"),
+        None => format!("in {}", quorate_cli::text::plural(moves as u128, "step")),
         Some(circle) => format!("a cycle of {} steps never ends", moves - circle),
     }
 }
@@ -421,11 +411,9 @@ fn in_the_end(found: &Findings) -> String {
     }
 }
 
-fn notes(found: &Findings, order: Order, is_narrow: bool) -> Vec<String> {
+fn notes(found: &Findings, is_narrow: bool) -> Vec<String> {
     let mut notes = Vec::new();
-    if is_swarm(order) {
-        notes.push(walked(found));
-    } else if let Some(stop) = found.stopped {
+    if let Some(stop) = found.stopped {
         let why = why(stop);
         let states = grouped(found.explored.states.into());
         notes.push(match found.broken.is_empty() {
@@ -464,8 +452,7 @@ fn notes(found: &Findings, order: Order, is_narrow: bool) -> Vec<String> {
         0..10_000 => String::new(),
         states => format!("{:.1} bytes per state. ", explored.bytes as f64 / states as f64),
     };
-    let omission = format!("{memory}Probability that a state was missed: {:.0e}.", found.omission);
-    notes.extend((!is_swarm(order)).then_some(omission));
+    notes.push(format!("{memory}Probability that a state was missed: {:.0e}.", found.omission));
     notes
 }
 

@@ -8,7 +8,8 @@ use quorate_checker::network::{Findings, Keep, Kept, Orders, Refusal, Saved, rea
 use quorate_checker::{Progress, Stop};
 
 use super::given::Given;
-use crate::input::args::{BoundArgs, KeptArgs, SearchWord};
+use crate::input::args::KeptArgs;
+use crate::input::question::Bounds;
 use quorate_cli::failure::{Failure, exit};
 use quorate_cli::text::quoted;
 
@@ -27,24 +28,19 @@ impl KeptArgs {
 }
 
 /// Only one kind of search can be kept.
-pub(crate) fn refuse_unkept(kept: &KeptArgs, bounds: &BoundArgs) -> Result<(), Failure> {
-    let is_other =
-        bounds.search != SearchWord::Breadth || bounds.undecided.or(bounds.odds).is_some();
+pub(crate) fn refuse_unkept(kept: &KeptArgs, bounds: &Bounds) -> Result<(), Failure> {
+    let is_other = bounds.undecided.or(bounds.odds).is_some();
     if kept.hosts.is_some() && is_other {
         return Err(Failure::usage(
-            "hosts share only a breadth-first search: leave out --search, --undecided and --odds",
+            "hosts share only a plain search: leave out --undecided and --odds",
         ));
     }
-    if !kept.is_asked() {
-        return Ok(());
-    }
-    if bounds.search != SearchWord::Breadth {
+    if bounds.max_losses.is_some() && (is_other || kept.export_runs.is_some()) {
         return Err(Failure::usage(
-            "only a breadth-first search can be saved and resumed: leave out --search, or leave \
-             out --checkpoint and --resume",
+            "--undecided, --odds and --export-runs do not count losses: leave out --max-losses",
         ));
     }
-    if bounds.undecided.is_some() || bounds.odds.is_some() {
+    if kept.is_asked() && is_other {
         return Err(Failure::usage(
             "--undecided and --odds cannot be saved and resumed: leave them out, or leave out \
              --checkpoint and --resume",

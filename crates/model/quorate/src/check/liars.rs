@@ -3,16 +3,16 @@
 use quorate_checker::network::Scope;
 use quorate_kernel::{Faults, Value};
 
-use crate::input::args::{BoundArgs, LiarWord};
 use crate::input::experiment::Experiment;
+use crate::input::question::{Bounds, Lying};
 use quorate_cli::failure::Failure;
 
 /// The number of copies of the honest process a traitor is.
 const COPIES: u8 = 2;
 
 /// True if twins are asked for.
-pub(crate) fn are_twins(bounds: &BoundArgs) -> bool {
-    bounds.liar == LiarWord::Twins
+pub(crate) fn are_twins(bounds: &Bounds) -> bool {
+    bounds.liar == Some(Lying::Twins)
 }
 
 /// Sets how traitors lie: as twins if that is asked for, or if they `must_twin` for want of other
@@ -22,7 +22,7 @@ pub(crate) fn are_twins(bounds: &BoundArgs) -> bool {
 /// If that cannot be asked together with the rest.
 pub(crate) fn set(
     scope: &mut Scope,
-    bounds: &BoundArgs,
+    bounds: &Bounds,
     experiment: &Experiment,
     must_twin: bool,
 ) -> Result<Vec<Value>, Failure> {
@@ -36,13 +36,13 @@ pub(crate) fn set(
     }
     if scope.lies.is_some() {
         return Err(Failure::usage(
-            "the lies of twins are not counted: leave out --lies, or use --liar words",
+            "the lies of twins are not counted: leave out --max-lies, or use --liar words",
         ));
     }
     if scope.crashes > 0 || scope.flips > 0 || bounds.undecided.is_some() {
         return Err(Failure::usage(
-            "twins are searched without other faults: leave out --crashes, --restarts, --flips \
-             and --undecided, or use --liar words",
+            "twins are searched without other faults: leave out --max-crashes, --max-restarts, \
+             --max-flips and --undecided, or use --liar words",
         ));
     }
     scope.copies = COPIES;
@@ -50,10 +50,10 @@ pub(crate) fn set(
 }
 
 /// Twins are copies of a process on a network.
-pub(crate) fn refuse_in_rounds(bounds: &BoundArgs) -> Result<(), Failure> {
-    match bounds.liar {
-        LiarWord::Words => Ok(()),
-        LiarWord::Twins => Err(Failure::usage(
+pub(crate) fn refuse_in_rounds(bounds: &Bounds) -> Result<(), Failure> {
+    match are_twins(bounds) {
+        false => Ok(()),
+        true => Err(Failure::usage(
             "a search in synchronous rounds tries every lie and has no twins: leave out --liar, \
              or search a network with --timing asynchronous or partial",
         )),

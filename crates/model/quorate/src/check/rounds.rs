@@ -124,7 +124,7 @@ fn refuse_fixed(experiment: &Experiment) -> Result<(), Failure> {
     if !experiment.written.is_empty() || !experiment.named.is_empty() {
         return Err(Failure::usage(
             "check tries every crash, lie, loss and flip within the bounds: name single ones with \
-             `quorate run` (for flips, say how many may happen: --flips 1)",
+             `quorate run` (for flips, say how many may happen: --max-flips 1)",
         ));
     }
     let manner = experiment.traitors.iter().find(|(_, b)| *b != Behaviour::Worst);
@@ -183,7 +183,7 @@ impl RoundsRunner<'_> {
         report.notes.extend(left_out_note(&self.left_out));
         if !self.declares_lies {
             report.unprove();
-            report.notes.push(undeclared_note("Traitor::vocabulary", self.experiment.card.signed));
+            report.notes.push(undeclared_note("Rounds::vocabulary", self.experiment.card.signed));
         }
         for finding in &answer.findings {
             self.verified(&finding.run, finding.requirement, &report.reproduce)?;

@@ -4,7 +4,7 @@
 use quorate_kernel::Group;
 use quorate_protocols::Card;
 
-use crate::input::args::ExperimentArgs;
+use crate::input::question::Question;
 use crate::report::{Judgment, Report, Verdict};
 use quorate_cli::failure::Failure;
 
@@ -20,41 +20,34 @@ pub(crate) fn neighbours(card: &Card, group: Group) -> Vec<Group> {
 }
 
 /// The same words for another group.
-pub(crate) fn of_size(words: &ExperimentArgs, group: Group) -> ExperimentArgs {
+pub(crate) fn of_size(words: &Question, group: Group) -> Question {
     let (n, f) = (Some(group.n.into()), Some(group.f.into()));
-    ExperimentArgs { n, f, ..words.clone() }
+    Question { n, f, ..words.clone() }
 }
 
 /// The promises that need a parameter set: the same words with it, for the largest of these
 /// groups that the promise is for. Nothing else is asked there.
-fn with_parameters(words: &ExperimentArgs, card: &Card, groups: &[Group]) -> Vec<ExperimentArgs> {
+fn with_parameters(words: &Question, card: &Card, groups: &[Group]) -> Vec<Question> {
     let asked = |requirement: &str| {
-        let all = words.require.as_deref();
-        all.is_none_or(|all| all.split(',').any(|one| one.trim() == requirement))
+        words.require.is_none() || words.required().iter().any(|one| one == requirement)
     };
     let claims = card.claims.iter().filter(|claim| asked(claim.requirement));
     let special = claims.filter_map(|claim| {
         let (key, word) = claim.only?;
         let group = groups.iter().rev().find(|group| (claim.within.admits)(**group))?;
-        let mut words = of_size(words, *group);
-        words.set.push(format!("{key}={word}"));
-        words.require = Some(claim.requirement.into());
-        Some(words)
+        Some(of_size(words, *group).set(key, word).require(claim.requirement))
     });
     special.collect()
 }
 
 /// True if a protocol is named, and nothing is said of who the processes are, how many, and what
 /// happens to them.
-pub(crate) fn are_open(words: &ExperimentArgs, card: &Card) -> bool {
-    let name = words.subject.as_str();
-    if name != card.name && !card.aliases.contains(&name) {
-        return false;
-    }
-    let ExperimentArgs { subject, set, mutant, require, expect, budget, .. } = words.clone();
-    let bare =
-        ExperimentArgs { subject, set, mutant, require, expect, budget, ..Default::default() };
-    *words == bare
+pub(crate) fn are_open(words: &Question, card: &Card) -> bool {
+    let name = words.subject();
+    let is_named = name == card.name || card.aliases.contains(&name);
+    is_named
+        && words.says_only(&["set", "mutant", "require", "max-flips", "search"])
+        && words.search.max_losses.is_none()
 }
 
 /// Some groups in words.
@@ -64,14 +57,14 @@ pub(crate) fn text(groups: &[Group]) -> String {
 }
 
 /// Answers for one experiment.
-type Ask<'a> = &'a dyn Fn(&ExperimentArgs) -> Result<Report, Failure>;
+type Ask<'a> = &'a dyn Fn(&Question) -> Result<Report, Failure>;
 
 /// Asks the same of neighbouring groups, where no size is said: one report on all of them.
 ///
 /// The first violation is the one that is shown. A requirement counts as broken if any group breaks
 /// it.
 pub(crate) fn ask_neighbours(
-    words: &ExperimentArgs,
+    words: &Question,
     report: Report,
     ask: Ask<'_>,
 ) -> Result<Report, Failure> {

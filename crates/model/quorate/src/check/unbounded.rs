@@ -8,15 +8,15 @@
 use std::time::{Duration, Instant};
 
 use quorate_checker::network::{Scope, TIMERS};
-use quorate_kernel::{Group, Process, Timing};
-use quorate_protocols::Search;
+use quorate_kernel::{Group, Process, Search, Timing};
 
 use super::given::{Given, line_of};
-use super::sizes;
+use super::{liars, sizes};
 use crate::engine::demands::{left_out_note, rank};
 use crate::engine::network::NetworkRunner;
-use crate::input::args::{BoundArgs, CheckArgs, ExperimentArgs, LiarWord, SearchWord};
+use crate::input::args::CheckArgs;
 use crate::input::experiment::{Beside, Experiment};
+use crate::input::question::{Bounds, Question};
 use crate::report::{Judgment, Report, Verdict, over};
 use crate::sweep::{Orders, unsettled_note};
 use quorate_cli::failure::Failure;
@@ -40,7 +40,7 @@ const FIRST_EVENTS: u64 = 20_000;
 const SHORTER_STATES: u64 = 200_000;
 
 /// Reads an experiment.
-pub(crate) type Read<'a> = &'a dyn Fn(&ExperimentArgs) -> Result<Experiment, Failure>;
+pub(crate) type Read<'a> = &'a dyn Fn(&Question) -> Result<Experiment, Failure>;
 
 /// Answers a question on a network.
 ///
@@ -68,7 +68,7 @@ pub(crate) fn check(
         report.notes.extend(left_out_note(&rest));
         return Ok(report);
     }
-    let read = |words: &ExperimentArgs| Ok(Experiment { beside: Beside::Problem, ..read(words)? });
+    let read = |words: &Question| Ok(Experiment { beside: Beside::Problem, ..read(words)? });
     let given = Given { states_max: Some(SHORTER_STATES), ..*given };
     let all = answer(args, &whole, &read, &given)?;
     if all.verdict != Verdict::Inconclusive {
@@ -89,13 +89,13 @@ fn answer(
     if args.kept.is_asked() && !is_counted(&args.bounds) {
         // The command that goes on later has to ask the same, and names the bounds.
         let usual = Scope::under(&stage.timed.conditions, false);
-        let (crashes, restarts) = (Some(usual.crashes), usual.restarts);
-        let (timers, restarts) = (Some(TIMERS), Some(restarts));
-        let bounds = BoundArgs { timers, crashes, restarts, ..args.bounds.clone() };
+        let (max_crashes, max_restarts) = (Some(usual.crashes), Some(usual.restarts));
+        let bounds =
+            Bounds { max_timeouts: Some(TIMERS), max_crashes, max_restarts, ..args.bounds.clone() };
         return stage.explore(&Given { bounds: &bounds, ..*given });
     }
     if !is_open(args, asked) {
-        let usual = BoundArgs { lies: args.bounds.lies, ..bounds(args, asked) };
+        let usual = Bounds { max_lies: args.bounds.max_lies, ..bounds(args, asked) };
         // Timed rounds come to an end of themselves.
         let said = is_counted(&args.bounds) || asked.card.in_rounds;
         let bounds = if said { &args.bounds } else { &usual };
@@ -126,15 +126,15 @@ fn answer(
     let whole = searched.as_ref().is_some_and(|one| one.is_whole);
     let mut samples = Vec::new();
     if !stopped {
-        let groups = match sizes::are_open(&args.experiment, &asked.card) {
+        let groups = match sizes::are_open(&args.question, &asked.card) {
             true => sizes::neighbours(&asked.card, asked.group),
             false => Vec::new(),
         };
         let own = (!whole || is_broken).then_some((asked.group, RUNS));
         let others = groups.into_iter().map(|group| (group, NEIGHBOUR_RUNS));
         for (group, runs) in own.into_iter().chain(others) {
-            let words = sizes::of_size(&args.experiment, group);
-            let words = if group == asked.group { &args.experiment } else { &words };
+            let words = sizes::of_size(&args.question, group);
+            let words = if group == asked.group { &args.question } else { &words };
             let sample = sample(read(words)?, runs, given.threads, until)?;
             if sample.verdict == Verdict::Violated {
                 return Ok(sample);
@@ -156,13 +156,13 @@ fn search(
     read: Read<'_>,
     given: &Given<'_>,
 ) -> Result<Searched, Failure> {
-    let words = narrowed(&args.experiment, asked);
+    let words = narrowed(&args.question, asked);
     let found = search_in(&words, args, asked, read, given)?;
     let is_stuck = |line: &Judgment| line.verdict == Verdict::Violated && line.class.is_liveness();
-    if words.timing == args.experiment.timing || !found.report.requirements.iter().any(is_stuck) {
+    if words.timing == args.question.timing || !found.report.requirements.iter().any(is_stuck) {
         return Ok(found);
     }
-    let words = ExperimentArgs { timing: args.experiment.timing.clone(), ..words };
+    let words = Question { timing: args.question.timing, ..words };
     // The timeouts before GST are bounded, even if no run is cut off.
     Ok(Searched { is_whole: false, ..search_in(&words, args, asked, read, given)? })
 }
@@ -170,7 +170,7 @@ fn search(
 /// Searches the model that `words` describe. A user's protocol that names no bounds gets more
 /// timeouts, one by one, while the search stays small.
 fn search_in(
-    words: &ExperimentArgs,
+    words: &Question,
     args: &CheckArgs,
     asked: &Experiment,
     read: Read<'_>,
@@ -183,15 +183,14 @@ fn search_in(
     // A search of one vector of inputs proves nothing. Late requests are left to the random runs.
     experiment.is_asked_at_start |= asked.inputs.is_none() && experiment.inputs.is_some();
     let stage = NetworkRunner::new(&experiment)?;
-    let mut bounds =
-        BoundArgs { requests_first: experiment.is_asked_at_start, ..bounds(args, asked) };
+    let mut bounds = Bounds { requests_first: experiment.is_asked_at_start, ..bounds(args, asked) };
     let mut report = stage.explore(&Given { bounds: &bounds, ..*given })?;
-    while asked.is_own && asked.card.search == Search::WHOLE && bounds.timers < Some(TIMERS) {
+    while asked.is_own && asked.card.search == Search::WHOLE && bounds.max_timeouts < Some(TIMERS) {
         let is_small = report.work.is_some_and(|done| done.work.states < SHORTER_STATES / 10);
         if !is_small || !report.is_complete() || report.is_exhaustive() {
             break;
         }
-        bounds.timers = bounds.timers.map(|timers| timers + 1);
+        bounds.max_timeouts = bounds.max_timeouts.map(|timers| timers + 1);
         let states_max = Some(SHORTER_STATES);
         let deeper = stage.explore(&Given { bounds: &bounds, states_max, ..*given })?;
         if !deeper.is_complete() && deeper.verdict != Verdict::Violated {
@@ -199,7 +198,7 @@ fn search_in(
         }
         report = deeper;
     }
-    let is_same = *words == args.experiment || *words == in_asynchrony(&args.experiment, asked);
+    let is_same = *words == args.question || *words == in_asynchrony(&args.question, asked);
     let is_decided = report.requirements.iter().all(|line| line.verdict != Verdict::Inconclusive);
     let is_whole = is_same
         && !stage.timed.conditions.restarts
@@ -223,7 +222,7 @@ fn check_progress(
     stage: &NetworkRunner<'_>,
     given: &Given<'_>,
 ) -> Result<Report, Failure> {
-    let bounds = BoundArgs { timers: Some(0), ..bounds(args, asked) };
+    let bounds = Bounds { max_timeouts: Some(0), ..bounds(args, asked) };
     let mut report = stage.explore(&Given { bounds: &bounds, ..*given })?;
     let conditions = &stage.timed.conditions;
     if conditions.restarts || conditions.timing == Timing::Partial {
@@ -245,14 +244,15 @@ fn is_open(args: &CheckArgs, asked: &Experiment) -> bool {
     let bounds = &args.bounds;
     let said = is_counted(bounds)
         || bounds.pace.is_some()
-        || bounds.lies.is_some()
+        || bounds.max_lies.is_some()
         || bounds.undecided.is_some()
         || bounds.odds.is_some()
-        || bounds.liar != LiarWord::Words
-        || bounds.search != SearchWord::Breadth
+        || bounds.max_losses.is_some()
+        || liars::are_twins(bounds)
         || args.kept.is_asked()
         || args.kept.hosts.is_some()
         || args.kept.export_runs.is_some()
+        || asked.is_once
         || asked.flips > 0
         || asked.rounds.is_some()
         || asked.card.in_rounds
@@ -261,61 +261,59 @@ fn is_open(args: &CheckArgs, asked: &Experiment) -> bool {
 }
 
 /// True if it is said how many timers go off, or how many processes crash or come back.
-fn is_counted(bounds: &BoundArgs) -> bool {
-    [bounds.timers, bounds.crashes, bounds.restarts].iter().any(Option::is_some)
+fn is_counted(bounds: &Bounds) -> bool {
+    [bounds.max_timeouts, bounds.max_crashes, bounds.max_restarts].iter().any(Option::is_some)
 }
 
 /// The bounds of a search where none are said.
-fn bounds(args: &CheckArgs, asked: &Experiment) -> BoundArgs {
+fn bounds(args: &CheckArgs, asked: &Experiment) -> Bounds {
     let search = &asked.card.search;
     let restarts = asked.timed.as_ref().is_some_and(|timed| timed.conditions.restarts);
     let crashes = asked.group.f.clamp(1, 100) as u8;
-    BoundArgs {
-        timers: Some(search.timers),
-        lies: search.lies,
-        crashes: restarts.then_some(crashes),
+    Bounds {
+        max_timeouts: Some(search.timers),
+        max_lies: search.lies,
+        max_crashes: restarts.then_some(crashes),
         ..args.bounds.clone()
     }
 }
 
 /// The same without a bound on time, which a search of safety does not need.
-fn in_asynchrony(words: &ExperimentArgs, asked: &Experiment) -> ExperimentArgs {
+fn in_asynchrony(words: &Question, asked: &Experiment) -> Question {
     let mut words = words.clone();
     if asked.timed.as_ref().is_some_and(|timed| timed.conditions.timing == Timing::Partial) {
-        words.timing = Some("asynchronous".into());
+        words.timing = Some(Timing::Asynchronous);
     }
     words
 }
 
 /// The same within the bounds that the catalogue has for the protocol, as far as nothing else is
 /// said.
-fn narrowed(words: &ExperimentArgs, asked: &Experiment) -> ExperimentArgs {
+fn narrowed(words: &Question, asked: &Experiment) -> Question {
     let (search, group) = (&asked.card.search, asked.group);
     let mut narrow = in_asynchrony(words, asked);
     narrow.rounds = narrow.rounds.or(search.rounds);
     if !is_of_links(words) {
-        narrow.network.links = search.links.map(|links| links.word().into());
+        narrow.links = search.links;
     }
     if asked.inputs.is_none() && !search.inputs.is_empty() {
         let given: Vec<&str> = search.inputs.split(',').collect();
         let last = given[given.len() - 1];
         let of = |p: Process| *given.get(p.index()).unwrap_or(&last);
-        let inputs: Vec<&str> = group.processes().map(of).collect();
-        narrow.inputs = Some(inputs.join(","));
+        narrow.inputs = Some(group.processes().map(of).collect());
     }
     if search.last_lies && asked.traitors.is_empty() && group.f == 1 {
         narrow.traitor = vec![format!("p{}", group.n - 1)];
     }
     let is_said = |key: &str| asked.settings.iter().any(|(name, _)| name == key);
     let more = search.settings.iter().filter(|(key, _)| !is_said(key) && asked.inputs.is_none());
-    narrow.set.extend(more.map(|(key, value)| format!("{key}={value}")));
+    narrow.set.extend(more.map(|(key, value)| (key.to_string(), value.to_string())));
     narrow
 }
 
 /// True if something is said of what becomes of messages.
-fn is_of_links(words: &ExperimentArgs) -> bool {
-    let network = &words.network;
-    network.links.is_some() || network.loss.is_some() || network.repeat.is_some()
+fn is_of_links(words: &Question) -> bool {
+    words.links.is_some() || words.loss.is_some() || words.repeat.is_some()
 }
 
 /// Seeded runs of an experiment, up to the first that breaks something.

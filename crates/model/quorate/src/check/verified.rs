@@ -3,13 +3,12 @@
 //! The simulator replays each counterexample, and the validator holds it against the fault model.
 //! A search that has found none is followed by random runs within the same bounds.
 
-use quorate_checker::network::{Broken, Findings, Order, Orders, Told};
+use quorate_checker::network::{Broken, Findings, Orders, Told};
 use quorate_kernel::Faults;
 use quorate_semantics::{FaultEvent, Manner};
 use quorate_simulator::Plan;
 use quorate_validator::Ending;
 
-use super::order;
 use crate::engine::demands::rank;
 use crate::engine::network::NetworkRunner;
 use crate::report::{Report, Verdict};
@@ -30,12 +29,7 @@ const RUN_COST: u64 = 20;
 
 impl NetworkRunner<'_> {
     /// A report with the counterexample that is to be shown, if the search has found any.
-    pub(super) fn counterexample(
-        &self,
-        told: &Told,
-        order: Order,
-        line: &str,
-    ) -> Result<Report, Failure> {
+    pub(super) fn counterexample(&self, told: &Told, line: &str) -> Result<Report, Failure> {
         let all = || told.findings.broken.iter().zip(&told.plans);
         for (broken, plan) in all() {
             let ending = match plan.circle {
@@ -52,7 +46,7 @@ impl NetworkRunner<'_> {
         });
         let Some((broken, plan)) = shown else { return Ok(self.blank("check", Verdict::Proved)) };
         let mut report = self.report(plan, "check", line);
-        report.notes = vec![length(broken, self.demands[broken.requirement].name, order)];
+        report.notes = vec![length(broken, self.demands[broken.requirement].name)];
         report.primary = Some(broken.requirement);
         Ok(report)
     }
@@ -79,11 +73,8 @@ impl NetworkRunner<'_> {
             report.notes.extend((report.verdict == Verdict::Proved).then_some(note));
             return Ok(());
         };
-        let is_swarm = matches!(orders.order, Order::Swarm(_));
         let why = match self.timed.conditions.faults {
-            _ if found.stopped.is_some() || is_swarm || found.cut_off.tosses => {
-                "the search had not come to it"
-            }
+            _ if found.stopped.is_some() || found.cut_off.tosses => "the search had not come to it",
             Faults::Byzantine if !plan.traitors.is_empty() => {
                 "its traitor sends what is not among the protocol's lies"
             }
@@ -142,14 +133,14 @@ impl NetworkRunner<'_> {
 }
 
 /// The note on the length of a counterexample.
-fn length(broken: &Broken, name: &str, order: Order) -> String {
+fn length(broken: &Broken, name: &str) -> String {
     let moves = broken.run.moves.len();
     let higher = match broken.run.raised {
         0 => String::new(),
         raised => format!(", with rounds higher by {raised} each time"),
     };
     match broken.run.circle {
-        None => order::length(moves, name, order),
+        None => format!("This is a shortest run that breaks {name}: {moves} steps."),
         Some(circle) => format!(
             "After {circle} steps, the next {} steps can repeat for ever{higher}. Every message \
              that must arrive does, every running timer fires, and {name} is never reached.",

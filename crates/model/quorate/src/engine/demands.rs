@@ -1,8 +1,8 @@
 //! Which requirements an experiment is judged by.
 
-use quorate_kernel::Requirement;
 use quorate_kernel::any::{AnyProblem, NO_PANIC};
-use quorate_protocols::{Claim, Terms, is_promised, promised};
+use quorate_kernel::{Claim, Requirement};
+use quorate_protocols::{Terms, is_promised, promised};
 
 use crate::input::experiment::{Beside, Experiment};
 use quorate_cli::failure::{Failure, hint};
@@ -29,15 +29,19 @@ pub(crate) fn demanded(
     dated: bool,
 ) -> Result<Demanded, Failure> {
     for own in &experiment.invariants {
-        if known.iter().any(|one| one.name == own.name) {
-            let name = own.name;
+        let name = own.name;
+        if name.is_empty() || name.contains(',') || name.trim() != name {
+            let text = format!("--require could not name {name:?}: take a name like one-leader");
+            return Err(Failure::usage(text));
+        }
+        if name == NO_PANIC || known.iter().any(|one| one.name == name) {
             return Err(Failure::usage(format!(
                 "two requirements are called {name:?}: rename yours"
             )));
         }
         known.push(own.clone());
     }
-    let (settings, claims) = (experiment.setup().settings, &experiment.card.claims[..]);
+    let (settings, claims) = (&experiment.settings, &experiment.card.claims[..]);
     for claim in claims {
         find(experiment, &known, claim.requirement).map_err(|failure| {
             let (name, promise) = (experiment.card.name, claim.requirement);

@@ -79,7 +79,7 @@ impl<'e> NetworkRunner<'e> {
         notes.extend(self.unmet(&plan));
         notes.extend(note);
         self.end_when_done(&mut plan);
-        let mut report = self.report(&plan, "run", &reproduce::in_time("run", self.experiment));
+        let mut report = self.report(&plan, "run", &reproduce::command("run", self.experiment));
         report.notes.splice(0..0, notes);
         Ok(report)
     }
@@ -264,7 +264,7 @@ impl<'e> NetworkRunner<'e> {
         (is_guess && judged.breaches.iter().any(is_live)).then(|| {
             format!(
                 "The run had not ended by {}, and is judged as if it never would. If the protocol \
-                 needs longer, raise Hosted::calm_ticks.",
+                 needs longer, raise Protocol::calm_ticks.",
                 ms_text(judged.outcome.end.over_at)
             )
         })
@@ -431,6 +431,7 @@ impl<'e> NetworkRunner<'e> {
             round_ticks: self.place.round_ticks(),
             links: conditions.links.word().into(),
             fifo: conditions.fifo,
+            once: experiment.is_once,
             restarts: conditions.restarts,
             forgetful: conditions.forgetful,
             settled: outcome.end.settled,

@@ -8,10 +8,10 @@ use quorate_kernel::any::{
     Additions, AnyDatum, AnyMessage, AnyProblem, AnyProtocol, NO_SUCH_PROCESS,
 };
 use quorate_kernel::{
-    Bits, Class, Faults, Group, Ledger, Message, Problem, Process, Protocol, Requirement, Rule,
-    Timing, Value, worded,
+    Bits, Class, Cost, Faults, Group, Ledger, Message, Problem, Process, Protocol, Requirement,
+    Rule, Setup, Tail, Timing, Value, worded,
 };
-use quorate_protocols::{Cost, Setup, Tail, Terms};
+use quorate_protocols::Terms;
 use quorate_semantics::{Manner, Word};
 use quorate_simulator::{
     Asked, Bounds, Instance, Judged, Letter, Next, Pending, Plan, Ran, Recorder, Refused, Runner,
@@ -64,7 +64,7 @@ pub(crate) struct Recorded {
 pub(crate) struct ProtocolRunner<'e> {
     experiment: &'e Experiment,
     protocol: Arc<dyn Configured>,
-    instance: Instance<AnyProtocol, Proposals<'e>>,
+    instance: Instance<AnyProtocol, Proposals>,
     /// The names of the requirements that are not promised in this model.
     unpromised: Vec<&'static str>,
     /// See [`Demanded::left_out`].
@@ -409,11 +409,11 @@ fn configured(experiment: &Experiment) -> Result<Box<dyn Configured>, String> {
 }
 
 /// The inputs and the requests of runs.
-fn workload<'e>(
-    experiment: &'e Experiment,
+fn workload(
+    experiment: &Experiment,
     timed: &Timed,
     protocol: Arc<dyn Configured>,
-) -> Result<Proposals<'e>, Failure> {
+) -> Result<Proposals, Failure> {
     let (setup, group) = (experiment.setup(), experiment.group);
     // What is asked for whatever the values are is asked once.
     let anyway = requests(&*protocol, &setup, &vec![None; group.size()]);

@@ -1,178 +1,126 @@
-//! The line that makes the same thing happen again.
+//! The question that makes the same thing happen again.
 
 use quorate_checker::Shown;
 use quorate_kernel::any::{AnyMessage, AnyRounds};
-use quorate_kernel::{Message, Process, ProcessSet};
+use quorate_kernel::{Links, Message, Process, ProcessSet, Value};
 use quorate_semantics::Fault;
 
 use super::rounds::values;
 use crate::input::experiment::{Experiment, SEED};
+use crate::input::question::{Bounds, List, Question, Values};
 use crate::input::reading::default_names;
 use crate::input::written::{Behaviour, Written};
-use quorate_cli::text::quoted;
 
-/// The command for an experiment as it was asked for.
+/// The command for an experiment, with the defaults that it took made explicit.
 pub(crate) fn command(verb: &str, experiment: &Experiment) -> String {
-    let mut line = base(verb, experiment);
-    if let Some(inputs) = &experiment.inputs {
-        line.push(format!("--inputs {}", inputs_text(experiment, inputs)));
-    }
-    for (process, behaviour) in &experiment.traitors {
-        line.push(match behaviour {
-            Behaviour::Worst => format!("--traitor {process}"),
-            Behaviour::Manner(manner) => format!("--traitor {process}={}", manner.word()),
-        });
-    }
-    for (round, written) in &experiment.written {
-        line.push(written_text(*round, written));
-    }
-    let culprit = |p: &&Process| experiment.written.iter().any(|(_, w)| w.culprit() == Some(**p));
-    let quiet = experiment.named.iter().filter(|p| !culprit(p));
-    line.extend(quiet.map(|p| format!("--faulty {p}")));
-    let asked = if verb == "check" { experiment.flips } else { 0 };
-    if asked > 0 {
-        line.push(format!("--flips {asked}"));
-    }
-    if !experiment.require.is_empty() {
-        line.push(format!("--require {}", experiment.require.join(",")));
-    }
-    if experiment.seed != SEED {
-        line.push(format!("--seed {}", experiment.seed));
-    }
-    line.join(" ")
+    question(verb, experiment).command(verb)
 }
 
-/// The command for an experiment in time as it was asked for.
-pub(crate) fn in_time(verb: &str, experiment: &Experiment) -> String {
-    let mut line = base(verb, experiment);
-    if let Some(inputs) = &experiment.inputs {
-        let name = |value: &Option<quorate_kernel::Value>| {
-            value.map_or_else(|| "-".into(), |value| experiment.names.of(value))
-        };
-        let names: Vec<String> = match experiment.card.one_input {
-            true => inputs.iter().flatten().map(|value| experiment.names.of(*value)).collect(),
-            false => inputs.iter().map(name).collect(),
-        };
-        line.push(format!("--inputs {}", quoted(&names.join(","))));
+/// The question of that command.
+pub(crate) fn question(verb: &str, experiment: &Experiment) -> Question {
+    let Experiment { card, group, names, .. } = experiment;
+    let is_usual = experiment.domain.size == 2 && *names == default_names(card, experiment.domain);
+    let is_said = experiment.faults != card.faults || experiment.faults_given;
+    let events =
+        if experiment.timed.is_some() { experiment.question.clone() } else { script(experiment) };
+    let max_losses = experiment.question.search.max_losses.filter(|_| verb == "check");
+    Question {
+        title: None,
+        protocol: Some(card.name.into()),
+        n: Some(group.n.into()),
+        f: Some(group.f.into()),
+        values: (!is_usual).then(|| Values::Names(names.0.clone())),
+        set: experiment.settings.clone(),
+        mutant: experiment.mutant.as_ref().map(|piece| piece.id.clone()),
+        commander: (experiment.special.0 != 0).then(|| experiment.special.to_string()),
+        signed: false,
+        faults: is_said.then_some(experiment.faults),
+        rounds: experiment.rounds,
+        inputs: experiment.inputs.as_ref().map(|all| inputs(experiment, all)),
+        max_flips: Some(experiment.flips).filter(|most| *most > 0 && verb != "run"),
+        require: (!experiment.require.is_empty()).then(|| List(experiment.require.clone())),
+        seed: Some(experiment.seed).filter(|seed| *seed != SEED),
+        expect: None,
+        budget: None,
+        search: Bounds { max_losses, ..Bounds::default() },
+        ..events
     }
-    for (option, value) in &experiment.said {
-        line.push(match value.is_empty() {
-            true => format!("--{option}"),
-            false => format!("--{option} {}", quoted(value)),
-        });
-    }
-    if !experiment.require.is_empty() {
-        line.push(format!("--require {}", experiment.require.join(",")));
-    }
-    if experiment.seed != SEED {
-        line.push(format!("--seed {}", experiment.seed));
-    }
-    line.join(" ")
 }
 
-/// The command for a run that a search found.
+/// The command for a run that a search in rounds has found.
 pub(crate) fn shown(experiment: &Experiment, run: &Shown<AnyRounds>) -> String {
-    let mut line = base("run", experiment);
-    line.push(format!("--inputs {}", inputs_text(experiment, &values(&run.inputs))));
-    let mut quiet: ProcessSet = run.faulty.clone();
-    for (round, fault) in &run.script.faults {
-        if let Some(culprit) = fault.culprit() {
-            quiet.remove(culprit);
-        }
-        line.push(fault_text(*round, fault, &|value| experiment.names.of(value)));
-    }
+    let name = |value| experiment.names.of(value);
+    let faults = run.script.faults.iter().map(|(round, fault)| (*round, written(fault, &name)));
+    let experiment = Experiment {
+        inputs: Some(values(&run.inputs)),
+        written: faults.collect(),
+        named: run.faulty.iter().collect(),
+        traitors: Vec::new(),
+        seed: SEED,
+        ..experiment.clone()
+    };
+    command("run", &experiment)
+}
+
+fn inputs(experiment: &Experiment, inputs: &[Option<Value>]) -> List {
+    let given = inputs.iter().filter(|input| input.is_some() || !experiment.card.one_input);
+    given
+        .map(|input| input.map_or_else(|| "-".into(), |value| experiment.names.of(value)))
+        .collect()
+}
+
+/// The faults of an experiment in rounds.
+fn script(experiment: &Experiment) -> Question {
+    let (protection, is_lossy) = (experiment.protection, experiment.losses > 0);
+    let mut all = Question {
+        protect: (!protection.is_none()).then(|| protection.word()),
+        links: is_lossy.then_some(Links::Lossy),
+        ..Question::default()
+    };
+    all.traitor.extend(experiment.traitors.iter().map(|(who, behaviour)| match behaviour {
+        Behaviour::Worst => who.to_string(),
+        Behaviour::Manner(manner) => format!("{who}={}", manner.word()),
+    }));
     // One that keeps to the protocol in this run is faulty all the same.
-    line.extend(quiet.iter().map(|p| format!("--faulty {p}")));
-    if !experiment.require.is_empty() {
-        line.push(format!("--require {}", experiment.require.join(",")));
+    let mut quiet: ProcessSet = experiment.named.iter().copied().collect();
+    for (round, written) in &experiment.written {
+        written.culprit(is_lossy).map(|who| quiet.remove(who));
+        match written {
+            Written::Crash { process, reached } => {
+                let reached: Vec<String> = reached.iter().map(Process::to_string).collect();
+                let colon = if reached.is_empty() { "" } else { ":" };
+                all.crash.push(format!("{process}@{round}{colon}{}", reached.join(",")));
+            }
+            Written::Lie { from, to, word } => all.lie.push(format!("{from}@{round}:{to}={word}")),
+            Written::Omit { from, to } => all.omit.push(format!("{from}@{round}:{to}")),
+            Written::Miss { to, from } => all.miss.push(format!("{to}@{round}:{from}")),
+            Written::Flip { process, to, bit } => {
+                let to = to.map(|to| format!(":{to}")).unwrap_or_default();
+                let bit = bit.map(|bit| format!("#{bit}")).unwrap_or_default();
+                all.flip.push(format!("{process}@{round}{to}{bit}"));
+            }
+        }
     }
-    line.join(" ")
+    all.faulty.extend(quiet.iter().map(|who| who.to_string()));
+    all
 }
 
-fn base(verb: &str, experiment: &Experiment) -> Vec<String> {
-    let group = experiment.group;
-    let mut line =
-        vec![format!("quorate {verb} {} -n {} -f {}", experiment.card.name, group.n, group.f)];
-    let usual = default_names(&experiment.card, experiment.domain);
-    if experiment.domain.size != 2 || experiment.names != usual {
-        line.push(format!("--values {}", quoted(&experiment.names.0.join(","))));
-    }
-    for (key, value) in &experiment.settings {
-        line.push(format!("--set {}", quoted(&format!("{key}={value}"))));
-    }
-    if let Some(piece) = &experiment.mutant {
-        line.push(format!("--mutant {}", piece.id));
-    }
-    if experiment.special.0 != 0 {
-        line.push(format!("--commander {}", experiment.special));
-    }
-    if experiment.faults != experiment.card.faults || experiment.faults_given {
-        line.push(format!("--faults {}", experiment.faults.word()));
-    }
-    if !experiment.protection.is_none() && experiment.timed.is_none() {
-        line.push(format!("--protect {}", experiment.protection.word()));
-    }
-    if let Some(rounds) = experiment.rounds {
-        line.push(format!("--rounds {rounds}"));
-    }
-    line
-}
-
-fn inputs_text(experiment: &Experiment, inputs: &[Option<quorate_kernel::Value>]) -> String {
-    let names: Vec<String> =
-        inputs.iter().flatten().map(|value| experiment.names.of(*value)).collect();
-    quoted(&names.join(","))
-}
-
-fn written_text(round: u16, written: &Written) -> String {
-    match written {
-        Written::Crash { process, reached } => {
-            let reached: Vec<String> = reached.iter().map(|p| p.to_string()).collect();
-            crash_text(round, &process.to_string(), &reached)
+/// A fault as a user would write it.
+fn written(fault: &Fault<AnyMessage>, name: &dyn Fn(Value) -> String) -> Written {
+    match *fault {
+        Fault::Crash { process, ref reached } => {
+            Written::Crash { process, reached: reached.iter().filter(|p| *p != process).collect() }
         }
-        Written::Lie { from, to, word } => {
-            format!("--lie {}", quoted(&format!("{from}@{round}:{to}={word}")))
-        }
-        Written::Omit { from, to } => format!("--omit {from}@{round}:{to}"),
-        Written::Miss { to, from } => format!("--miss {to}@{round}:{from}"),
-        Written::Flip { process, to, bit } => {
-            let to = to.map(|to| format!(":{to}")).unwrap_or_default();
-            let bit = bit.map(|bit| format!("#{bit}")).unwrap_or_default();
-            format!("--flip {}", quoted(&format!("{process}@{round}{to}{bit}")))
-        }
-    }
-}
-
-fn fault_text(
-    round: u16,
-    fault: &Fault<AnyMessage>,
-    name: &dyn Fn(quorate_kernel::Value) -> String,
-) -> String {
-    match fault {
-        Fault::Crash { process, reached } => {
-            let others = reached.iter().filter(|p| p != process);
-            let reached: Vec<String> = others.map(|p| p.to_string()).collect();
-            crash_text(round, &process.to_string(), &reached)
-        }
-        Fault::Omit { from, to } => format!("--omit {from}@{round}:{to}"),
-        Fault::Miss { from, to } => format!("--miss {to}@{round}:{from}"),
-        Fault::Lie { from, to, said, .. } => {
-            let word = said.as_ref().map(|said| said.label(name)).unwrap_or_default();
-            format!("--lie {}", quoted(&format!("{from}@{round}:{to}={word}")))
-        }
+        Fault::Omit { from, to } => Written::Omit { from, to },
+        Fault::Miss { from, to } => Written::Miss { to, from },
+        Fault::Lie { from, to, ref said, .. } => Written::Lie {
+            from,
+            to,
+            word: said.as_ref().map(|it| it.label(name)).unwrap_or_default(),
+        },
         Fault::FlipMessage { from, to, bit } => {
-            format!("--flip {}", quoted(&format!("{from}@{round}:{to}#{bit}")))
+            Written::Flip { process: from, to: Some(to), bit: Some(bit) }
         }
-        Fault::FlipState { process, bit } => {
-            format!("--flip {}", quoted(&format!("{process}@{round}#{bit}")))
-        }
-    }
-}
-
-fn crash_text(round: u16, process: &str, reached: &[String]) -> String {
-    if reached.is_empty() {
-        format!("--crash {process}@{round}")
-    } else {
-        format!("--crash {process}@{round}:{}", reached.join(","))
+        Fault::FlipState { process, bit } => Written::Flip { process, to: None, bit: Some(bit) },
     }
 }

@@ -8,7 +8,7 @@ use quorate_catalogue::{ConfiguredRounds, run};
 use quorate_checker::{Budget, Finding, Question};
 use quorate_kernel::any::{Additions, AnyDatum, AnyProblem, AnyRounds, AnyRoundsConfig};
 use quorate_kernel::{
-    Breach, Faults, Ledger, Problem, Process, ProcessSet, Requirement, Rounds, Value, named,
+    Breach, Faults, Ledger, Links, Problem, Process, ProcessSet, Requirement, Rounds, Value, named,
 };
 use quorate_protocols::Terms;
 use quorate_semantics::{
@@ -47,15 +47,14 @@ pub(crate) struct RoundsRunner<'e> {
 impl<'e> RoundsRunner<'e> {
     pub(crate) fn new(experiment: &'e Experiment) -> Result<Self, Failure> {
         let name = experiment.card.name;
-        let configure = experiment
-            .code
-            .in_rounds
+        let configure = (experiment.code.in_rounds.as_ref())
             .ok_or_else(|| Failure::internal(format!("{name} is no protocol of rounds")))?;
         let protocol = experiment.set_up(|| configure(&experiment.setup()))?;
         let config = protocol.config();
         let group = experiment.group;
         let mut model = Model::of(group, experiment.faults);
         model.flips_max = experiment.flips;
+        model.losses_max = experiment.losses;
         model.protection = experiment.protection;
         if experiment.flips > 0 && experiment.traitors.is_empty() && !names_faulty(experiment) {
             // A flipped bit is a fault of its own: nobody else fails unless that is asked for.
@@ -69,7 +68,8 @@ impl<'e> RoundsRunner<'e> {
                 "nothing can fail in round {round}: this run has {last} (more with --rounds)"
             )));
         }
-        let terms = Terms::in_rounds(group, experiment.faults);
+        let links = if model.is_lossy() { Links::Lossy } else { Links::Strong };
+        let terms = Terms { links, ..Terms::in_rounds(group, experiment.faults) };
         let dated = experiment.rounds.is_none();
         let demanded = demanded(experiment, AnyRounds::requirements(config), terms, dated)?;
         let Demanded { requirements, unpromised, left_out } = demanded;
@@ -272,7 +272,7 @@ impl<'e> RoundsRunner<'e> {
     pub(crate) fn report(&self, command: &'static str, verdict: Verdict) -> Report {
         Report {
             rounds: self.last,
-            faults: self.model.word(),
+            faults: Model { losses_max: 0, ..self.model }.word(),
             scope: self.scope(command),
             ..Report::new(self.experiment, command, verdict)
         }
@@ -283,8 +283,10 @@ impl<'e> RoundsRunner<'e> {
         let Model { flips_max, protection, .. } = self.model;
         let counted = (command == "check" && flips_max > 0)
             .then(|| format!("at most {}", plural(flips_max.into(), "flipped bit")));
+        let losses = self.experiment.question.search.max_losses.filter(|_| command == "check");
+        let lost = losses.map(|most| format!("at most {}", plural(most.into(), "lost message")));
         let code = (!protection.is_none()).then(|| format!("protected by {}", protection.word()));
-        counted.into_iter().chain(code).collect::<Vec<_>>().join(", ")
+        counted.into_iter().chain(lost).chain(code).collect::<Vec<_>>().join(", ")
     }
 
     pub(crate) fn judgment(&self, requirement: &Requirement<AnyProblem>) -> Judgment {

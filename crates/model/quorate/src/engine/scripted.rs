@@ -45,7 +45,8 @@ impl Scripted {
             }
         }
         let written = experiment.written.clone();
-        let traitors = experiment.named.iter().copied().collect();
+        let culprits = written.iter().filter_map(|(_, one)| one.culprit(experiment.losses > 0));
+        let traitors = experiment.named.iter().copied().chain(culprits).collect();
         let names = experiment.names.clone();
         let (script, readings) = (Script::default(), None);
         let (deadline, late) = (None, false);
@@ -64,8 +65,7 @@ impl Scripted {
 
     /// Who is faulty from the start.
     pub(crate) fn faulty(&self) -> ProcessSet {
-        let written = self.written.iter().filter_map(|(_, written)| written.culprit());
-        self.strategist.traitors().iter().chain(written).chain(self.traitors.iter()).collect()
+        self.strategist.traitors().iter().chain(self.traitors.iter()).collect()
     }
 }
 

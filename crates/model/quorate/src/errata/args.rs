@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use quorate_protocols::errata::errata;
 
+use super::data::errata;
 use crate::input::known::Known;
 use quorate_cli::output::{Format, OutputArgs};
 
@@ -12,7 +12,7 @@ use quorate_cli::output::{Format, OutputArgs};
 #[derive(Args, Debug)]
 pub(crate) struct ErrataArgs {
     /// The error to show [default: list all]
-    #[arg(value_parser = Known::new(errata().map(|one| one.name)))]
+    #[arg(value_parser = Known(|| errata().map(|one| &*one.name).collect()))]
     pub(crate) name: Option<String>,
     /// Show another wrong rule, if the error has several [default: the first]
     #[arg(long, value_name = "NAME", requires = "name")]

@@ -3,12 +3,10 @@
 use std::fmt::Write;
 
 use quorate_catalogue::Catalogue;
-use quorate_kernel::Class;
-use quorate_protocols::errata::{Case, Erratum, Question, Runs};
 use quorate_trace::{Trace, What};
 use serde_json::{Value as Json, json};
 
-use crate::ask;
+use super::data::{Case, Erratum};
 use crate::report::{Report, Verdict};
 use quorate_cli::failure::Failure;
 use quorate_cli::output::OutputArgs;
@@ -18,7 +16,6 @@ use quorate_cli::text::{grouped, hanging, plural};
 pub(super) struct Shown {
     pub(super) erratum: &'static Erratum,
     pub(super) case: &'static Case,
-    pub(super) question: Question,
     pub(super) published: Report,
     pub(super) repaired: Report,
     /// The commands of both questions.
@@ -33,34 +30,23 @@ impl Shown {
         case: &'static Case,
         budget: &str,
     ) -> Result<Self, Failure> {
-        let name = erratum.name;
-        let lacks = |what: &str| Failure::internal(format!("{name}: {what} is not there"));
-        let (question, repaired) = case.questions().ok_or_else(|| lacks(case.name()))?;
-        let command = |question: &Question| {
-            let entry = catalogue.find(question.protocol);
-            Ok(question.command(&entry.ok_or_else(|| lacks(question.protocol))?.card))
-        };
-        let commands = [command(&question)?, command(&repaired)?];
-        let ask = |line: &String| {
-            let line = format!("{line} --budget {budget}");
-            Ok(ask::line(catalogue, &line)?.report)
-        };
-        let [published, repaired] = [ask(&commands[0])?, ask(&commands[1])?];
-        Ok(Self { erratum, case, question, published, repaired, commands })
+        let trials = case.trials();
+        let published = trials[0].answer(catalogue, budget)?;
+        let repaired = trials[1].answer(catalogue, budget)?;
+        Ok(Self { erratum, case, published, repaired, commands: trials.map(|it| it.command()) })
     }
 
     /// True if the published form breaks what it should, and nothing was found in the repaired one.
     /// A schedule may also go on without an end that could be judged.
     pub(super) fn is_as_told(&self) -> bool {
         let lines = &self.published.requirements;
-        let breaks = lines.iter().any(|line| line.is_violated(self.question.requirement));
+        let breaks = lines.iter().any(|line| line.is_violated(&self.case.requirement()));
         (breaks || self.goes_on()) && self.repaired.decisive().is_none()
     }
 
     /// True if the published form is a schedule that ends before anything is decided.
     fn goes_on(&self) -> bool {
-        let scheduled = matches!(self.question.runs, Runs::Scenario(_));
-        scheduled && self.published.verdict == Verdict::Inconclusive
+        self.published.command == "run" && self.published.verdict == Verdict::Inconclusive
     }
 
     /// True if the time was up before the published form broke.
@@ -69,20 +55,13 @@ impl Shown {
     }
 
     /// The length of the run that is shown, as [`Case::length`] has it.
-    pub(super) fn length(&self) -> u64 {
-        match &self.published.trace {
-            _ if self.question.is_in_rounds() => self.published.rounds.into(),
-            Some(trace) => {
-                let class = self.published.decisive().map(|line| line.class);
-                steps(trace, class.is_some_and(Class::is_liveness))
-            }
-            None => 0,
-        }
-    }
-
-    /// The same with its unit.
     pub(super) fn length_text(&self) -> String {
-        plural(self.length().into(), self.question.unit())
+        if !self.published.in_time {
+            return plural(self.published.rounds.into(), "round");
+        }
+        let never_comes = self.published.decisive().is_some_and(|line| line.class.is_liveness());
+        let count = self.published.trace.as_ref().map_or(0, |trace| steps(trace, never_comes));
+        plural(count.into(), "step")
     }
 
     /// The command that asks about the published form.
@@ -94,7 +73,7 @@ impl Shown {
         let Erratum { name, title, year, published, flaw, repair, found, note, .. } = self.erratum;
         json!({
             "schema": "quorate/erratum", "version": 1,
-            "name": name, "title": title, "year": year, "case": self.case.name(),
+            "name": name, "title": title, "year": year, "case": self.case.name,
             "story": {"published": published, "flaw": flaw, "repair": repair, "note": note},
             "found": found, "sources": self.erratum.sources,
             "length": self.length_text(), "length_in_source": self.case.in_source,
@@ -154,11 +133,11 @@ impl Shown {
         let _ = writeln!(out, "{title} ({year})\n");
         let sources = self.erratum.sources.join("; ");
         let parts = [
-            ("published", *published),
-            ("flaw", *flaw),
-            ("repair", *repair),
-            ("found by", *found),
-            ("note", *note),
+            ("published", published),
+            ("flaw", flaw),
+            ("repair", repair),
+            ("found by", found),
+            ("note", note),
             ("sources", &sources),
         ];
         for (name, text) in parts.into_iter().filter(|(_, text)| !text.is_empty()) {
@@ -169,13 +148,13 @@ impl Shown {
 
     /// The commands that show the other cases.
     fn others(&self, out: &mut String) {
-        let name = self.erratum.name;
-        let others = self.erratum.cases.iter().filter(|case| case.name() != self.case.name());
+        let name = &self.erratum.name;
+        let others = self.erratum.cases.iter().filter(|case| case.name != self.case.name);
         for (at, case) in others.enumerate() {
             if at == 0 {
                 let _ = writeln!(out, "\nThe other wrong rules:");
             }
-            let _ = writeln!(out, "  quorate errata {name} --mutant {}", case.name());
+            let _ = writeln!(out, "  quorate errata {name} --mutant {}", case.name);
         }
     }
 }

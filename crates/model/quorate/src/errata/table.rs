@@ -1,10 +1,10 @@
 //! `errata --all`: every case of every error, as a table.
 
 use quorate_catalogue::Catalogue;
-use quorate_protocols::errata::errata;
 use serde_json::{Value as Json, json};
 
 use super::args::ErrataArgs;
+use super::data::errata;
 use super::shown::{Shown, searched};
 use crate::report::Verdict;
 use quorate_cli::failure::{Failure, exit};
@@ -35,10 +35,10 @@ pub(super) fn run_all(catalogue: &Catalogue, args: &ErrataArgs) -> Result<u8, Fa
     }
     let (mut entries, mut wrong): (Vec<Json>, Vec<String>) = (Vec::new(), Vec::new());
     for erratum in errata() {
-        for case in erratum.cases {
+        for case in &erratum.cases {
             let shown = Shown::ask(catalogue, erratum, case, &args.budget)?;
-            if !shown.is_as_told() || shown.length() != case.length {
-                wrong.push(format!("{} {}", erratum.name, case.name()));
+            if !shown.is_as_told() || shown.length_text() != case.length {
+                wrong.push(format!("{} {}", erratum.name, case.name));
             }
             match format {
                 Format::Text => print(&row(&shown))?,
@@ -66,9 +66,9 @@ fn row(shown: &Shown) -> String {
     format!(
         "| {} | {} | `{}` | {} | {} | {} | {} | {repaired} | {} |\n",
         shown.erratum.name,
-        shown.case.name(),
+        shown.case.name,
         shown.command().replace('|', "\\|"),
-        shown.question.requirement,
+        shown.case.requirement(),
         searched(&shown.published),
         shown.length_text(),
         shown.case.in_source,

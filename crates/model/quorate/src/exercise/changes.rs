@@ -6,14 +6,15 @@ use quorate_catalogue::Catalogue;
 use quorate_trace::Trace;
 
 use crate::ask;
-use crate::input::args::{ExperimentArgs, RunArgs, read_options};
+use crate::input::args::{RunArgs, read_options};
+use crate::input::question::Question;
 use quorate_cli::failure::Failure;
 
 /// A run, and the options with which the program makes it again.
 pub(super) struct Made {
     pub(super) trace: Trace,
     pub(super) words: Vec<String>,
-    args: ExperimentArgs,
+    args: Question,
 }
 
 /// Splits a line as a shell does.
@@ -34,7 +35,7 @@ pub(super) fn make(catalogue: &Catalogue, words: &[String]) -> Result<Made, Fail
     let long = || Failure::usage("the run is too long for an exercise");
     let trace = report.trace.ok_or_else(long)?;
     // What is judged is no part of a run, and the kind of faults follows from them.
-    let args = ExperimentArgs { require: None, faults: None, ..read(&words)?.experiment };
+    let args = Question { require: None, faults: None, ..read(&words)?.question };
     Ok(Made { trace, args, words })
 }
 
@@ -53,8 +54,7 @@ pub(super) fn added(base: &Made, changed: &Made) -> Option<Vec<(&'static str, St
 }
 
 /// Takes the options that change what happens in a run.
-fn taken(args: &mut ExperimentArgs) -> Vec<(&'static str, Vec<String>)> {
-    let network = &mut args.network;
+fn taken(args: &mut Question) -> Vec<(&'static str, Vec<String>)> {
     [
         ("lie", &mut args.lie),
         ("crash", &mut args.crash),
@@ -62,12 +62,12 @@ fn taken(args: &mut ExperimentArgs) -> Vec<(&'static str, Vec<String>)> {
         ("miss", &mut args.miss),
         ("flip", &mut args.flip),
         ("traitor", &mut args.traitor),
-        ("restart", &mut network.restart),
-        ("partition", &mut network.partition),
-        ("pause", &mut network.pause),
-        ("message", &mut network.message),
-        ("timeout", &mut network.timeout),
-        ("lots", &mut network.lots),
+        ("restart", &mut args.restart),
+        ("partition", &mut args.partition),
+        ("pause", &mut args.pause),
+        ("message", &mut args.message),
+        ("timeout", &mut args.timeout),
+        ("lots", &mut args.lots),
     ]
     .into_iter()
     .map(|(name, all)| (name, mem::take(all)))

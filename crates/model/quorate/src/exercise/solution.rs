@@ -91,9 +91,9 @@ fn shown(catalogue: &Catalogue, report: &Report) -> Option<Result<Shown, Failure
         fates.for_each(|fate| *fate = fate.replace("=lost", "=never"));
     }
     let text = scenario.as_ref().map(written);
-    Some(split(&line).and_then(|words| {
+    Some(split(&line).map(|words| {
         let words = words.into_iter().skip(1).collect();
-        Ok(Shown { trace, words, scenario: text.transpose()? })
+        Shown { trace, words, scenario: text }
     }))
 }
 

@@ -4,9 +4,9 @@ use std::fmt::Write;
 
 use clap::Args;
 use quorate_catalogue::{Catalogue, Entry};
-use quorate_kernel::{Domain, Faults, Group, Links, Timing, Value};
+use quorate_kernel::{Cost, Domain, Faults, Group, Links, Setup, Timing, Value};
 use quorate_protocols::theorems::{CORES, Core, Proof, Theorem, impossible, rounds_needed};
-use quorate_protocols::{Card, Cost, Setup, Terms, is_kept};
+use quorate_protocols::{Card, Terms, is_kept};
 use serde_json::{Value as Json, json};
 
 use super::mixture::Mixture;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use quorate_catalogue::{Catalogue, Entry};
-use quorate_kernel::Faults;
-use quorate_protocols::{Card, Claim, Clause, Weaker};
+use quorate_kernel::{Claim, Faults, Weaker};
+use quorate_protocols::{Card, Clause};
 use serde_json::{Value as Json, json};
 
 use super::glossary::{self, terms};
@@ -115,7 +115,7 @@ pub(crate) fn topics(catalogue: &Catalogue) -> String {
     let clauses = cards().flat_map(|card| card.requirements.iter().map(|clause| clause.name));
     let requirements: BTreeSet<&str> = clauses.collect();
     let terms: BTreeSet<&str> =
-        terms().map(|term| term.word).filter(|word| !requirements.contains(word)).collect();
+        terms().map(|term| &*term.word).filter(|word| !requirements.contains(word)).collect();
     format!(
         "Protocols\n{}\n\nProblems\n{}\n\nRequirements\n{}\n\nTerms\n{}\n\nScenarios\n{}\n\n\
          `quorate explain WORD` explains one of them.\n",
@@ -129,7 +129,7 @@ pub(crate) fn topics(catalogue: &Catalogue) -> String {
 
 /// The words that `explain` explains, for a shell to complete.
 pub(crate) fn words() -> Known {
-    Known::subject().and(terms().map(|term| term.word))
+    Known(|| (Known::subject().0)().into_iter().chain(terms().map(|term| &*term.word)).collect())
 }
 
 /// Explains a word: a protocol, a requirement or a term.
@@ -147,8 +147,8 @@ pub(crate) fn explain(catalogue: &Catalogue, word: &str) -> Result<String, Failu
             format!(" (also {})", term.aliases.join(", "))
         };
         let gap = if out.is_empty() { "" } else { "\n" };
-        let _ = writeln!(out, "{gap}{}{also}\n{}", term.word, wrapped(term.text, "  "));
-        explain_keepers(catalogue, term.word, &mut out);
+        let _ = writeln!(out, "{gap}{}{also}\n{}", term.word, wrapped(&term.text, "  "));
+        explain_keepers(catalogue, &term.word, &mut out);
     } else if let Some(clause) = clause(catalogue, &wanted) {
         let source = if clause.source.is_empty() { "its problem" } else { clause.source };
         let _ = writeln!(out, "{}\n{}", clause.name, wrapped(&sentence(clause.text), "  "));
@@ -166,7 +166,7 @@ pub(crate) fn explain(catalogue: &Catalogue, word: &str) -> Result<String, Failu
         let clauses = card.requirements.iter().map(|clause| clause.name);
         card.aliases.iter().copied().chain([card.name, card.problem]).chain(clauses)
     });
-    let terms = terms().flat_map(|term| term.aliases.iter().copied().chain([term.word]));
+    let terms = terms().flat_map(glossary::Term::words);
     let near = hint(&wanted, words.chain(terms).chain(included::names()));
     Err(Failure::usage(format!("unknown word {word:?}{near} (`quorate explain` lists all words)")))
 }

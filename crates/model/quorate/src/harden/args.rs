@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::input::args::ExperimentArgs;
 use crate::input::known::Known;
+use crate::input::question::{List, Question, read_setting};
 use quorate_cli::output::Format;
 
 /// The group of options that say what radiation does.
@@ -29,10 +29,10 @@ pub(crate) struct HardenArgs {
     pub(crate) f: Option<i64>,
     /// The value that each process proposes: 0,1,1,0 [default: the worst for each protection]
     #[arg(long, value_name = "V,V,...", allow_hyphen_values = true)]
-    pub(crate) inputs: Option<String>,
+    pub(crate) inputs: Option<List>,
     /// Set a parameter of the protocol
-    #[arg(long = "set", value_name = "KEY=VALUE")]
-    pub(crate) set: Vec<String>,
+    #[arg(long, value_name = "KEY=VALUE", value_parser = read_setting)]
+    pub(crate) set: Vec<(String, String)>,
     /// Another protection to compare, besides the usual ones: messages=crc,states=secded
     #[arg(long, value_name = "CODE", value_parser = Known::codes())]
     pub(crate) protect: Vec<String>,
@@ -89,14 +89,14 @@ pub(crate) struct HardenArgs {
 
 impl HardenArgs {
     /// The protocol and its setup, as other commands have them.
-    pub(crate) fn experiment(&self) -> ExperimentArgs {
-        ExperimentArgs {
-            subject: self.protocol.clone(),
+    pub(crate) fn question(&self) -> Question {
+        Question {
+            protocol: Some(self.protocol.clone()),
             n: self.n,
             f: self.f,
             inputs: self.inputs.clone(),
             set: self.set.clone(),
-            ..ExperimentArgs::default()
+            ..Question::default()
         }
     }
 }

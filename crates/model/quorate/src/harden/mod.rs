@@ -31,8 +31,8 @@ use self::rounds::RoundsExecution;
 use self::targets::Radiation;
 use self::units::{read_rate, read_span};
 use crate::ask;
-use crate::input::args::ExperimentArgs;
 use crate::input::experiment::Experiment;
+use crate::input::question::Question;
 use crate::input::reading::ticks_text;
 use crate::report::files;
 use quorate_cli::failure::{Failure, exit};
@@ -147,7 +147,7 @@ const VECTORS_MAX: u128 = 32;
 struct Study<'a> {
     catalogue: &'a Catalogue,
     args: &'a HardenArgs,
-    words: ExperimentArgs,
+    words: Question,
     /// The duration of a round, in seconds.
     round: f64,
     deadline: Option<Instant>,
@@ -155,8 +155,8 @@ struct Study<'a> {
 
 impl<'a> Study<'a> {
     fn new(catalogue: &'a Catalogue, args: &'a HardenArgs) -> Result<Self, Failure> {
-        let (mut words, round) = (args.experiment(), read_span(&args.round)?);
-        let experiment = ask::read(catalogue, &words, None)?;
+        let (mut words, round) = (args.question(), read_span(&args.round)?);
+        let experiment = ask::read(catalogue, &words)?;
         if experiment.timed.is_some() {
             // A flipped bit in an index can make one run take all memory.
             if experiment.card.problem == "replicated-log" {
@@ -168,19 +168,19 @@ impl<'a> Study<'a> {
                 let what = "on a network every decision counts: leave out --spare-hit";
                 return Err(Failure::usage(what));
             }
-            words.network.delay = Some(ticks_text((round * 1e6) as u64));
+            words.delay = Some(ticks_text((round * 1e6) as u64));
         }
         let deadline = Instant::now().checked_add(read_time(&args.budget)?);
         Ok(Self { catalogue, args, words, round, deadline })
     }
 
-    fn words(&self, inputs: &Inputs) -> ExperimentArgs {
-        let inputs = inputs.clone().or_else(|| self.words.inputs.clone());
-        ExperimentArgs { inputs, ..self.words.clone() }
+    fn words(&self, inputs: &Inputs) -> Question {
+        let inputs = inputs.as_deref().map(Into::into).or_else(|| self.words.inputs.clone());
+        Question { inputs, ..self.words.clone() }
     }
 
     fn experiment(&self, inputs: &Inputs) -> Result<Experiment, Failure> {
-        ask::read(self.catalogue, &self.words(inputs), None)
+        ask::read(self.catalogue, &self.words(inputs))
     }
 
     /// The vectors of inputs to try besides the usual one, and the number of all. If there are too
@@ -239,10 +239,10 @@ impl<'a> Study<'a> {
             return Ok(execution.experiment(protection, hits));
         }
         let mut words = self.words(&row.inputs);
-        [words.flip, words.crash, words.network.restart] =
+        [words.flip, words.crash, words.restart] =
             NetworkExecution::new(&experiment)?.options(hits);
         words.protect = (!protection.is_none()).then(|| protection.word());
-        ask::read(self.catalogue, &words, None)
+        ask::read(self.catalogue, &words)
     }
 }
 

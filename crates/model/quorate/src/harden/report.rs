@@ -119,7 +119,7 @@ impl Hardened<'_> {
     fn command(&self, row: &Row, found: &Found) -> Result<String, Failure> {
         let experiment = self.study.shown(row, &found.hits)?;
         Ok(match experiment.timed {
-            Some(_) => reproduce::in_time("run", &experiment),
+            Some(_) => reproduce::command("run", &experiment),
             None => reproduce::command("run", &experiment),
         })
     }

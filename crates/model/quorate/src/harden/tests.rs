@@ -13,15 +13,15 @@ use super::rounds::RoundsExecution;
 use super::targets::Radiation;
 use crate::ask;
 use crate::engine::rounds::RoundsRunner;
-use crate::input::args::ExperimentArgs;
 use crate::input::experiment::Experiment;
+use crate::input::question::Question;
 
 const RADIATION: Radiation = Radiation { upsets: 1e-6, burst: 1, latch_ups: 0.0, scrub: None };
 
 fn experiment(protocol: &str, n: i64, f: i64) -> Experiment {
     let subject = protocol.into();
-    let words = ExperimentArgs { subject, n: Some(n), f: Some(f), ..ExperimentArgs::default() };
-    ask::read(Catalogue::known(), &words, None).expect("a protocol of the catalogue")
+    let words = Question { protocol: Some(subject), n: Some(n), f: Some(f), ..Question::default() };
+    ask::read(Catalogue::known(), &words).expect("a protocol of the catalogue")
 }
 
 /// The exact probabilities after one and two hits lie in the intervals of samples.

@@ -5,11 +5,11 @@ use std::fmt::Write;
 use serde_json::{Value as Json, json};
 
 use super::included::{ALL, names};
-use super::words::Words;
+use super::question::Question;
 use quorate_cli::text::wrapped;
 
 /// All scenarios with what they say. A test reads each.
-fn all() -> impl Iterator<Item = (&'static str, Words)> {
+fn all() -> impl Iterator<Item = (&'static str, Question)> {
     ALL.iter().filter_map(|(name, text)| Some((*name, toml::from_str(text).ok()?)))
 }
 
@@ -27,7 +27,7 @@ pub(crate) fn list_text() -> String {
 
 /// The scenarios as JSON.
 pub(crate) fn list_json() -> Json {
-    let entry = |(name, words): (&str, Words)| {
+    let entry = |(name, words): (&str, Question)| {
         json!({
             "name": name, "title": words.title, "protocol": words.protocol,
             "expect": words.expect,

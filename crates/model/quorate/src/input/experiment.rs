@@ -4,19 +4,21 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_catalogue::{Catalogue, Code, Entry};
-use quorate_kernel::any::{Additions, AnyProblem};
-use quorate_kernel::{Domain, Faults, Flaw, Group, Links, Process, Requirement, Value};
-use quorate_protocols::{Card, Claim, Piece, Setup};
-use quorate_semantics::{Names, Protection};
+use quorate_kernel::any::{Additions, AnyProblem, Property};
+use quorate_kernel::{
+    Claim, Domain, Faults, Flaw, Group, Links, Process, Requirement, Setup, Value,
+};
+use quorate_protocols::{Card, Piece};
+use quorate_semantics::{Names, Protection, UNBOUNDED};
 
-use super::args::Expect;
+use super::question::Expect;
+use super::question::Question;
 use super::reading::{
-    read_domain, read_expect, read_faults, read_group, read_inputs, read_mutant, read_process,
-    read_protection, read_traitor, read_written, refuse_twice,
+    read_domain, read_faults, read_group, read_inputs, read_mutant, read_process, read_protection,
+    read_traitor, read_written, refuse_twice,
 };
 use super::table::{described, refuse_in_time};
 use super::timed::{Timed, is_timed, read_timed};
-use super::words::Words;
 use super::written::{Behaviour, Written};
 use crate::panics;
 use quorate_cli::failure::Failure;
@@ -44,6 +46,8 @@ pub(crate) struct Experiment {
     pub(crate) code: Code,
     /// Requirements of the protocol's own, besides those of its problem.
     pub(crate) invariants: Vec<Requirement<AnyProblem>>,
+    /// See [`Entry::properties`].
+    pub(crate) properties: Vec<Property>,
     /// See [`Entry::is_own`].
     pub(crate) is_own: bool,
     pub(crate) group: Group,
@@ -55,6 +59,8 @@ pub(crate) struct Experiment {
     /// True if the kind of fault was asked for, and not taken from the protocol.
     pub(crate) faults_given: bool,
     pub(crate) flips: u16,
+    /// In rounds, the number of messages that links may lose: see `Model::losses_max`.
+    pub(crate) losses: u16,
     pub(crate) protection: Protection,
     pub(crate) traitors: Vec<(Process, Behaviour)>,
     /// Faults with their rounds, in the order in which they were given.
@@ -72,23 +78,25 @@ pub(crate) struct Experiment {
     pub(crate) beside: Beside,
     /// True if requests of time 0 come before any message, although the protocol allows late ones.
     pub(crate) is_asked_at_start: bool,
+    /// True if lossy links repeat no message, and there are properties of states that can tell.
+    pub(crate) is_once: bool,
     pub(crate) expect: Option<Expect>,
     pub(crate) budget: Option<Duration>,
     /// What holds of time and links, if it is an experiment in time.
     pub(crate) timed: Option<Timed>,
-    /// For an experiment in time, the options that say so, as they were given.
-    pub(crate) said: Vec<(&'static str, String)>,
+    /// The question as it was read, with its scenario.
+    pub(crate) question: Question,
 }
 
 /// The seed of a run when none is given.
 pub(crate) const SEED: u64 = 1;
 
 impl Experiment {
-    pub(crate) fn setup(&self) -> Setup<'_> {
+    pub(crate) fn setup(&self) -> Setup {
         let (group, domain, special) = (self.group, self.domain, self.special);
         let delay_ticks =
             self.timed.as_ref().map_or(Setup::DELAY_TICKS, |timed| timed.conditions.delay_ticks);
-        let (settings, rounds) = (&self.settings, self.rounds);
+        let (settings, rounds) = (self.settings.clone(), self.rounds);
         Setup { special, settings, delay_ticks, rounds, ..Setup::of(group, domain) }
     }
 
@@ -115,13 +123,39 @@ impl Experiment {
         has_worse_faults || !(self.card.bound.admits)(Group { f, ..self.group })
     }
 
-    /// The guard of a protocol that is not of the catalogue.
+    /// The guard of a protocol that is not of the catalogue, and its properties of states.
     pub(crate) fn additions(&self) -> Additions {
+        let is_asked = |one: &&Property| {
+            self.require.is_empty() || self.require.iter().any(|name| name == one.name)
+        };
         Additions {
             catch: self.is_own.then_some(panics::catch),
             drops_misaddressed: self.faults == Faults::Byzantine || self.flips > 0,
             lies: None,
+            properties: self.properties.iter().filter(is_asked).cloned().collect(),
+            keeps_messages: self
+                .timed
+                .as_ref()
+                .is_some_and(|it| it.conditions.links == Links::Lossy && !self.is_once),
         }
+    }
+
+    /// Refuses the models in which properties of states have no meaning yet.
+    fn refuse_properties(&self) -> Result<(), Failure> {
+        let why = match (&self.timed, self.additions().properties.first()) {
+            (Some(_), Some(one)) if self.card.in_rounds => (
+                one.name,
+                "between synchronous rounds, which a sweep or a run in time does not have: ask \
+                 `check` or `run`, without options about time",
+            ),
+            (Some(_), Some(one)) if self.flips > 0 || !self.question.flip.is_empty() => {
+                (one.name, "on a network only without flipped bits: leave those out")
+            }
+            _ => return Ok(()),
+        };
+        let text =
+            format!("{} is judged {}, or name other requirements with --require", why.0, why.1);
+        Err(Failure::usage(text))
     }
 
     /// Runs what the protocol does before any run, as `configure`.
@@ -134,7 +168,9 @@ impl Experiment {
 
     /// What is assumed of links, unless they are reliable and keep no order.
     fn links(&self) -> Vec<String> {
-        let Some(Timed { conditions, .. }) = &self.timed else { return Vec::new() };
+        let Some(Timed { conditions, .. }) = &self.timed else {
+            return (self.losses > 0).then(|| "lossy links".into()).into_iter().collect();
+        };
         let links = conditions.links;
         let kind = (links != Links::Reliable).then(|| format!("{} links", links.word()));
         conditions.fifo.then(|| "FIFO links".into()).into_iter().chain(kind).collect()
@@ -179,22 +215,19 @@ impl Experiment {
     }
 
     /// Reads an experiment.
-    pub(crate) fn read(
-        catalogue: &Catalogue,
-        words: Words,
-        expect: Option<Expect>,
-    ) -> Result<Self, Failure> {
-        Self::read_as(catalogue, words, expect, false)
+    pub(crate) fn read(catalogue: &Catalogue, words: Question) -> Result<Self, Failure> {
+        Self::read_as(catalogue, words, false)
     }
 
     /// Reads an experiment; one in time, if that is wanted or if its words say so.
     pub(crate) fn read_as(
         catalogue: &Catalogue,
-        mut words: Words,
-        expect: Option<Expect>,
+        mut words: Question,
         in_time: bool,
     ) -> Result<Self, Failure> {
-        let Entry { card, code, invariants, is_own } = described(catalogue, &mut words)?;
+        let Entry { card, code, invariants, properties, is_own } =
+            described(catalogue, &mut words)?;
+        imply_lossy_links(&mut words)?;
         let in_time = in_time || is_timed(&words, &card);
         refuse_in_time(&card, in_time)?;
         let group = read_group(&card, words.n, words.f)?;
@@ -207,9 +240,8 @@ impl Experiment {
             }
             Some(name) => read_process(name, group)?,
         };
-        let inputs = words.inputs.as_deref();
-        let inputs = inputs
-            .map(|given| read_inputs(given, &card, group, special, domain, &names))
+        let inputs = (words.inputs.as_ref())
+            .map(|given| read_inputs(&given.0, &card, group, special, domain, &names))
             .transpose()?;
         let written = if in_time { Vec::new() } else { read_written(&words, group)? };
         let traitors = words.traitor.iter().map(|text| read_traitor(text, group));
@@ -217,33 +249,29 @@ impl Experiment {
         refuse_twice(&traitors, &written)?;
         let named = words.faulty.iter().map(|name| read_process(name, group));
         let named = named.collect::<Result<_, _>>()?;
-        let kinds = match in_time {
-            true => words.kinds(),
-            false => written.iter().filter_map(|(_, written)| written.kind()).collect(),
-        };
-        let faults = read_faults(&card, group.f, words.faults.as_deref(), &traitors, kinds)?;
-        let said = if in_time { words.of_time() } else { Vec::new() };
+        let losses = if in_time { 0 } else { losses_in_rounds(&words)? };
+        let mut kinds = words.kinds();
+        kinds.retain(|kind| losses == 0 || *kind != Faults::GeneralOmission);
+        let faults = read_faults(&card, group.f, words.faults, &traitors, kinds)?;
         let timed = in_time.then(|| read_timed(&words, &card, group, faults)).transpose()?;
         let mutant = words.mutant.as_ref().map(|name| read_mutant(&card, name)).transpose()?;
-        let settings: Vec<(String, String)> =
-            words.set.iter().map(|(key, word)| (key.clone(), word.text())).collect();
+        let settings: BTreeMap<_, _> = words.set.iter().cloned().collect();
+        let settings: Vec<_> = settings.into_iter().collect();
         let beside = beside(&card, faults, timed.as_ref(), &settings);
-        let expect = match (expect, words.expect.as_deref()) {
-            (Some(expect), _) => Some(expect),
-            (None, word) => word.map(read_expect).transpose()?,
-        };
         let flipped = written.iter().filter(|(_, w)| matches!(w, Written::Flip { .. })).count();
-        Ok(Self {
-            title: words.title,
+        let is_once =
+            !properties.is_empty() && (words.search.once || words.search.max_losses.is_some());
+        let experiment = Self {
+            title: words.title.clone(),
             timed,
-            said,
+            losses,
             group,
             domain,
             names,
             inputs,
             faults,
             faults_given: words.faults.is_some(),
-            flips: words.flips.unwrap_or(0).max(flipped as u16),
+            flips: words.max_flips.unwrap_or(0).max(flipped as u16),
             protection: read_protection(words.protect.as_deref())?,
             traitors,
             written,
@@ -253,17 +281,47 @@ impl Experiment {
             special,
             settings,
             mutant,
-            require: words.require,
-            beside,
+            require: words.required().to_vec(),
+            beside: if losses > 0 { Beside::Everything } else { beside },
             is_asked_at_start: false,
-            expect,
+            is_once,
+            expect: words.expect,
             budget: words.budget.as_deref().map(read_time).transpose()?,
             card,
             code,
             invariants,
+            properties,
             is_own,
-        })
+            question: words,
+        };
+        experiment.refuse_properties().map(|()| experiment)
     }
+}
+
+/// A bound on losses is for lossy links.
+fn imply_lossy_links(words: &mut Question) -> Result<(), Failure> {
+    if words.search.max_losses.is_some() && *words.links.get_or_insert(Links::Lossy) != Links::Lossy
+    {
+        return Err(Failure::usage(
+            "only lossy links lose messages: leave out --links or --max-losses",
+        ));
+    }
+    Ok(())
+}
+
+/// The number of messages that links may lose in synchronous rounds.
+fn losses_in_rounds(words: &Question) -> Result<u16, Failure> {
+    if words.links != Some(Links::Lossy) {
+        return Ok(0);
+    }
+    let omits = matches!(words.faults, Some(Faults::Omission | Faults::GeneralOmission));
+    if omits || !words.omit.is_empty() || words.max_flips > Some(0) || !words.flip.is_empty() {
+        return Err(Failure::usage(
+            "lossy links in rounds go with crashes and traitors, and not with omissions or flipped \
+             bits: leave those out (--miss loses one message)",
+        ));
+    }
+    Ok(words.search.max_losses.map_or(UNBOUNDED, u16::from))
 }
 
 fn read_rounds(rounds: Option<u16>) -> Result<Option<u16>, Failure> {

@@ -26,7 +26,7 @@ pub(crate) struct KeptArgs {
     pub(crate) hosts: Option<PathBuf>,
     /// Write runs into this new folder, as tests for another implementation
     #[arg(long, value_name = "DIR",
-        conflicts_with_all = ["checkpoint", "resume", "hosts", "flips", "undecided", "liar"])]
+        conflicts_with_all = ["checkpoint", "resume", "hosts", "max_flips", "undecided", "liar"])]
     pub(crate) export_runs: Option<PathBuf>,
     /// The things that these runs cover
     #[arg(long, value_enum, default_value_t, requires = "export_runs")]

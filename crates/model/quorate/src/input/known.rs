@@ -4,58 +4,42 @@ use clap::builder::{PossibleValue, StringValueParser, TypedValueParser};
 use clap::error::Error;
 use clap::{Arg, Command};
 use quorate_catalogue::Catalogue;
-use quorate_kernel::{Faults, Links, Timing};
+use quorate_kernel::{Faults, Timing};
 use quorate_semantics::Code;
 
 use super::included;
 
 /// A text with words that a shell completes. Any other text is read too: what it means is checked
 /// later, where an error can name the nearest word.
+///
+/// The words are listed only when help or a completion needs them.
 #[derive(Clone)]
-pub(crate) struct Known {
-    words: Vec<&'static str>,
-}
+pub(crate) struct Known(pub(crate) fn() -> Vec<&'static str>);
 
 impl Known {
-    /// These words.
-    pub(crate) fn new(words: impl IntoIterator<Item = &'static str>) -> Self {
-        Self { words: words.into_iter().collect() }
-    }
-
-    /// The same, and these words.
-    pub(crate) fn and(mut self, words: impl IntoIterator<Item = &'static str>) -> Self {
-        self.words.extend(words);
-        self
-    }
-
     /// The protocols.
     pub(crate) fn protocol() -> Self {
-        Self::new(Catalogue::known().cards().map(|card| card.name))
+        Self(|| Catalogue::known().cards().map(|card| card.name).collect())
     }
 
     /// The protocols and the scenarios.
     pub(crate) fn subject() -> Self {
-        Self::protocol().and(included::names())
+        Self(|| (Self::protocol().0)().into_iter().chain(included::names()).collect())
     }
 
     /// The kinds of faults.
     pub(crate) fn faults() -> Self {
-        Self::new(Faults::ALL.map(Faults::word))
+        Self(|| Faults::ALL.map(Faults::word).into())
     }
 
     /// The codes against flipped bits.
     pub(crate) fn codes() -> Self {
-        Self::new(Code::ALL.map(Code::word))
+        Self(|| Code::ALL.map(Code::word).into())
     }
 
     /// The kinds of timing.
     pub(crate) fn timing() -> Self {
-        Self::new(Timing::ALL.map(Timing::word))
-    }
-
-    /// The kinds of links.
-    pub(crate) fn links() -> Self {
-        Self::new(Links::ALL.map(Links::word))
+        Self(|| Timing::ALL.map(Timing::word).into())
     }
 }
 
@@ -72,6 +56,6 @@ impl TypedValueParser for Known {
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        Some(Box::new(self.words.iter().map(PossibleValue::new)))
+        Some(Box::new((self.0)().into_iter().map(PossibleValue::new)))
     }
 }

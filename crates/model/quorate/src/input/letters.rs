@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use quorate_kernel::{Group, Process};
-use quorate_protocols::Setup;
+use quorate_kernel::{Group, Process, Setup};
 use quorate_simulator::{Fate, Letter, NEVER};
 
+use super::question::Question;
 use super::reading::{read_process, read_ticks, read_time_or_never, ticks_text};
-use super::words::Words;
 use quorate_cli::failure::Failure;
 
 /// What is said of single messages, and who is faulty for it.
@@ -25,7 +24,7 @@ pub(crate) fn names_a_message(text: &str) -> bool {
 }
 
 /// Reads what an experiment says of single messages.
-pub(crate) fn read_letters(words: &Words, group: Group) -> Result<Letters, Failure> {
+pub(crate) fn read_letters(words: &Question, group: Group) -> Result<Letters, Failure> {
     let mut all = Letters::default();
     let in_rounds = words.lie.iter().chain(&words.omit).chain(&words.miss);
     if let Some(text) = in_rounds.clone().find(|text| !names_a_message(text)) {

@@ -9,9 +9,8 @@ use quorate_protocols::{Card, Piece};
 use quorate_semantics::{Manner, Names, Protection};
 use quorate_simulator::NEVER;
 
-use super::args::Expect;
 use super::included;
-use super::words::{Values, Word, Words};
+use super::question::{Question, Values};
 use super::written::{Behaviour, Written};
 use quorate_cli::failure::{Failure, hint};
 
@@ -152,7 +151,7 @@ fn read_value(text: &str, domain: Domain, names: &Names) -> Result<Value, Failur
 }
 
 pub(crate) fn read_inputs(
-    given: &[Word],
+    given: &[String],
     card: &Card,
     group: Group,
     special: Process,
@@ -162,9 +161,9 @@ pub(crate) fn read_inputs(
     let nobody = |text: &str| text == "-" && !card.in_rounds;
     let values: Vec<Option<Value>> = given
         .iter()
-        .map(|word| match word.text() {
-            text if nobody(&text) => Ok(None),
-            text => read_value(&text, domain, names).map(Some),
+        .map(|word| match word {
+            text if nobody(text) => Ok(None),
+            text => read_value(text, domain, names).map(Some),
         })
         .collect::<Result<_, _>>()?;
     let all = values.len() == group.size();
@@ -221,7 +220,7 @@ fn read_place(text: &str, group: Group) -> Result<(u16, Process, String), Failur
 }
 
 /// The faults that were written down.
-pub(crate) fn read_written(words: &Words, group: Group) -> Result<Vec<(u16, Written)>, Failure> {
+pub(crate) fn read_written(words: &Question, group: Group) -> Result<Vec<(u16, Written)>, Failure> {
     let mut written = Vec::new();
     for text in &words.crash {
         written.push(read_crash(text, group)?);
@@ -340,7 +339,7 @@ pub(crate) fn read_traitor(text: &str, group: Group) -> Result<(Process, Behavio
 pub(crate) fn read_faults(
     card: &Card,
     f: u16,
-    given: Option<&str>,
+    given: Option<Faults>,
     traitors: &[(Process, Behaviour)],
     written: Vec<Faults>,
 ) -> Result<Faults, Failure> {
@@ -358,20 +357,12 @@ pub(crate) fn read_faults(
             last.word()
         )));
     }
-    let Some(word) = given else {
+    let Some(kind) = given else {
         // Whoever says that one may fail, of a protocol that stands no failure, wants to see it.
         let fallen = card.faults == Faults::None && f > 0;
         let default = if fallen { Faults::Crash } else { card.faults };
         return Ok(needed.first().copied().unwrap_or(default));
     };
-    let words = Faults::ALL.map(Faults::word);
-    let kind = Faults::ALL.into_iter().find(|kind| kind.word() == word).ok_or_else(|| {
-        let known = words.join(", ");
-        Failure::usage(format!(
-            "there is no kind of fault {word:?}; there are {known}{}",
-            hint(word, words)
-        ))
-    })?;
     match needed.first().filter(|needed| **needed != kind) {
         Some(needed) => Err(Failure::usage(format!(
             "--faults {} does not allow what was asked for: that needs {}",
@@ -379,18 +370,6 @@ pub(crate) fn read_faults(
             needed.word()
         ))),
         None => Ok(kind),
-    }
-}
-
-pub(crate) fn read_expect(word: &str) -> Result<Expect, Failure> {
-    match word {
-        "holds" => Ok(Expect::Holds),
-        "violated" => Ok(Expect::Violated),
-        "impossible" => Ok(Expect::Impossible),
-        _ => {
-            let near = hint(word, ["holds", "violated", "impossible"]);
-            Err(Failure::usage(format!("nothing can be expected to be {word:?}{near}")))
-        }
     }
 }
 

@@ -4,55 +4,9 @@ use std::fmt::Write;
 use std::path::Path;
 
 use super::included;
-use super::words::Words;
+use super::question::Question;
+use quorate_catalogue::Catalogue;
 use quorate_cli::failure::{Failure, hint};
-
-/// Every key that a scenario file may have.
-const KEYS: &[&str] = &[
-    "title",
-    "protocol",
-    "n",
-    "f",
-    "inputs",
-    "values",
-    "crash",
-    "traitor",
-    "faulty",
-    "lie",
-    "omit",
-    "miss",
-    "flip",
-    "flips",
-    "protect",
-    "faults",
-    "timing",
-    "restart",
-    "partition",
-    "pause",
-    "clock",
-    "ask",
-    "message",
-    "lots",
-    "timeout",
-    "links",
-    "delay",
-    "loss",
-    "slow",
-    "repeat",
-    "calm",
-    "until",
-    "fifo",
-    "forgetful",
-    "signed",
-    "seed",
-    "rounds",
-    "commander",
-    "mutant",
-    "set",
-    "require",
-    "expect",
-    "budget",
-];
 
 /// A scenario as text, and where it stands.
 pub(crate) struct Scenario {
@@ -67,7 +21,11 @@ pub(crate) fn is_file(subject: &str) -> bool {
 }
 
 /// The scenario that the subject of a command names; none if it is the name of something else.
-pub(crate) fn find(subject: &str) -> Result<Option<Scenario>, Failure> {
+pub(crate) fn find(catalogue: &Catalogue, subject: &str) -> Result<Option<Scenario>, Failure> {
+    // A user's protocol can have the name of a built-in scenario.
+    if catalogue.find(subject).is_some_and(|entry| entry.is_own) {
+        return Ok(None);
+    }
     if let Some(text) = included::text(subject) {
         return Ok(Some(Scenario { shown: subject.into(), text: text.into() }));
     }
@@ -84,39 +42,42 @@ pub(crate) fn find(subject: &str) -> Result<Option<Scenario>, Failure> {
     Ok(Some(Scenario { shown: subject.into(), text }))
 }
 
-/// An experiment as the text of a scenario file: one key a line, in the order of [`KEYS`], without
-/// those that say nothing.
-pub(crate) fn written(words: &Words) -> Result<String, Failure> {
-    let failed = |error| Failure::internal(format!("the scenario cannot be written: {error}"));
-    let table = toml::Table::try_from(words).map_err(failed)?;
+/// A question as the text of a scenario file: one key a line, without those that say nothing.
+pub(crate) fn written(question: &Question) -> String {
     let mut out = String::new();
-    for key in KEYS {
-        match table.get(*key) {
-            None | Some(toml::Value::Boolean(false)) => {}
-            Some(toml::Value::Array(all)) if all.is_empty() => {}
-            Some(toml::Value::Table(all)) if all.is_empty() => {}
-            Some(toml::Value::Array(all)) if all.len() > 3 => {
+    for (key, value) in question.table() {
+        match value {
+            toml::Value::Array(all) if all.len() > 3 => {
                 let _ = writeln!(out, "{key} = [");
                 all.iter().for_each(|one| _ = writeln!(out, "    {one},"));
                 out.push_str("]\n");
             }
-            Some(value) => _ = writeln!(out, "{key} = {value}"),
+            value => _ = writeln!(out, "{key} = {value}"),
         }
     }
-    Ok(out)
+    out
 }
 
 impl Scenario {
-    /// What it says.
-    pub(crate) fn read(&self) -> Result<Words, Failure> {
-        let Self { shown, text } = self;
-        let words: Words = toml::from_str(text).map_err(|error| self.located(&error))?;
-        if words.protocol.is_none() {
+    /// A text, with the name by which errors call it.
+    pub(crate) fn of(shown: &str, text: &str) -> Self {
+        Self { shown: shown.into(), text: text.into() }
+    }
+
+    /// The question that it asks, which need not name a protocol.
+    pub(crate) fn parse(&self) -> Result<Question, Failure> {
+        toml::from_str(&self.text).map_err(|error| self.located(&error))
+    }
+
+    /// The question that it asks of a protocol.
+    pub(crate) fn read(&self) -> Result<Question, Failure> {
+        let (question, shown) = (self.parse()?, &self.shown);
+        if question.protocol.is_none() {
             let text =
                 format!("{shown} names no protocol: it needs a line such as protocol = \"om\"");
             return Err(Failure::file(text));
         }
-        Ok(words)
+        Ok(question)
     }
 
     /// A mistake with its line, its column, and the nearest valid word.
@@ -133,7 +94,9 @@ impl Scenario {
         let word = text.get(span).unwrap_or_default();
         let message = error.message();
         let what = if message.starts_with("unknown field") {
-            format!("{word:?} is no key of a scenario{}", hint(word, KEYS.iter().copied()))
+            // The message lists the keys in backticks, after the unknown one.
+            let keys = message.split('`').skip(3).step_by(2);
+            format!("{word:?} is no key of a scenario{}", hint(word, keys))
         } else {
             in_words(message.lines().next().unwrap_or(message))
         };
@@ -177,6 +140,7 @@ fn in_words(message: &str) -> String {
         ("expected i64", "expected a whole number"),
         ("expected u64", "expected a whole number from 0 on"),
         ("expected u16", "expected a whole number from 0 to 65535"),
+        ("expected u8", "expected a whole number from 0 to 255"),
         ("expected a sequence", "expected a list, as in [\"p1\"]"),
         ("expected a map", "expected KEY = VALUE, as in set.KEY = VALUE"),
     ];

@@ -8,15 +8,15 @@ use std::sync::{Arc, Mutex};
 
 use quorate_catalogue::{Catalogue, Entry};
 use quorate_kernel::{
-    Bits, Domain, Faults, Fields, Group, Inbox, Liar, Message, Outgoing, Process, Renamed, Rounds,
-    Rule, Traitor, Value, View, Vocabulary, coded, rules,
+    Bound, Cost, Data, Description, Domain, Faults, Fields, Group, Inbox, Liar, Message, Outgoing,
+    Process, Rounds, Setup, Value, View, Vocabulary, rules,
 };
 use quorate_problems::Consensus;
-use quorate_protocols::{Bound, Card, Catalogued, Claim, Cost, Listed, Setup};
+use quorate_protocols::Card;
 use quorate_prover::{Answer, Model, Question, Table};
 
+use super::question::{self, Values};
 use super::reading::find;
-use super::words::{Values, Word, Words};
 use quorate_cli::failure::Failure;
 
 /// The protocol's name, and the parameter that says where the certificate is.
@@ -64,22 +64,9 @@ impl std::fmt::Debug for Config {
 }
 
 /// A view, by its place in the table.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
+#[data(except(Message))]
 pub(crate) struct ViewId(u32);
-
-coded!(ViewId(number));
-
-impl Renamed for ViewId {}
-
-impl Bits for ViewId {
-    fn bits(&self, _: Domain) -> u32 {
-        u32::BITS
-    }
-
-    fn flip(&mut self, bit: u32, _: Domain) {
-        self.0 ^= 1 << bit;
-    }
-}
 
 impl Message for ViewId {
     fn label(&self, _: &dyn Fn(Value) -> String) -> String {
@@ -88,25 +75,11 @@ impl Message for ViewId {
 }
 
 /// The state of one process: what it has seen, and whether it has decided.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Fields))]
 pub(crate) struct Tabled {
     seen: ViewId,
     decided: bool,
-}
-
-impl Renamed for Tabled {}
-
-impl Bits for Tabled {
-    fn bits(&self, domain: Domain) -> u32 {
-        self.seen.bits(domain) + 1
-    }
-
-    fn flip(&mut self, bit: u32, domain: Domain) {
-        match bit.checked_sub(self.seen.bits(domain)) {
-            None => self.seen.flip(bit, domain),
-            Some(_) => self.decided = !self.decided,
-        }
-    }
 }
 
 impl Fields for Tabled {
@@ -232,37 +205,29 @@ impl Rounds for Tabled {
     fn deadline(_: Group, config: &Config, failures: u16) -> u16 {
         config.0.question.deadline(failures.into())
     }
-}
 
-impl Traitor for Tabled {
     fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, _: Process) -> Vocabulary<'a, ViewId> {
         let words = Vocabulary::one_of(liar.config.0.claims(round, liar.me));
         if liar.config.0.fills_in() { words.with_silence() } else { words }
     }
-}
 
-impl Listed for Tabled {
-    const NAME: &'static str = NAME;
-    const TITLE: &'static str = "the decision table of a certificate";
-    const SOURCE: &'static str = "quorate prove";
-    const NOTES: &'static str = "An algorithm that was found, and not designed: it is as good as \
-        its certificate, and for no other size.";
-    const FAULTS: Faults = Faults::Crash;
-    const BOUND: Bound = Bound::ANY;
-    const ROUNDS: &'static str = "r";
-    const MESSAGES: &'static str = "rn(n-1)";
-
-    fn rules() -> Vec<Rule> {
-        RULES.to_vec()
+    fn describe() -> Description {
+        Description {
+            title: "the decision table of a certificate",
+            source: "quorate prove",
+            notes: "An algorithm that was found, and not designed: it is as good as its \
+                certificate, and for no other size.",
+            faults: Faults::Crash,
+            bound: Bound::ANY,
+            rounds: "r",
+            messages: "rn(n-1)",
+            rules: RULES.to_vec(),
+            claims: Vec::new(),
+            ..Description::new(NAME)
+        }
     }
 
-    fn claims() -> Vec<Claim> {
-        Vec::new()
-    }
-}
-
-impl Catalogued for Tabled {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
+    fn configure(setup: &Setup) -> Result<Config, String> {
         setup.only_or(&[], &[FILE])?;
         let file = setup.settings.iter().rev().find(|(key, _)| key == FILE);
         let (_, file) = file.ok_or("a table needs its certificate: --set file=FILE")?;
@@ -295,11 +260,15 @@ impl Catalogued for Tabled {
 
 /// What the catalogue says of the protocol of an experiment. Of a table, what its certificate says
 /// too, where the user does not.
-pub(crate) fn described(catalogue: &Catalogue, words: &mut Words) -> Result<Entry, Failure> {
+pub(crate) fn described(
+    catalogue: &Catalogue,
+    words: &mut question::Question,
+) -> Result<Entry, Failure> {
     let protocol = words.protocol.clone().unwrap_or_default();
-    let file = match (protocol.as_str(), words.set.get(FILE)) {
+    let given = words.set.iter().rev().find(|(key, _)| key == FILE);
+    let file = match (protocol.as_str(), given) {
         (name, _) if name.ends_with(".json") => protocol.clone(),
-        (NAME, Some(file)) => file.text(),
+        (NAME, Some((_, file))) => file.clone(),
         _ => return find(catalogue, &protocol, words.signed).cloned(),
     };
     let loaded = load(Path::new(&file))?;
@@ -318,29 +287,27 @@ pub(crate) fn described(catalogue: &Catalogue, words: &mut Words) -> Result<Entr
     };
     let agreement = if uniform { "uniform-agreement" } else { "agreement" };
     words.protocol = Some(NAME.into());
-    words.set.insert(FILE.into(), Word::Text(file));
+    words.set.push((FILE.into(), file));
     words.n = words.n.or(Some(n.into()));
     words.f = words.f.or(Some(f.into()));
     words.values = words.values.take().or(Some(Values::Count(i64::from(k) + 1)));
-    if words.require.is_empty() {
+    if words.require.is_none() {
         // That no more than k values are decided the verifier has checked, and no judge does.
-        let required = match k {
+        let mut required = match k {
             1 => vec!["termination", agreement, validity],
             _ => vec!["termination", "validity-proposed"],
         };
-        words.require = required.into_iter().map(String::from).collect();
-        if !early.is_empty() {
-            words.require.push("deadline".into());
-        }
+        required.extend((!early.is_empty()).then_some("deadline"));
+        words.require = Some(required.into_iter().collect());
     }
-    let mut entry = Entry::of_rounds::<Tabled>();
-    entry.card = Card { faults, pieces: Vec::new(), ..entry.card };
+    let mut entry = Entry::of_rounds::<Tabled>(Description { faults, ..Tabled::describe() });
+    entry.card.pieces.clear();
     Ok(entry)
 }
 
 /// A table knows nothing of time.
 pub(crate) fn refuse_in_time(card: &Card, in_time: bool) -> Result<(), Failure> {
-    if in_time && card.name == NAME {
+    if in_time && card.name == NAME && card.in_rounds {
         return Err(Failure::usage(
             "a table is an algorithm of synchronous rounds: `quorate run` and `quorate check` take \
              it, without words about time",

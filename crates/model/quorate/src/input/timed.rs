@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use quorate_kernel::{Faults, Group, Links, Process, ProcessSet, Timing, Value};
-use quorate_protocols::{Card, Setup};
+use quorate_kernel::{Faults, Group, Links, Process, ProcessSet, Setup, Timing, Value};
+use quorate_protocols::Card;
 use quorate_semantics::{Conditions, CutShort, FaultEvent};
 use quorate_simulator::{Fate, Letter, LinkModel, Rate, Said};
 
 use super::letters::{names_a_message, read_letters};
+use super::question::Question;
 use super::reading::{read_process, read_protection, read_ticks, read_time_or_never};
-use super::words::Words;
-use quorate_cli::failure::{Failure, hint};
+use quorate_cli::failure::Failure;
 
 /// What an experiment says of time and links.
 #[derive(Clone, Debug)]
@@ -62,7 +62,7 @@ impl Timed {
 }
 
 /// True if an experiment is one in time.
-pub(crate) fn is_timed(words: &Words, card: &Card) -> bool {
+pub(crate) fn is_timed(words: &Question, card: &Card) -> bool {
     let at_a_time = |text: &String| {
         text.split_once('@').is_some_and(|(_, when)| {
             let unit = when.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
@@ -70,9 +70,10 @@ pub(crate) fn is_timed(words: &Words, card: &Card) -> bool {
         })
     };
     let lists = [&words.restart, &words.partition, &words.pause, &words.clock, &words.ask];
-    let options = [&words.links, &words.delay, &words.loss, &words.slow, &words.repeat];
+    let options = [&words.delay, &words.loss, &words.slow, &words.repeat];
     !card.in_rounds
-        || words.timing.as_deref().is_some_and(|timing| timing != "synchronous")
+        || words.timing.is_some_and(|timing| timing != Timing::Synchronous)
+        || words.links.is_some_and(|links| links != Links::Lossy)
         || lists.iter().any(|list| !list.is_empty())
         || !words.message.is_empty()
         || !words.lots.is_empty()
@@ -86,42 +87,26 @@ pub(crate) fn is_timed(words: &Words, card: &Card) -> bool {
         || words.lie.iter().chain(&words.omit).chain(&words.miss).any(|t| names_a_message(t))
 }
 
-fn word_of<T: Copy>(
-    given: &str,
-    what: &str,
-    all: &[T],
-    word: fn(T) -> &'static str,
-) -> Result<T, Failure> {
-    all.iter().copied().find(|one| word(*one) == given).ok_or_else(|| {
-        let known: Vec<&str> = all.iter().map(|one| word(*one)).collect();
-        let near = hint(given, known.iter().copied());
-        Failure::usage(format!("there is no {what} {given:?}; there is {}{near}", known.join(", ")))
-    })
-}
-
 /// Reads what an experiment says of time.
 pub(crate) fn read_timed(
-    words: &Words,
+    words: &Question,
     card: &Card,
     group: Group,
     faults: Faults,
 ) -> Result<Timed, Failure> {
-    let timing = match &words.timing {
-        Some(given) => word_of(given, "timing", &Timing::ALL, Timing::word)?,
-        None => card.timing,
-    };
+    let timing = words.timing.unwrap_or(card.timing);
     let letters = read_letters(words, group)?;
     let failing = |fate: &Fate| matches!(fate, Fate::Lost | Fate::Twice(..));
     let lossy = words.loss.is_some() || words.repeat.is_some();
-    let links = match &words.links {
-        Some(given) => word_of(given, "kind of links", &Links::ALL, Links::word)?,
+    let links = match words.links {
+        Some(given) => given,
         None if lossy || letters.fates.values().any(failing) => Links::Lossy,
         None => card.links,
     };
     let delay_ticks = words.delay.as_deref().map(read_span).transpose()?;
     let (least, most) = delay_ticks.unwrap_or((Setup::DELAY_TICKS / 10, Setup::DELAY_TICKS));
     let mut conditions = Conditions::of(group, timing, links, faults);
-    conditions.fifo = words.fifo;
+    conditions.fifo = words.fifo || card.fifo;
     conditions.delay_ticks = most;
     conditions.restarts = faults <= Faults::Crash && (card.restarts || !words.restart.is_empty());
     let fault_events = read_upsets(words, group)?;
@@ -227,7 +212,7 @@ fn read_list(text: &str, group: Group) -> Result<ProcessSet, Failure> {
     names.map(|name| read_process(name, group)).collect()
 }
 
-fn read_upsets(words: &Words, group: Group) -> Result<Vec<(u64, FaultEvent)>, Failure> {
+fn read_upsets(words: &Question, group: Group) -> Result<Vec<(u64, FaultEvent)>, Failure> {
     let mut fault_events = Vec::new();
     for text in words.crash.iter().filter(|text| !names_a_round(text)) {
         fault_events.push(read_crash(text, group)?);
@@ -412,7 +397,7 @@ fn read_ask(text: &str, group: Group) -> Result<(u64, Process, String), Failure>
     Ok((at, process, value.trim().to_string()))
 }
 
-fn read_lots(words: &Words, group: Group) -> Result<BTreeMap<(Process, u32), u32>, Failure> {
+fn read_lots(words: &Question, group: Group) -> Result<BTreeMap<(Process, u32), u32>, Failure> {
     let mut choices = BTreeMap::new();
     for text in words.lots.iter().filter(|text| !["plain", "drawn"].contains(&text.as_str())) {
         let bad =
@@ -428,7 +413,7 @@ fn read_lots(words: &Words, group: Group) -> Result<BTreeMap<(Process, u32), u32
 }
 
 /// Reads p1#2=5ms.
-fn read_timeouts(words: &Words, group: Group) -> Result<BTreeMap<(Process, u32), u64>, Failure> {
+fn read_timeouts(words: &Question, group: Group) -> Result<BTreeMap<(Process, u32), u64>, Failure> {
     let read = |text: &String| {
         let bad = || {
             Failure::usage(format!("{text:?} is not a timeout: write it as 'p1#2=5ms', or =never"))
@@ -443,7 +428,7 @@ fn read_timeouts(words: &Words, group: Group) -> Result<BTreeMap<(Process, u32),
 
 /// Crashes in rounds make sense for a protocol in rounds only.
 fn read_rounds(
-    words: &Words,
+    words: &Question,
     card: &Card,
     group: Group,
 ) -> Result<Vec<(u16, Process, Vec<Process>)>, Failure> {

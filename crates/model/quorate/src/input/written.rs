@@ -1,6 +1,6 @@
 //! Faults that the user wrote down.
 
-use quorate_kernel::{Faults, Process};
+use quorate_kernel::Process;
 use quorate_semantics::Manner;
 /// The behaviour of a traitor.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -20,21 +20,11 @@ pub(crate) enum Written {
 }
 
 impl Written {
-    /// The kind of failure that it is; a flipped bit is none.
-    pub(crate) fn kind(&self) -> Option<Faults> {
-        match self {
-            Self::Crash { .. } => Some(Faults::Crash),
-            Self::Lie { .. } => Some(Faults::Byzantine),
-            Self::Omit { .. } => Some(Faults::Omission),
-            Self::Miss { .. } => Some(Faults::GeneralOmission),
-            Self::Flip { .. } => None,
-        }
-    }
-
     /// The process that is faulty from the start because of it. There is none for a crash, which
-    /// comes unannounced, and for a flipped bit.
-    pub(crate) fn culprit(&self) -> Option<Process> {
+    /// comes unannounced, for a flipped bit, and for a message that a lossy link loses.
+    pub(crate) fn culprit(&self, is_lossy: bool) -> Option<Process> {
         match self {
+            Self::Miss { .. } if is_lossy => None,
             Self::Lie { from, .. } | Self::Omit { from, .. } => Some(*from),
             Self::Miss { to, .. } => Some(*to),
             Self::Crash { .. } | Self::Flip { .. } => None,

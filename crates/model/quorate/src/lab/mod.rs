@@ -19,7 +19,8 @@ use self::group::{Attached, Group};
 use crate::ask;
 use crate::exercise;
 use crate::explain::{catalog, museum};
-use crate::input::args::{RunArgs, read_options};
+use crate::input::args::RunArgs;
+use crate::input::question::Question;
 use crate::report::files;
 use quorate_cli::failure::{Failure, exit};
 use quorate_cli::output::print;
@@ -101,8 +102,7 @@ pub(crate) fn lab(catalogue: &Catalogue, args: &LabArgs) -> Result<u8, Failure> 
 
 /// What the page reads at its start: what to show, and the answers to its first questions.
 fn first(catalogue: &Catalogue, subject: Option<&str>, solved: bool) -> Result<Json, Failure> {
-    let args = read_options::<RunArgs>(FIRST.into_iter());
-    let args = args.map_err(|error| Failure::internal(error.to_string()))?;
+    let args = RunArgs { question: Question::new(3, 1).protocol("om"), ..RunArgs::default() };
     let trace = ask::run(catalogue, &args)?.report.trace;
     let picture = trace.map(|trace| quorate_diagram::html(&trace)).unwrap_or_default();
     let answer = |words: &[&str], out: String, files: Json| {

@@ -6,6 +6,8 @@ use clap::{Args, Subcommand, ValueEnum};
 
 use quorate_cli::output::Format;
 
+use crate::input::question::{List, read_setting};
+
 /// The options of `prove`.
 #[derive(Args, Debug)]
 pub(crate) struct ProveArgs {
@@ -164,7 +166,7 @@ pub(crate) struct AsynchronyArgs {
     pub(crate) k: u16,
     /// With a protocol: the value that each process proposes, in order (0,1,-) [default: all]
     #[arg(long, value_name = "V,V,...", requires = "protocol")]
-    pub(crate) inputs: Option<String>,
+    pub(crate) inputs: Option<List>,
     /// With a protocol: number of steps that the run stays undecided [default: 30]
     #[arg(
         long, value_name = "STEPS", requires = "protocol",
@@ -172,8 +174,8 @@ pub(crate) struct AsynchronyArgs {
     )]
     pub(crate) undecided: Option<u32>,
     /// Set a parameter of the protocol; `quorate explain PROTOCOL` lists them
-    #[arg(long = "set", value_name = "KEY=VALUE", requires = "protocol")]
-    pub(crate) set: Vec<String>,
+    #[arg(long, value_name = "KEY=VALUE", value_parser = read_setting, requires = "protocol")]
+    pub(crate) set: Vec<(String, String)>,
     #[command(flatten)]
     pub(crate) output: ProofArgs,
 }

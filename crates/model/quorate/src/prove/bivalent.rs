@@ -1,10 +1,12 @@
 //! A protocol in an asynchronous network, kept undecided (Fischer, Lynch, Paterson 1985).
 
 use quorate_catalogue::Catalogue;
+use quorate_kernel::Timing;
 
 use super::args::AsynchronyArgs;
 use crate::ask;
-use crate::input::args::{BoundArgs, CheckArgs, ExperimentArgs, KeptArgs};
+use crate::input::args::{CheckArgs, KeptArgs};
+use crate::input::question::{Bounds, Question};
 use quorate_cli::failure::Failure;
 use quorate_cli::output::OutputArgs;
 
@@ -31,21 +33,17 @@ pub(super) fn bivalent(
         )));
     }
     let question = CheckArgs {
-        experiment: ExperimentArgs {
-            subject: protocol.into(),
+        question: Question {
+            protocol: Some(protocol.into()),
             n: args.n.map(i64::from),
             f: args.f.map(i64::from),
             inputs: args.inputs.clone(),
             set: args.set.clone(),
-            timing: Some("asynchronous".into()),
+            timing: Some(Timing::Asynchronous),
             budget: Some(output.budget.clone()),
-            ..ExperimentArgs::default()
+            ..Question::default()
         },
-        flips: None,
-        bounds: BoundArgs {
-            undecided: Some(args.undecided.unwrap_or(STEPS)),
-            ..BoundArgs::default()
-        },
+        bounds: Bounds { undecided: Some(args.undecided.unwrap_or(STEPS)), ..Bounds::default() },
         threads: None,
         memory: output.memory.clone(),
         kept: KeptArgs::default(),

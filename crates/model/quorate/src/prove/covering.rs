@@ -6,7 +6,8 @@ use quorate_catalogue::Catalogue;
 use quorate_diagram::TextOptions;
 use quorate_kernel::any::{AnyDatum, AnyMessage, AnyOutput, AnyProblem, AnyRounds};
 use quorate_kernel::{
-    Group, Inbox, Ledger, Margin, Outgoing, Problem, Process, ProcessSet, Value, engine, named,
+    Faults, Group, Inbox, Ledger, Margin, Outgoing, Problem, Process, ProcessSet, Value, engine,
+    named,
 };
 use quorate_prover::{Copies, ring};
 use quorate_semantics::{Fault, Script};
@@ -17,7 +18,7 @@ use super::args::{AnswerWord, ProofArgs, TraitorsArgs};
 use super::pictures::save;
 use crate::engine::rounds::RoundsRunner;
 use crate::input::experiment::Experiment;
-use crate::input::words::Words;
+use crate::input::question::Question;
 use crate::report::files::check_output;
 use crate::report::{Verdict, painted};
 use quorate_cli::failure::{Failure, exit};
@@ -86,15 +87,15 @@ pub(super) fn covering(
     if let Some(path) = &args.output.svg {
         check_output(path, &[])?;
     }
-    let words = Words {
+    let words = Question {
         protocol: Some(protocol.into()),
         n: Some(n.into()),
         f: Some(f.into()),
         rounds: args.rounds,
-        faults: Some("byzantine".into()),
-        ..Words::default()
+        faults: Some(Faults::Byzantine),
+        ..Question::default()
     };
-    let mut experiment = Experiment::read(catalogue, words, None)?;
+    let mut experiment = Experiment::read(catalogue, words)?;
     if experiment.timed.is_some() {
         return Err(Failure::usage(format!("{protocol} is not a protocol of synchronous rounds")));
     }

@@ -55,7 +55,7 @@ pub(crate) fn is_scenario(path: &Path) -> bool {
 fn scenario(report: &Report) -> Result<String, Failure> {
     let run = report.this_run.as_ref().unwrap_or(&report.reproduce);
     match &report.scenario {
-        Some(words) => written(words),
+        Some(words) => Ok(written(words)),
         None if !report.in_time => Err(Failure::usage(format!(
             "a run in rounds is written as a command, not as a scenario: {run}"
         ))),

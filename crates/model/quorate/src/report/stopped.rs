@@ -20,7 +20,7 @@ pub(crate) fn why(stop: Stop) -> String {
                 .into()
         }
         Stop::Patterns => {
-            "so many bits can flip in too many patterns (take a smaller --flips)".into()
+            "so many bits can flip in too many patterns (take a smaller --max-flips)".into()
         }
     }
 }

@@ -1,17 +1,18 @@
 //! A saved run, made again from the faults found in its trace, and compared event by event.
 
 use quorate_catalogue::Catalogue;
-use quorate_kernel::{Group, Process};
+use quorate_kernel::{Faults, Group, Links, Process, Timing};
 use quorate_simulator::{Asked, Plan};
-use quorate_trace::{Header, Time, Trace, What};
+use quorate_trace::{Time, Trace, What};
 
 use super::single;
 use crate::engine::network::NetworkRunner;
 use crate::engine::scripted::Reading;
 use crate::input::args::ReplayArgs;
 use crate::input::experiment::Experiment;
+use crate::input::question::kind::Kind;
+use crate::input::question::{Bounds, List, Question, Values};
 use crate::input::reading::{find, read_process};
-use crate::input::words::{Values, Word, Words};
 use crate::input::written::Written;
 use crate::report::Report;
 use crate::report::files::read_trace;
@@ -82,7 +83,7 @@ pub(crate) fn in_time(
     trace: &Trace,
     time: &Time,
 ) -> Result<Experiment, Failure> {
-    Experiment::read_as(catalogue, words_in_time(catalogue, trace, time)?, None, true)
+    Experiment::read_as(catalogue, words_in_time(catalogue, trace, time)?, true)
 }
 
 /// The same in the words of a scenario.
@@ -90,50 +91,45 @@ pub(super) fn words_in_time(
     catalogue: &Catalogue,
     trace: &Trace,
     time: &Time,
-) -> Result<Words, Failure> {
-    let header = &trace.header;
-    let kind = header.model.faults.split('+').next().unwrap_or_default();
-    let kind = match kind {
-        "crash-recovery" => "crash",
-        "flip" => "none",
-        kind => kind,
-    };
-    let plain = |input: &Option<String>| Word::Text(input.clone().unwrap_or_else(|| "-".into()));
-    let one_input = find(catalogue, &header.protocol, false)?.card.one_input;
-    let inputs: Vec<Word> = match one_input {
-        true => time.plan.inputs.iter().flatten().map(|text| Word::Text(text.clone())).collect(),
-        false => time.plan.inputs.iter().map(plain).collect(),
-    };
-    let settings =
-        header.settings.iter().map(|(key, value)| (key.clone(), Word::Text(value.clone())));
-    let names = trace.closing.requirements.iter().map(|judged| judged.name.clone());
-    Ok(Words {
-        protocol: Some(header.protocol.clone()),
-        n: Some(header.n.into()),
-        f: Some(header.f.into()),
-        inputs: (!inputs.is_empty()).then_some(inputs),
-        values: Some(Values::Names(header.values.clone())),
-        faults: Some(kind.into()),
-        protect: protection(header),
-        timing: Some(header.model.timing.clone()),
-        links: Some(time.links.clone()),
+) -> Result<Question, Failure> {
+    let one_input = find(catalogue, &trace.header.protocol, false)?.card.one_input;
+    let given = time.plan.inputs.iter().filter(|input| input.is_some() || !one_input);
+    let inputs: List = given.map(|input| input.as_deref().unwrap_or("-")).collect();
+    Ok(Question {
+        inputs: (!inputs.0.is_empty()).then_some(inputs),
+        timing: Some(Timing::read(&trace.header.model.timing).map_err(Failure::usage)?),
+        links: Some(Links::read(&time.links).map_err(Failure::usage)?),
         delay: Some(format!("{}us", time.delay_ticks)),
         fifo: time.fifo,
+        search: Bounds { once: time.once, ..Bounds::default() },
         forgetful: time.forgetful,
         ask: time.plan.asks.clone(),
-        seed: Some(header.seed),
-        rounds: (header.rounds > 0).then_some(header.rounds),
-        commander: header.special.as_ref().map(|special| format!("p{}", special.process)),
-        mutant: header.mutant.clone(),
-        set: settings.collect(),
-        require: names.collect(),
-        ..Words::default()
+        rounds: Some(trace.header.rounds).filter(|rounds| *rounds > 0),
+        ..question(trace)?
     })
 }
 
-/// The protection of data in a run.
-fn protection(header: &Header) -> Option<String> {
-    Some(header.model.protection.clone()).filter(|word| !word.is_empty())
+/// What the header and the closing of any trace say of its question.
+fn question(trace: &Trace) -> Result<Question, Failure> {
+    let header = &trace.header;
+    let faults = match header.model.faults.split('+').next().unwrap_or_default() {
+        "crash-recovery" => Faults::Crash,
+        "flip" => Faults::None,
+        kind => Faults::read(kind).map_err(Failure::usage)?,
+    };
+    let names: List = trace.closing.requirements.iter().map(|judged| &judged.name).collect();
+    Ok(Question {
+        protocol: Some(header.protocol.clone()),
+        values: Some(Values::Names(header.values.clone())),
+        faults: Some(faults),
+        protect: Some(header.model.protection.clone()).filter(|word| !word.is_empty()),
+        seed: Some(header.seed),
+        commander: header.special.as_ref().map(|special| format!("p{}", special.process)),
+        mutant: header.mutant.clone(),
+        set: header.settings.clone().into_iter().collect(),
+        require: (!names.0.is_empty()).then_some(names),
+        ..Question::new(header.n, header.f)
+    })
 }
 
 /// The first difference between a trace and the run as it was made again.
@@ -158,31 +154,13 @@ fn compare(was: &Trace, is: &Trace) -> Result<(), String> {
 fn described(catalogue: &Catalogue, trace: &Trace) -> Result<Experiment, Failure> {
     let header = &trace.header;
     let inputs = trace.events.iter().filter_map(|event| match &event.what {
-        What::Input { value } => Some(Word::Text(value.clone())),
+        What::Input { value } => Some(value),
         _ => None,
     });
-    let kind = header.model.faults.split('+').next().unwrap_or_default();
-    let kind = if kind == "flip" { "none" } else { kind };
-    let settings =
-        header.settings.iter().map(|(key, value)| (key.clone(), Word::Text(value.clone())));
-    let names = trace.closing.requirements.iter().map(|judged| judged.name.clone());
-    let words = Words {
-        protocol: Some(header.protocol.clone()),
-        n: Some(header.n.into()),
-        f: Some(header.f.into()),
-        inputs: Some(inputs.collect()),
-        values: Some(Values::Names(header.values.clone())),
-        faults: Some(kind.into()),
-        protect: protection(header),
-        seed: Some(header.seed),
-        rounds: Some(header.rounds),
-        commander: header.special.as_ref().map(|special| format!("p{}", special.process)),
-        mutant: header.mutant.clone(),
-        set: settings.collect(),
-        require: names.collect(),
-        ..Words::default()
-    };
-    let mut experiment = Experiment::read(catalogue, words, None)?;
+    let links = header.model.faults.ends_with("+loss").then_some(Links::Lossy);
+    let (inputs, rounds) = (Some(inputs.collect()), Some(header.rounds));
+    let words = Question { inputs, rounds, links, ..question(trace)? };
+    let mut experiment = Experiment::read(catalogue, words)?;
     experiment.written = faults(trace, experiment.group)?;
     let flip = |(_, written): &&(u16, Written)| matches!(written, Written::Flip { .. });
     experiment.flips = experiment.written.iter().filter(flip).count() as u16;

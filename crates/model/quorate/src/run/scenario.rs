@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use quorate_catalogue::Catalogue;
-use quorate_kernel::{Links, Process, ProcessSet};
+use quorate_kernel::{Faults, Links, Process, ProcessSet};
 use quorate_semantics::{CutShort, FaultEvent};
 use quorate_simulator::{Fate, Letter, NEVER, Plan};
 use quorate_trace::{Event, What};
@@ -12,19 +12,19 @@ use super::replay::{plan_of, words_in_time};
 use crate::engine::network::{self, NetworkRunner};
 use crate::input::experiment::{Beside, Experiment};
 use crate::input::letters::{fate_text, letter_text};
+use crate::input::question::Question;
 use crate::input::reading::ticks_text;
-use crate::input::words::Words;
 use crate::report::Report;
 
 /// The run of a report in the words of a scenario, if these make a run with the same verdict.
 ///
 /// There are none for what only a search can do: liars that are several copies of a process, common
 /// coins, and infinite runs.
-pub(crate) fn scenario(catalogue: &Catalogue, report: &Report) -> Option<Words> {
+pub(crate) fn scenario(catalogue: &Catalogue, report: &Report) -> Option<Question> {
     let trace = report.trace.as_ref()?;
     let time = trace.header.time.as_ref()?;
     let words = words_in_time(catalogue, trace, time).ok()?;
-    let experiment = Experiment::read_as(catalogue, words.clone(), None, true).ok()?;
+    let experiment = Experiment::read_as(catalogue, words.clone(), true).ok()?;
     let runner = NetworkRunner::new(&experiment).ok()?;
     let plan = plan_of(&runner, trace, time).ok()?;
     let words = with_plan(words, &runner, &plan, &trace.events)?;
@@ -32,8 +32,8 @@ pub(crate) fn scenario(catalogue: &Catalogue, report: &Report) -> Option<Words> 
 }
 
 /// True if the words of a scenario make a run with the verdict of a report.
-fn says(catalogue: &Catalogue, words: &Words, report: &Report) -> bool {
-    let made = Experiment::read_as(catalogue, words.clone(), None, true).and_then(|mut again| {
+fn says(catalogue: &Catalogue, words: &Question, report: &Report) -> bool {
+    let made = Experiment::read_as(catalogue, words.clone(), true).and_then(|mut again| {
         again.beside = Beside::Everything;
         network::run(&again)
     });
@@ -47,22 +47,22 @@ fn says(catalogue: &Catalogue, words: &Words, report: &Report) -> bool {
 
 /// The words with all that decides a run; `None` if there are no words for a part of it.
 fn with_plan(
-    words: Words,
+    words: Question,
     runner: &NetworkRunner<'_>,
     plan: &Plan,
     events: &[Event],
-) -> Option<Words> {
+) -> Option<Question> {
     let beyond = !plan.twins.is_empty() || !plan.coins.is_empty() || plan.circle.is_some();
     if beyond || !plan.omitting.is_empty() {
         return None;
     }
     let crashes = |(_, event): &(u64, FaultEvent)| matches!(event, FaultEvent::Crash { .. });
-    let faults = match words.faults.as_deref() {
+    let faults = match words.faults {
         // A process that comes back is no fault of the model, but needs a crash.
-        Some("none") if plan.fault_events.iter().any(crashes) => Some("crash".into()),
-        _ => words.faults.clone(),
+        Some(Faults::None) if plan.fault_events.iter().any(crashes) => Some(Faults::Crash),
+        faults => faults,
     };
-    let mut words = Words {
+    let mut words = Question {
         faults,
         inputs: None,
         ask: asks(runner, plan, events)?,
@@ -70,7 +70,7 @@ fn with_plan(
         faulty: plan.faulty.iter().map(Process::to_string).collect(),
         calm: Some(ticks_text(plan.calm_from)),
         until: (plan.over_at < NEVER).then(|| ticks_text(plan.over_at)),
-        require: Vec::new(),
+        require: None,
         ..words
     };
     put_messages(runner, plan, &mut words);
@@ -97,7 +97,7 @@ fn asks(runner: &NetworkRunner<'_>, plan: &Plan, events: &[Event]) -> Option<Vec
     Some(asks)
 }
 
-fn put_messages(runner: &NetworkRunner<'_>, plan: &Plan, words: &mut Words) {
+fn put_messages(runner: &NetworkRunner<'_>, plan: &Plan, words: &mut Question) {
     let mut fates: BTreeMap<Letter, Fate> = runner.place.runner().fates(plan);
     fates.extend(&plan.fates);
     let lossy = runner.timed.conditions.links == Links::Lossy;
@@ -123,7 +123,7 @@ fn requested(events: &[Event], wanted: u32) -> Option<&str> {
 }
 
 /// The lies of traitors, as the messages that they sent.
-fn put_lies(events: &[Event], words: &mut Words) {
+fn put_lies(events: &[Event], words: &mut Question) {
     let mut sent: BTreeMap<(u16, u16), u32> = BTreeMap::new();
     for event in events {
         let What::Send { to, message, should, .. } = &event.what else { continue };
@@ -137,7 +137,7 @@ fn put_lies(events: &[Event], words: &mut Words) {
 }
 
 /// Adds the faults; `None` if there are no words for one of them.
-fn put_faults(events: &[(u64, FaultEvent)], over_at: u64, words: &mut Words) -> Option<()> {
+fn put_faults(events: &[(u64, FaultEvent)], over_at: u64, words: &mut Question) -> Option<()> {
     for (place, (at, event)) in events.iter().enumerate() {
         let when = ticks_text(*at);
         match event {
@@ -175,7 +175,7 @@ fn put_faults(events: &[(u64, FaultEvent)], over_at: u64, words: &mut Words) -> 
 }
 
 /// Links that are cut for a while: `p0>p1`, or `p0|p1` if those the other way are too.
-fn put_cut((from, to): (&ProcessSet, &ProcessSet), span: &str, words: &mut Words) {
+fn put_cut((from, to): (&ProcessSet, &ProcessSet), span: &str, words: &mut Question) {
     let mut cut = |from: String, to: String| {
         let back = format!("{to}>{from}@{span}");
         match words.partition.iter_mut().find(|known| **known == back) {
@@ -200,7 +200,7 @@ fn names(set: &ProcessSet) -> String {
 
 /// Adds the results of random choices and the lengths of timeouts; `None` if the first ones of a
 /// process are not known.
-fn put_choices(plan: &Plan, words: &mut Words) -> Option<()> {
+fn put_choices(plan: &Plan, words: &mut Question) -> Option<()> {
     let mut lots: BTreeMap<Process, Vec<String>> = BTreeMap::new();
     for ((who, number), lot) in &plan.choices {
         let all = lots.entry(*who).or_default();

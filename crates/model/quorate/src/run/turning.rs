@@ -6,8 +6,8 @@
 
 use quorate_trace::{Event, Trace, What};
 
+use crate::input::question::Question;
 use crate::input::reading::{read_ticks, ticks_text};
-use crate::input::words::Words;
 use crate::report::turning::Turning;
 use crate::report::{Report, When};
 use quorate_cli::failure::Failure;
@@ -23,9 +23,9 @@ const RUNS_MAX: u64 = 400;
 /// Finds it for a run that breaks a requirement, if it has one. `words` say all that decides the
 /// run, and `make` makes a run from words.
 pub(crate) fn turning(
-    words: &Words,
+    words: &Question,
     report: &Report,
-    make: &dyn Fn(Words) -> Result<Report, Failure>,
+    make: &dyn Fn(Question) -> Result<Report, Failure>,
 ) -> Result<Option<Turning>, Failure> {
     let (Some(trace), Some(broken)) = (&report.trace, report.decisive()) else { return Ok(None) };
     let mut faults: Vec<u32> = Vec::new();
@@ -73,7 +73,7 @@ pub(crate) fn turning(
 /// The words of a run with the same events before this one, in which nothing fails from there on.
 /// In the first continuation timers that never went off stay silent, and in the others all do as
 /// the protocol sets them.
-fn continuation(words: &Words, trace: &Trace, event: u32, number: u64) -> Words {
+fn continuation(words: &Question, trace: &Trace, event: u32, number: u64) -> Question {
     let mut next = kept(words, &mut |text| place(trace, text).is_none_or(|at| at < event));
     if trace.header.time.is_none() {
         return next;
@@ -110,7 +110,7 @@ fn when(event: &Event) -> When {
 }
 
 /// The words with those faults alone of which `keeps` says so.
-fn kept(words: &Words, keeps: &mut dyn FnMut(&str) -> bool) -> Words {
+fn kept(words: &Question, keeps: &mut dyn FnMut(&str) -> bool) -> Question {
     let mut words = words.clone();
     for all in [
         &mut words.crash,

@@ -25,7 +25,7 @@ use tokio::time::{sleep, timeout};
 use crate::engine::network::NetworkRunner;
 use crate::engine::place;
 use crate::input::experiment::Experiment;
-use crate::input::words::Words;
+use crate::input::question::Question;
 use crate::input::written::Behaviour;
 use quorate_cli::failure::{Failure, exit};
 use quorate_cli::processes::{fresh, log, sockets, system};
@@ -56,7 +56,7 @@ struct Alone {
     /// Where its part of the trace goes.
     trace: PathBuf,
     /// What is run.
-    scenario: Words,
+    scenario: Question,
 }
 
 /// Runs the process of a file until its protocol must be done.
@@ -66,7 +66,7 @@ pub(crate) fn serve(catalogue: &Catalogue, path: &Path) -> Result<u8, Failure> {
     let shown = path.display();
     let alone: Alone =
         toml::from_str(text).map_err(|error| Failure::file(format!("{shown}: {error}")))?;
-    let experiment = Experiment::read_as(catalogue, alone.scenario.clone(), None, true)?;
+    let experiment = Experiment::read_as(catalogue, alone.scenario.clone(), true)?;
     let n = experiment.group.n;
     let me = alone.process.strip_prefix('p').and_then(|digits| digits.parse::<u16>().ok());
     let Some(me) = me.filter(|me| *me < n && alone.peers.len() == usize::from(n)) else {

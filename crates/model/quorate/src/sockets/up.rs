@@ -76,7 +76,7 @@ fn agree(catalogue: &Catalogue, args: &UpArgs, folder: &Path) -> Result<u8, Fail
     // Whatever does not fit is said before anything is started.
     let text = toml::to_string(&scenario).map_err(|error| Failure::internal(error.to_string()))?;
     let words = toml::from_str(&text).map_err(|error| Failure::internal(error.to_string()))?;
-    let experiment = Experiment::read_as(catalogue, words, None, true)?;
+    let experiment = Experiment::read_as(catalogue, words, true)?;
     crate::engine::network::NetworkRunner::new(&experiment)?;
     let mut running = start(&scenario, folder)?;
     let ended = wait(&mut running, &experiment, folder);

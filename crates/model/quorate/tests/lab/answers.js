@@ -22,8 +22,8 @@ const SEARCHES = [
   "check sequencer -f 1",
   "check two-generals --links lossy",
   "check paxos --mutant ignores-report",
-  "check paxos -n 3 --inputs 0,-,- --timing asynchronous --timers 0 --crashes 1",
-  "check two-phase-commit -n 3 -f 1 --faults byzantine --timing asynchronous --timers 0 --require uniform-agreement",
+  "check paxos -n 3 --inputs 0,-,- --timing asynchronous --max-timeouts 0 --max-crashes 1",
+  "check two-phase-commit -n 3 -f 1 --faults byzantine --timing asynchronous --max-timeouts 0 --require uniform-agreement",
   "prove rounds -n 3 -f 1",
   "prove traitors -n 3 -f 1",
 ];

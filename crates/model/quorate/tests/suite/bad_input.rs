@@ -20,7 +20,7 @@ const LINES: &[(&str, &[&str])] = &[
     ("run om --rounds 65536", &["65535"]),
     ("run om --rounds -1", &["-1"]),
     ("check om --threads 0", &["--threads 1"]),
-    ("check om --flips 70000", &["65535"]),
+    ("check om --max-flips 70000", &["65535"]),
     ("run om --seed -1", &["-1"]),
     // Members.
     ("run raft -n 5 --set change=+9", &["there is no p9"]),

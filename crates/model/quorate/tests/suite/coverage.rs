@@ -41,7 +41,7 @@ fn a_fault_that_the_bounds_leave_no_room_for_met_nothing() {
     let question = "check bracha -n 4 --inputs 1,-,-,- --set about=0 --traitor p3";
     let free = coverage(question);
     assert_eq!(phases(&free["coverage"]["met"], "lie").len(), 3, "{free:#}");
-    let bound = quorate(&format!("{question} --lies 0"));
+    let bound = quorate(&format!("{question} --max-lies 0"));
     assert!(bound.out.contains("\n  lie                met nothing\n"), "{}", bound.out);
 }
 
@@ -49,7 +49,7 @@ fn a_fault_that_the_bounds_leave_no_room_for_met_nothing() {
 fn every_fault_is_told_by_its_name_and_threads_change_nothing() {
     let question = "check paxos -n 3 --inputs 0,1,- --set start=all --timing asynchronous \
                     --requests-first \
-                    --timers 0 --crashes 1 --rounds 1";
+                    --max-timeouts 0 --max-crashes 1 --rounds 1";
     let json = coverage(&format!("{question} --threads 1"));
     let met = &json["coverage"]["met"];
     for fault in ["crash", "crash in a step", "restart", "lost message", "repeated message"] {
@@ -58,15 +58,13 @@ fn every_fault_is_told_by_its_name_and_threads_change_nothing() {
     // A process that was lost a message had not to have done anything, one that got it again had.
     assert!(phases(met, "lost message").contains("(none)"), "{met:#}");
     assert!(!phases(met, "repeated message").contains("(none)"), "{met:#}");
-    for other in ["--threads 2", "--search depth", "--search directed --threads 2"] {
-        let other = coverage(&format!("{question} {other}"));
-        assert_eq!(json["coverage"], other["coverage"]);
-    }
+    assert_eq!(json["coverage"], coverage(&format!("{question} --threads 2"))["coverage"]);
 }
 
 #[test]
 fn a_requirement_is_tested_if_another_output_would_break_it() {
-    let question = "check paxos -n 3 --set start=all --timers 0 --crashes 0 --timing asynchronous";
+    let question =
+        "check paxos -n 3 --set start=all --max-timeouts 0 --max-crashes 0 --timing asynchronous";
     for inputs in ["0,1,-", "1,1,-"] {
         let json = coverage(&format!("{question} --inputs {inputs}"));
         assert!(idle(&json).is_empty(), "{inputs}: {json:#}");
@@ -75,17 +73,4 @@ fn a_requirement_is_tested_if_another_output_would_break_it() {
     let none = quorate(&format!("{question} --inputs -,-,- --require agreement"));
     assert_eq!(none.code, 20, "{none:#?}");
     assert!(none.out.contains("agreement  not-tested"), "{}", none.out);
-}
-
-#[test]
-fn the_savings_are_those_of_searches_without_each_reduction() {
-    let question =
-        "check ben-or -n 3 -f 1 --rounds 1 --timers 0 --require agreement --requests-first";
-    let said = quorate(&format!("{question} --savings"));
-    for option in ["--no-symmetry", "--no-reduction"] {
-        let alone = quorate(&format!("{question} {option}"));
-        let states = alone.line("searched all").and_then(|line| line.split(" distinct").next());
-        let states = states.and_then(|start| start.split(' ').next_back()).expect("a count");
-        assert!(said.out.contains(&format!("With {option}: {states} states")), "{}", said.out);
-    }
 }

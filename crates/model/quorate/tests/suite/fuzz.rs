@@ -65,7 +65,7 @@ const WORDS: &[(&str, &[&str])] = &[
     ("--require", &["ic1", "agreement", "integrity", "deadline", "termination,ic2", ",", "x"]),
     ("--expect", &["holds", "violated", "impossible"]),
     ("--format", &["json", "text", "yaml"]),
-    ("--flips", &["0", "1", "2", "-1"]),
+    ("--max-flips", &["0", "1", "2", "-1"]),
 ];
 
 const FLAGS: &[&str] = &["--signed", "-q", "-v", "--no-symmetry", "--quiet", "-x", "--"];

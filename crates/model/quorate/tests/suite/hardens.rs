@@ -34,7 +34,7 @@ fn each_code_stops_as_many_flips_as_the_textbook_says() {
         ("tmr", 1, "proved"),
         ("tmr", 2, "violated"),
     ] {
-        let said = quorate(&format!("check om -n 4 -f 1 --flips {flips} --protect {code} -q"));
+        let said = quorate(&format!("check om -n 4 -f 1 --max-flips {flips} --protect {code} -q"));
         assert!(said.out.starts_with(verdict), "{code}, {flips}: {}", said.out);
     }
 }
@@ -67,6 +67,6 @@ fn each_protection_is_tried_with_its_worst_inputs() {
 /// message, and the run that was made again that of the first.
 #[test]
 fn a_flip_can_hit_the_second_message_of_a_step() {
-    let said = quorate("check ben-or --flips 1 --inputs 0,0,0 --require agreement -q");
+    let said = quorate("check ben-or --max-flips 1 --inputs 0,0,0 --require agreement -q");
     assert_eq!(said.code, 10, "{said:?}");
 }

@@ -33,7 +33,7 @@ fn answer(host: Child) -> Json {
 #[test]
 fn three_processes_answer_as_one_does() {
     for more in ["", "--mutant ignores-report --require agreement"] {
-        let line = format!("{PAXOS} --timers 0 --crashes 0 {more}");
+        let line = format!("{PAXOS} --max-timeouts 0 --max-crashes 0 {more}");
         let brief = |said: Json| {
             ["/verdict", "/work/states", "/work/transitions"].map(|at| said.pointer(at).cloned())
         };
@@ -46,7 +46,8 @@ fn three_processes_answer_as_one_does() {
 
 #[test]
 fn a_killed_host_ends_the_search_without_a_proof() {
-    let (at, line) = (folder("hosts-killed"), format!("{PAXOS} --timers 9 --checkpoint kept"));
+    let (at, line) =
+        (folder("hosts-killed"), format!("{PAXOS} --max-timeouts 9 --checkpoint kept"));
     let [mut killed, other] = start(&at, "127.0.27.2", [&*line; 2]);
     while !(at.join("kept.1").exists() && at.join("kept.2").exists()) {
         assert!(matches!(killed.try_wait(), Ok(None)), "it ended too early");
@@ -61,7 +62,9 @@ fn a_killed_host_ends_the_search_without_a_proof() {
 #[test]
 fn hosts_with_different_questions_do_not_search() {
     let at = folder("hosts-different");
-    for mut host in start(&at, "127.0.27.3", ["check paxos --timers 0", "check paxos --timers 1"]) {
+    for mut host in
+        start(&at, "127.0.27.3", ["check paxos --max-timeouts 0", "check paxos --max-timeouts 1"])
+    {
         assert_eq!(host.wait().expect("it ends").code(), Some(2));
     }
     for text in ["", "127.0.0.1", "127.0.0.1:9\n127.0.0.1:9"] {

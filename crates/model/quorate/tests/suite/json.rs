@@ -80,7 +80,7 @@ fn every_verdict_has_the_same_shape() {
         "check early-stopping -n 4 -f 2",
         "check sm -n 3 -f 1",
         "check interactive-consistency -n 3 -f 1",
-        "check flood-set -n 3 -f 1 --flips 1",
+        "check flood-set -n 3 -f 1 --max-flips 1",
         "run om -n 4 -f 1 --traitor p0",
         "run flood-set -n 4 -f 2 --crash p0@1:p1",
         "run wait-for-all -n 3 -f 1 --crash p0@1",

@@ -4,7 +4,7 @@ use crate::program::{Said, file, folder, pasted, quorate, refused};
 
 /// 109,852 states, or some thousands before 1 MB is full.
 const QUESTION: &str = "check paxos -n 3 --inputs 0,1,- --set start=all --timing asynchronous \
-                        --timers 0 --crashes 1 --requests-first --threads 1";
+                        --max-timeouts 0 --max-crashes 1 --requests-first --threads 1";
 
 /// What is the same however often a search was stopped.
 fn verdict(said: &Said) -> Vec<String> {
@@ -58,7 +58,7 @@ fn a_search_that_ran_out_of_memory_goes_on_to_the_same_end() {
 #[test]
 fn a_violation_is_found_after_a_stop_as_without_one() {
     let question = "check paxos -n 3 --inputs 0,1,- --set start=all --timing asynchronous \
-                    --timers 0 --crashes 1 --forgetful --require agreement --threads 1";
+                    --max-timeouts 0 --max-crashes 1 --forgetful --require agreement --threads 1";
     let whole = quorate(&format!("{question} --format json"));
     assert_eq!(whole.code, 10, "{whole:#?}");
     let path = folder("kept-violation").join("paxos.kept").display().to_string();
@@ -78,7 +78,7 @@ fn without_bounds_the_widest_are_taken_and_said() {
     let said = quorate(&format!("{question} --budget 0s --checkpoint {path} --format json"));
     assert_eq!(said.code, 20, "{said:#?}");
     let again = said.json()["reproduce"].as_str().unwrap_or_default().to_string();
-    assert!(again.contains("--timers 2 --crashes 1 --restarts 0"), "{again}");
+    assert!(again.contains("--max-timeouts 2 --max-crashes 1 --max-restarts 0"), "{again}");
     let went_on = pasted(&format!("{} --format json", further(&said)));
     assert_eq!(verdict(&went_on), verdict(&pasted(&format!("{again} --format json"))));
 }
@@ -113,8 +113,6 @@ fn what_cannot_be_kept_is_refused_before_it_is_searched() {
     let at = folder("kept-never");
     let path = at.join("file").display().to_string();
     for (question, word) in [
-        ("check paxos --search depth", "leave out --search"),
-        ("check paxos --search swarm", "leave out --search"),
         ("check ben-or --rounds 1 --odds 2", "--odds"),
         ("check ben-or --undecided 9", "--undecided"),
         ("check sm -n 3 -f 1", "a search in synchronous rounds cannot be saved"),
@@ -139,7 +137,8 @@ fn what_cannot_be_kept_is_refused_before_it_is_searched() {
 fn a_search_that_is_interrupted_is_kept() {
     use std::process::{Command, Stdio};
     let path = folder("kept-signal").join("paxos.kept").display().to_string();
-    let question = "check paxos -n 3 --set start=all --timing asynchronous --timers 2 --crashes 2";
+    let question =
+        "check paxos -n 3 --set start=all --timing asynchronous --max-timeouts 2 --max-crashes 2";
     for (signal, bit) in [("INT", 1), ("TERM", 14)] {
         let child = Command::new(env!("CARGO_BIN_EXE_quorate"))
             .args(crate::program::split(question))

@@ -15,7 +15,7 @@ mod hosts;
 mod json;
 mod judges;
 mod kept;
-#[cfg(target_os = "linux")]
+mod library;
 mod museum;
 mod network_checks;
 mod odds;
@@ -23,6 +23,7 @@ mod outputs;
 mod partitions;
 mod program;
 mod proofs;
+mod properties;
 mod readable;
 mod replays;
 mod reports;

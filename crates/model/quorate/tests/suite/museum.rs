@@ -31,8 +31,8 @@ fn a_trace_names_the_mutant_and_a_replay_has_it_too() {
     let saved = folder("mutant-traces").join("saved.jsonl").display().to_string();
     for line in [
         "check om -n 4 -f 1 --mutant one-round-early",
-        "check paxos -n 2 -f 0 --set start=all --inputs 0,1 --timing asynchronous --timers 0 \
-         --crashes 0 --require agreement --mutant half-quorum",
+        "check paxos -n 2 -f 0 --set start=all --inputs 0,1 --timing asynchronous --max-timeouts 0 \
+         --max-crashes 0 --require agreement --mutant half-quorum",
     ] {
         let made = quorate(&format!("{line} --trace {saved} -q"));
         assert_eq!(made.code, 10, "{line}: {made:#?}");

@@ -2,8 +2,8 @@
 
 use crate::program::{folder, quorate, words};
 
-const TWO_PROPOSERS: &str =
-    "check paxos -n 3 --inputs 0,1,- --set start=all --timing asynchronous --timers 0 --crashes 1";
+const TWO_PROPOSERS: &str = "check paxos -n 3 --inputs 0,1,- --set start=all \
+    --timing asynchronous --max-timeouts 0 --max-crashes 1";
 
 #[test]
 fn paxos_with_a_crash_and_a_restart_is_proved_and_says_its_bounds() {
@@ -15,7 +15,7 @@ fn paxos_with_a_crash_and_a_restart_is_proved_and_says_its_bounds() {
         let said = quorate(&format!("{TWO_PROPOSERS}{options}"));
         assert_eq!((said.code, said.err.as_str()), (0, ""), "{said:#?}");
         assert!(said.out.starts_with(&format!("proved: all {states} states")), "{}", said.out);
-        let bounds = "within: 0 timers go off; 1 crash; 1 restart; every message lost, or repeated";
+        let bounds = "within: 0 timers go off; 1 crash; 1 restart; any message lost, or repeated";
         assert!(said.out.contains(bounds), "{}", said.out);
         let json = quorate(&format!("{TWO_PROPOSERS}{options} --format json")).json();
         assert_eq!(json["verdict"], "proved");
@@ -47,7 +47,7 @@ fn members_that_come_and_go_are_searched_to_the_end() {
     for (protocol, states) in [("raft", "8,881"), ("raft-single-server", "5,047")] {
         let said = quorate(&format!(
             "check {protocol} -n 4 -f 0 --inputs -,-,-,- --set members=3 --set change=p0:+3,p0:-3 \
-             --timing asynchronous --links reliable --fifo --timers 0 --crashes 0 \
+             --timing asynchronous --links reliable --fifo --max-timeouts 0 --max-crashes 0 \
              --require log-agreement,election-safety,true-refusals"
         ));
         assert_eq!((said.code, said.err.as_str()), (0, ""), "{said:#?}");
@@ -64,7 +64,7 @@ const MEMBERS: &str = "-n 4 --inputs -,-,-,- --set members=3 --timing asynchrono
 fn a_member_that_comes_is_searched_with_a_crash() {
     for (protocol, states) in [("raft", "98,704"), ("raft-single-server", "57,496")] {
         let said = quorate(&format!(
-            "check {protocol} {MEMBERS} -f 1 --set change=p0:+3 --timers 0 --crashes 1 --restarts 1"
+            "check {protocol} {MEMBERS} -f 1 --set change=p0:+3 --max-timeouts 0 --max-crashes 1 --max-restarts 1"
         ));
         assert_eq!((said.code, said.err.as_str()), (0, ""), "{said:#?}");
         assert!(said.out.starts_with(&format!("proved: all {states} states")), "{}", said.out);
@@ -75,8 +75,9 @@ fn a_member_that_comes_is_searched_with_a_crash() {
 /// the log that a vote brings it lacks what is committed.
 #[test]
 fn a_leader_that_goes_is_searched_with_an_election() {
-    let question =
-        format!("check raft {MEMBERS} -f 0 --set change=p0:+3-0 --timers 1 --rounds 2 --crashes 0");
+    let question = format!(
+        "check raft {MEMBERS} -f 0 --set change=p0:+3-0 --max-timeouts 1 --rounds 2 --max-crashes 0"
+    );
     let said = quorate(&question);
     assert_eq!((said.code, said.err.as_str()), (0, ""), "{said:#?}");
     assert!(said.out.starts_with("proved: all 443,855 states"), "{}", said.out);
@@ -180,8 +181,8 @@ fn what_cannot_be_asked_of_twins_is_said() {
     for line in [
         "check paxos -n 3 --liar twins",
         "check om -n 3 --liar twins",
-        "check bracha -n 3 --liar twins --lies 2",
-        "check bracha -n 3 --liar twins --crashes 1",
+        "check bracha -n 3 --liar twins --max-lies 2",
+        "check bracha -n 3 --liar twins --max-crashes 1",
         "check bracha -n 3 --liar twins --undecided 5",
         "check bracha -n 3 --liar cousins",
     ] {
@@ -199,12 +200,12 @@ fn what_a_search_cannot_ask_is_said() {
         "check paxos -n 40",
         "check paxos -n 3 --loss 10",
         "run ben-or -n 3 --rounds 2",
-        "check paxos -n 3 --timers many",
+        "check paxos -n 3 --max-timeouts many",
     ] {
         let said = quorate(line);
         assert_eq!((said.code, said.out.as_str()), (2, ""), "{line}: {said:#?}");
     }
-    let said = quorate("check paxos -n 3 --timers 2 --budget 100ms");
+    let said = quorate("check paxos -n 3 --max-timeouts 2 --budget 100ms");
     assert_eq!(said.code, 20, "{said:#?}");
     assert!(said.out.contains("stopped early"), "{}", said.out);
 }
@@ -228,7 +229,8 @@ fn proposers_that_duel_for_ever_are_a_loop_that_replays() {
 
 #[test]
 fn with_a_bound_on_time_they_decide() {
-    let asked = "check paxos -n 3 --require termination --timers 0 --crashes 1 --restarts 0";
+    let asked =
+        "check paxos -n 3 --require termination --max-timeouts 0 --max-crashes 1 --max-restarts 0";
     let said = quorate(asked);
     assert_eq!((said.code, said.err.as_str()), (0, ""), "{said:#?}");
     assert!(said.out.starts_with("proved: all 67,488 states"), "{}", said.out);
@@ -258,41 +260,6 @@ fn a_run_is_kept_undecided_for_as_long_as_asked() {
     assert_eq!(same.code, 20, "one value can be decided, and no other: {same:#?}");
 }
 
-#[test]
-fn a_search_in_another_order_says_what_its_verdict_is_worth() {
-    let small = "check paxos -n 3 --inputs 0,1,- --timing asynchronous --timers 0 --crashes 0";
-    let json = |options: &str| quorate(&format!("{small} --format json {options}")).json();
-    let states = json("")["work"]["states"].clone();
-    for order in ["depth", "directed"] {
-        let told = json(&format!("--search {order}"));
-        assert_eq!((&told["verdict"], &told["work"]["states"]), (&"proved".into(), &states));
-        let again = told["reproduce"].as_str().unwrap_or_default().to_string();
-        assert!(again.contains(&format!("--search {order}")), "{again}");
-    }
-    let said = quorate(&format!("{small} --search swarm --seed 5 --budget 300ms"));
-    assert_eq!(said.code, 0, "{said:#?}");
-    assert!(said.out.starts_with("no-violation"), "{}", said.out);
-    assert!(said.out.contains("random walks visited"), "{}", said.out);
-    for order in ["depth", "directed", "swarm"] {
-        let line = format!("check bracha -n 3 -f 1 --inputs 1,-,- --set about=0 --search {order}");
-        let said = quorate(&line);
-        assert_eq!(said.code, 12, "{said:#?}");
-        assert!(!said.out.contains("no shorter run"), "{}", said.out);
-    }
-    let said = quorate("check om -n 3 -f 1 --search depth");
-    assert_eq!((said.code, said.out.as_str()), (2, ""), "{said:#?}");
-}
-
-/// Breadth first 191,727 states are searched until agreement breaks after 11 steps.
-#[test]
-fn a_directed_search_finds_a_deep_violation_sooner() {
-    let line = format!("{TWO_PROPOSERS} --forgetful --require agreement --search directed");
-    let said = quorate(&format!("{line} --threads 1 --format json"));
-    assert_eq!(said.code, 10, "{said:#?}");
-    let states = said.json()["work"]["states"].as_u64().unwrap_or(u64::MAX);
-    assert!(states < 20_000, "{states} states");
-}
-
 /// Deliveries were once put off even where the message would have been ignored, and so lost.
 #[test]
 fn a_message_that_comes_too_early_and_is_ignored_is_lost() {
@@ -312,15 +279,15 @@ const RAFT: &str = "-n 3 -f 1 --timing asynchronous --rounds 2 --require log-agr
 #[test]
 fn three_processes_of_raft_are_searched_through_two_terms() {
     for (question, states) in [
-        ("raft-plain --inputs 1,-,- --timers 0 --crashes 1 --restarts 1", "1,116"),
-        ("raft-plain --set snapshot=1 --inputs -,-,- --timers 1 --crashes 0", "6,645"),
-        ("raft --inputs 1,-,- --timers 1 --crashes 0 --links reliable --fifo", "34,972"),
+        ("raft-plain --inputs 1,-,- --max-timeouts 0 --max-crashes 1 --max-restarts 1", "1,116"),
+        ("raft-plain --set snapshot=1 --inputs -,-,- --max-timeouts 1 --max-crashes 0", "6,645"),
+        ("raft --inputs 1,-,- --max-timeouts 1 --max-crashes 0 --links reliable --fifo", "34,972"),
         (
-            "raft --inputs 0,1,- --timers 0 --crashes 1 --restarts 1 --links reliable --fifo",
+            "raft --inputs 0,1,- --max-timeouts 0 --max-crashes 1 --max-restarts 1 --links reliable --fifo",
             "19,181",
         ),
         (
-            "raft --set witness=p2 --inputs 1,-,- --timers 1 --crashes 0 --links reliable --fifo",
+            "raft --set witness=p2 --inputs 1,-,- --max-timeouts 1 --max-crashes 0 --links reliable --fifo",
             "18,838",
         ),
     ] {
@@ -339,8 +306,8 @@ fn three_processes_of_raft_are_searched_through_two_terms() {
 #[test]
 fn lots_at_boot_that_change_no_state_are_one_beginning() {
     let said = quorate(
-        "check paxos -n 7 --inputs -,-,-,-,-,-,- --set start=all --timing asynchronous --timers 0 \
-         --crashes 0 --no-symmetry",
+        "check paxos -n 7 --inputs -,-,-,-,-,-,- --set start=all --timing asynchronous \
+         --max-timeouts 0 --max-crashes 0 --no-symmetry",
     );
     let searched = said.line("searched all").unwrap_or_default();
     assert!(searched.starts_with("1 distinct states, 1 transitions"), "{said:#?}");

@@ -95,7 +95,7 @@ fn what_was_cut_off_is_told_as_bounds() {
 #[test]
 fn where_there_is_no_such_probability_that_is_said() {
     for (line, why) in [
-        ("paxos -n 3 --rounds 1 --timing asynchronous --odds 2", "--restarts 0"),
+        ("paxos -n 3 --rounds 1 --timing asynchronous --odds 2", "--max-restarts 0"),
         ("uniform -n 3 -f 1 --inputs 1,-,- --odds 2", "nobody has to decide"),
         ("om -n 3 -f 1 --odds 2", "synchronous"),
     ] {

@@ -33,15 +33,15 @@ fn the_parts_break_what_the_whole_breaks() {
         ("reliable", "-n 2 -f 1 --require uniform-agreement,integrity"),
         ("uniform", "-n 3 -f 1 --inputs 0,1,-"),
         ("fifo", "-n 2 -f 1 --set each=2"),
-        ("bracha", "-n 2 -f 1 --lies 3"),
-        ("bracha", "-n 2 -f 1 --lies 3 --set thresholds=capped --inputs -,-"),
-        ("bracha", "-n 3 -f 1 --lies 1 --inputs 0,1,- --traitor p2"),
+        ("bracha", "-n 2 -f 1 --max-lies 3"),
+        ("bracha", "-n 2 -f 1 --max-lies 3 --set thresholds=capped --inputs -,-"),
+        ("bracha", "-n 3 -f 1 --max-lies 1 --inputs 0,1,- --traitor p2"),
     ] {
         let mutants = mutants(&museum, protocol);
         assert!(!mutants.is_empty(), "{protocol}");
         let flaws = mutants.iter().map(|mutant| format!(" --mutant {mutant}"));
         for flaw in flaws.chain([String::new()]) {
-            let question = format!("check {protocol} {options} --timers 0{flaw}");
+            let question = format!("check {protocol} {options} --max-timeouts 0{flaw}");
             let [mut parts, open] = verdicts(&question);
             let [whole, unjudged] = verdicts(&format!("{question} --no-reduction"));
             assert!(open.is_empty(), "{question}: {open:?}");

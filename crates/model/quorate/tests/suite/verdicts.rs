@@ -15,7 +15,7 @@ const CHECKS: &[(&str, i32, &str, &str)] = &[
     ("om -n 3 -f 1 --commander p2 --values 1pm,3pm,4pm", 11, "violated", "ic2"),
     ("om -n 3 -f 1 --traitor p0", 0, "proved", ""),
     ("om -n 4 -f 1 --faults crash", 0, "proved", ""),
-    ("om -n 4 -f 1 --flips 1", 10, "violated", "ic1"),
+    ("om -n 4 -f 1 --max-flips 1", 10, "violated", "ic1"),
     ("om -n 1", 0, "proved", ""),
     ("om -n 2 -f 1", 0, "proved", ""),
     ("om -n 4 -f 1 --rounds 1", 10, "violated", "ic1"),
@@ -39,8 +39,8 @@ const CHECKS: &[(&str, i32, &str, &str)] = &[
     ("flood-set -n 3 -f 1 --faults general-omission", 10, "violated", "uniform-agreement"),
     ("flood-set -n 3 -f 1 --faults omission --require integrity", 11, "violated", "integrity"),
     ("flood-set -n 3 -f 1 --faults byzantine --require integrity", 11, "violated", "integrity"),
-    ("flood-set -n 3 -f 1 --flips 1", 10, "violated", "agreement"),
-    ("flood-set -n 3 -f 1 --flips 1 --faults crash", 10, "violated", "agreement"),
+    ("flood-set -n 3 -f 1 --max-flips 1", 10, "violated", "agreement"),
+    ("flood-set -n 3 -f 1 --max-flips 1 --faults crash", 10, "violated", "agreement"),
     ("flood-set -n 3 -f 1 --faults none", 0, "proved", ""),
     ("flood-set -n 1", 0, "proved", ""),
     ("flood-set -n 2 -f 1", 0, "proved", ""),
@@ -194,7 +194,7 @@ fn a_size_that_nobody_named_fits_the_protocol() {
 #[test]
 fn verdicts_on_a_network_say_first_what_breaks() {
     let lying = "check two-phase-commit -n 3 -f 1 --faults byzantine --timing asynchronous \
-                 --timers 0 --require uniform-agreement";
+                 --max-timeouts 0 --require uniform-agreement";
     for (line, code, beginning) in [
         ("check b-multicast -f 1", 10, "violated (not promised here): agreement"),
         ("check sequencer -f 1", 12, "violated (not promised here): validity"),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
 
-use quorate_checker::network::{Fairness, Hosts, Order, Orders, Scope, Told, ask};
+use quorate_checker::network::{Fairness, Hosts, Orders, Scope, Told, ask};
 use quorate_checker::{Budget, Progress};
 use quorate_kernel::any::{AnyConfig, AnyDatum, AnyProtocol};
 use quorate_kernel::{Faults, Flaw, Process, Requirement, Timing, Value};
@@ -116,7 +116,6 @@ pub(super) fn plain_orders(
         },
         wide: false,
         threads: 1,
-        order: Order::Breadth,
         keep: None,
         hosts: None,
     }

@@ -1,6 +1,6 @@
 //! What a search on a network must answer, given the verdict of the reference.
 
-use quorate_checker::network::{Broken, Findings, Order, Orders};
+use quorate_checker::network::{Broken, Findings, Orders};
 use quorate_kernel::Links;
 
 use crate::model::{Infinite, Verdict};
@@ -95,7 +95,7 @@ impl Search<'_> {
 
     /// True if the search must find a shortest run.
     fn is_exact(&self) -> bool {
-        self.orders.order == Order::Breadth && !self.orders.scope.collapse
+        !self.orders.scope.collapse
     }
 
     /// True if a run of so many events fits the length of the reference's shortest.

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 use quorate_checker::Stop;
-use quorate_checker::network::{Broken, Order, Orders};
+use quorate_checker::network::{Broken, Orders};
 use quorate_kernel::{Requirement, Value};
 use quorate_semantics::Manner;
 use quorate_simulator::{Plan, Runner, Twin};
@@ -134,7 +134,7 @@ impl<P: Observed> Subject<P> {
         orders
     }
 
-    /// Searches with each combination of the reductions. Some searches also get another order, two
+    /// Searches with each combination of the reductions. Some searches also get two
     /// threads, several hosts, or only the promised requirements.
     fn against_searches(&self, random: &mut Random, log: &mut Log) {
         let mut is_symmetric = false;
@@ -150,10 +150,7 @@ impl<P: Observed> Subject<P> {
             (orders.scope.collapse, orders.scope.symmetry) = (collapse, symmetry);
             let mut hosts = 1;
             match variant {
-                5..9 => orders.order = Order::Depth,
-                9..12 => orders.order = Order::Directed,
-                12..16 => (orders.threads, orders.wide) = (2, random.percent(50)),
-                16 => (orders.threads, orders.order) = (2, Order::Depth),
+                12..17 => (orders.threads, orders.wide) = (2, random.percent(50)),
                 17 => hosts = random.pick(&[2, 3]),
                 _ => {}
             }
@@ -169,9 +166,9 @@ impl<P: Observed> Subject<P> {
         let is_standard = setup.requirements.iter().all(Requirement::is_standard);
         let search = Search { orders, found, drops_messages, is_standard };
         let name = || {
-            let Orders { scope, order, threads, .. } = orders;
+            let Orders { scope, threads, .. } = orders;
             let reductions = format!("collapse {}, symmetry {}", scope.collapse, scope.symmetry);
-            format!("{reductions}, {order:?}, {threads} threads, {hosts} hosts")
+            format!("{reductions}, {threads} threads, {hosts} hosts")
         };
         log.note(|| format!("{}: {} states, {:?}", name(), found.explored.states, found.forever));
         if let Some(stop) = found.stopped.filter(|stop| matches!(stop, Stop::Time | Stop::Memory)) {

@@ -48,6 +48,7 @@ fn trace(plan: &Plan, outcome: &Outcome, events: Vec<Event>) -> Trace {
         round_ticks: None,
         links: conditions.links.word().into(),
         fifo: conditions.fifo,
+        once: false,
         restarts: conditions.restarts,
         forgetful: conditions.forgetful,
         settled: end.settled,

@@ -3,15 +3,15 @@
 use std::marker::PhantomData;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Group, Message, Process, ProcessSet, Protocol, Stable, Turncoat,
-    Value, Vocabulary, inspect,
+    Context, Data, Domain, Group, Process, ProcessSet, Protocol, Stable, Turncoat, Value,
+    Vocabulary,
 };
 
 use super::problem::{Observed, Signal};
 use super::table::{Action, Guard, Table, Target, Trigger};
 
 /// One process of a generated protocol for the problem `P`.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Machine<P> {
     phase: u8,
     value: Value,
@@ -24,28 +24,20 @@ pub struct Machine<P> {
     problem: PhantomData<P>,
 }
 
-inspect!(Machine<P: Observed> { phase, value, heard, count, fired, ignored; problem });
-
 /// A message of a generated protocol.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub struct Letter {
     kind: u8,
     value: Value,
     count: u32,
 }
 
-inspect!(Letter { kind, value, count });
-
-impl Message for Letter {}
-
 /// The stable state of a generated protocol.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Disk {
     value: Option<Value>,
     marked: bool,
 }
-
-inspect!(Disk { value, marked });
 
 impl Stable for Disk {
     /// A value to store, or `None` for the mark.
@@ -190,9 +182,7 @@ impl<P: Observed> Protocol for Machine<P> {
     fn on_timer(&mut self, timer: u8, cx: &mut Context<'_, Self>) {
         self.react(Trigger::Timer(timer), Event { from: cx.me, value: self.value, count: 0 }, cx);
     }
-}
 
-impl<P: Observed> Deceit for Machine<P> {
     fn lies<'a>(
         liar: Turncoat<'a, Self>,
         _: Process,

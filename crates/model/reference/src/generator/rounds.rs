@@ -4,8 +4,7 @@ use std::fmt::{self, Display};
 use std::marker::PhantomData;
 
 use quorate_kernel::{
-    Domain, Faults, Group, Inbox, Liar, Outgoing, Process, Rounds, Traitor, Value, View,
-    Vocabulary, inspect,
+    Data, Domain, Faults, Group, Inbox, Liar, Outgoing, Process, Rounds, Value, View, Vocabulary,
 };
 
 use super::problem::{Detail, Observed, Signal};
@@ -94,7 +93,7 @@ impl RoundTable {
 }
 
 /// One process of a generated protocol in rounds, for the problem `P`.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct RoundMachine<P> {
     value: Value,
     changed: bool,
@@ -103,8 +102,6 @@ pub struct RoundMachine<P> {
     count: u32,
     problem: PhantomData<P>,
 }
-
-inspect!(RoundMachine<P: Observed> { value, changed, decided, heard, count; problem });
 
 impl<P: Observed> Rounds for RoundMachine<P> {
     type Problem = P;
@@ -193,9 +190,7 @@ impl<P: Observed> Rounds for RoundMachine<P> {
         (self.heard, self.decided) = (heard, self.decided || decides);
         P::output(Signal::Say(self.value)).filter(|_| decides)
     }
-}
 
-impl<P: Observed> Traitor for RoundMachine<P> {
     fn vocabulary<'a>(liar: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Value> {
         Vocabulary::one_of((0..liar.config.lies).map(Value).collect())
     }

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use quorate_kernel::{
-    Deceit, Group, InputOf, LedgerOf, Links, Pen, Process, Protocol, Requirement, Turncoat, engine,
+    Group, InputOf, LedgerOf, Links, Pen, Process, Protocol, Requirement, Turncoat, engine,
 };
 use rustc_hash::FxHashMap;
 
@@ -43,7 +43,7 @@ impl<P: Protocol> NetworkRuns<P> {
 ///
 /// # Errors
 /// If there are more than `limit` states.
-pub fn network_runs<P: Deceit>(
+pub fn network_runs<P: Protocol>(
     config: &P::Config,
     question: &NetworkQuestion<InputOf<P>>,
     limit: usize,
@@ -111,7 +111,7 @@ impl<P: Protocol> Visited<P> {
 /// The choices of the adversary in one state. Each has one step for each random outcome.
 type Choices<P> = Vec<Vec<Step<P>>>;
 
-impl<P: Deceit> System<'_, P> {
+impl<P: Protocol> System<'_, P> {
     /// The states after boot, for every set of traitors and every vector of requests.
     fn initial(&self) -> Vec<State<P>> {
         let NetworkQuestion { group, adversary, .. } = *self.question;

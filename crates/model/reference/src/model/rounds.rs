@@ -2,7 +2,7 @@
 
 use quorate_kernel::{
     Faults, Inbox, Ledger, Liar, Margin, Outgoing, Pen, Problem, Process, ProcessSet, Requirement,
-    RoundInput, Seen, Traitor, View, engine,
+    RoundInput, Rounds, Seen, View, engine,
 };
 use rustc_hash::FxHashMap;
 
@@ -13,7 +13,7 @@ type LedgerIn<R> = <<R as quorate_kernel::Rounds>::Problem as Problem>::Ledger;
 
 /// The state of the group between two rounds.
 #[derive(Clone, PartialEq, Eq, Hash)]
-struct State<R: Traitor> {
+struct State<R: Rounds> {
     /// The state of each process, or `None` once it has crashed.
     processes: Vec<Option<R>>,
     faulty: ProcessSet,
@@ -23,14 +23,14 @@ struct State<R: Traitor> {
 /// States, each with the fewest faults that lead to it.
 type Layer<R> = FxHashMap<State<R>, usize>;
 
-fn keep_cheapest<R: Traitor>(layer: &mut Layer<R>, state: State<R>, faults: usize) {
+fn keep_cheapest<R: Rounds>(layer: &mut Layer<R>, state: State<R>, faults: usize) {
     let known = layer.entry(state).or_insert(faults);
     *known = faults.min(*known);
 }
 
 /// Every run of a protocol in rounds.
 #[derive(Debug)]
-pub struct RoundRuns<'a, R: Traitor> {
+pub struct RoundRuns<'a, R: Rounds> {
     /// The outcomes after each round. Those after the last round are complete.
     pub outcomes: Outcomes<LedgerIn<R>>,
     /// The number of distinct states, summed over the rounds.
@@ -45,7 +45,7 @@ pub struct RoundRuns<'a, R: Traitor> {
 ///
 /// # Errors
 /// If there are more than `limit` states.
-pub fn round_runs<'a, R: Traitor>(
+pub fn round_runs<'a, R: Rounds>(
     config: &'a R::Config,
     question: &'a RoundsQuestion<RoundInput<R>>,
     limit: usize,
@@ -72,7 +72,7 @@ pub fn round_runs<'a, R: Traitor>(
     Ok(runs)
 }
 
-impl<R: Traitor> RoundRuns<'_, R> {
+impl<R: Rounds> RoundRuns<'_, R> {
     /// The verdict on a requirement. Lengths are numbers of faults.
     pub fn verdict(&self, requirement: &Requirement<R::Problem>) -> Verdict {
         let RoundsQuestion { group, faults, .. } = *self.question;

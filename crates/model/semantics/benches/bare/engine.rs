@@ -1,10 +1,10 @@
 //! The same runs in the world.
 
-use quorate_kernel::{Domain, Group, Process, ProcessSet, Value};
+use quorate_kernel::{Domain, Group, Process, ProcessSet, Setup, Value};
+use quorate_protocols::Catalogued;
 use quorate_protocols::consensus::flood_set::FloodSet;
 use quorate_protocols::consensus::phase_king::PhaseKing;
 use quorate_protocols::generals::om::Om;
-use quorate_protocols::{Catalogued, Setup};
 use quorate_semantics::{Arena, Cost, Model, Script, run};
 
 /// What a run costs in which nobody fails.
@@ -15,10 +15,10 @@ fn undisturbed<R: Catalogued>(group: Group) -> Cost {
     let config = R::configure(&setup).expect("the group fits the protocol");
     let proposal = |p: Process| Some(Value(p.0 % 2));
     let order = |p: Process| (p.0 == 0).then_some(Value(1));
-    let input = |p| if R::ONE_INPUT { order(p) } else { proposal(p) };
+    let input = |p| if R::describe().one_input { order(p) } else { proposal(p) };
     let inputs: Vec<Option<Value>> = group.processes().map(input).collect();
     let arena = Arena::<R>::new(group, &config);
-    let model = Model::of(group, R::FAULTS);
+    let model = Model::of(group, R::describe().faults);
     let finished = run(arena, &model, &inputs, ProcessSet::new(), &mut Script::default(), None);
     finished.expect("a run without faults is granted").cost
 }

@@ -4,12 +4,12 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_kernel::{Faults, Process, Traitor};
+use quorate_kernel::{Faults, Process, Rounds};
 
 use crate::edits::{Edit, Plan};
 use crate::{Fault, Rounded};
 
-impl<R: Traitor> Rounded<'_, R> {
+impl<R: Rounds> Rounded<'_, R> {
     /// Sorts the faults of a round by sender, and refuses what the model does not grant.
     pub(crate) fn plan<'f>(
         &self,
@@ -70,6 +70,7 @@ impl<R: Traitor> Rounded<'_, R> {
             {
                 Ok(())
             }
+            Fault::Miss { from, to } if self.model.is_lossy() && from != to => Ok(()),
             Fault::Miss { to, .. } if faulty(*to) && kind == Faults::GeneralOmission => Ok(()),
             Fault::Lie { from, .. } if faulty(*from) && kind == Faults::Byzantine => Ok(()),
             Fault::FlipMessage { from, to, .. } if from != to => Ok(()),

@@ -1,8 +1,8 @@
 //! What the world grants, and what it refuses.
 
-use quorate_kernel::{Domain, Faults, Group, Message, Process, ProcessSet, Value};
+use quorate_kernel::{Domain, Faults, Group, Message, Process, ProcessSet, Setup, Value};
 use quorate_protocols::consensus::flood_set::{self, FloodSet};
-use quorate_protocols::{Catalogued, Setup, Visitor, visit};
+use quorate_protocols::{Catalogued, Visitor, visit};
 use quorate_semantics::{
     Arena, Fault, Finished, Manner, Model, Names, Recorder, Script, Strategist, run,
 };
@@ -124,7 +124,7 @@ fn nobody_says_what_only_another_could_have_signed() {
                 let mut strategist = Strategist::<R::Message>::new(seed);
                 strategist.manners.push((Process(3), Manner::Random));
                 let inputs = [Some(Value(1)), None, None, None];
-                let recorder = Recorder::new(4, Names::default(), &R::rules());
+                let recorder = Recorder::new(4, Names::default(), &R::describe().rules);
                 let faulty = strategist.traitors();
                 let arena = Arena::<R>::new(group, &config);
                 let model = Model::of(group, Faults::Byzantine);

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use quorate_kernel::{
-    Context, Deceit, Domain, Faults, Flaw, Group, Links, Process, Protocol, Timing, Value, inspect,
+    Context, Data, Domain, Faults, Flaw, Group, Links, Process, Protocol, Timing, Value,
 };
 use quorate_problems::Consensus;
 use quorate_semantics::Conditions;
@@ -26,14 +26,12 @@ pub(crate) enum Shape {
 }
 
 /// One process of either.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Exchange {
     round: u32,
     /// The number of messages of this round and of the next came.
     came: (u32, u32),
 }
-
-inspect!(Exchange { round; came });
 
 impl Exchange {
     fn speak(&self, cx: &mut Context<'_, Self>) {
@@ -81,11 +79,7 @@ impl Protocol for Exchange {
             self.speak(cx);
         }
     }
-
-    fn on_timer(&mut self, _: u8, _: &mut Context<'_, Self>) {}
 }
-
-impl Deceit for Exchange {}
 
 /// The simulator's run of so many ticks: how many messages were sent.
 pub(crate) fn simulated(shape: Shape, n: u16, ticks: u64) -> u64 {

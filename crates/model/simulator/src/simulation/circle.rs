@@ -1,6 +1,6 @@
 //! Whether a run has come back to where it was, so that it can go round for ever.
 
-use quorate_kernel::{Deceit, Process, Protocol, Renamed, Renaming, engine};
+use quorate_kernel::{Process, Protocol, Renamed, Renaming, engine};
 
 use crate::simulation::{Node, Simulation};
 
@@ -20,7 +20,7 @@ impl<P: Protocol> Renamed for Image<P> {
     }
 }
 
-impl<P: Deceit> Simulation<'_, P> {
+impl<P: Protocol> Simulation<'_, P> {
     /// All processes as they are now, with rounds counted from the lowest where that is sound.
     pub(crate) fn image_now(&self) -> Vec<Image<P>> {
         let image = |node: &Node<P>| {

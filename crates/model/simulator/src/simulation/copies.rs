@@ -4,11 +4,11 @@
 //! what it hears. All of them bear one name: to everybody else they are one process that says
 //! this here and that there.
 
-use quorate_kernel::{Deceit, Process};
+use quorate_kernel::{Process, Protocol};
 
 use crate::simulation::Simulation;
 
-impl<P: Deceit> Simulation<'_, P> {
+impl<P: Protocol> Simulation<'_, P> {
     /// Whose name a process bears: its own, unless it is a further copy of another.
     #[inline]
     pub(crate) fn named(&self, who: Process) -> Process {

@@ -1,13 +1,13 @@
 //! What happens when a message, a timer or a request is due, and what holds it back.
 
-use quorate_kernel::{Deceit, Effects, Ledger, Links, Process, Seen};
+use quorate_kernel::{Effects, Ledger, Links, Process, Protocol, Seen};
 use quorate_semantics::Occurrence;
 
 use crate::plan::Letter;
 use crate::plan::link_model::{Fate, Purpose, draw};
 use crate::simulation::{Due, Simulation};
 
-impl<P: Deceit> Simulation<'_, P> {
+impl<P: Protocol> Simulation<'_, P> {
     #[inline(always)]
     pub(super) fn happen(&mut self, due: Due<P>, effects: &mut Effects<P>) {
         match due {

@@ -2,7 +2,7 @@
 
 mod flips;
 
-use quorate_kernel::{Bits, Deceit, Effects, Ledger, Links, Message, Process, ProcessSet};
+use quorate_kernel::{Bits, Effects, Ledger, Links, Message, Process, ProcessSet, Protocol};
 use quorate_semantics::{DAMAGE, Effect, FaultEvent, Occurrence, Word, read_flipped};
 
 pub(super) use self::flips::PendingFlip;
@@ -17,7 +17,7 @@ const UNREADABLE: &str = "every record on the disk can be read";
 /// The most words of a vocabulary that are looked through for one that somebody wrote down.
 const WORDS_MAX: usize = 1 << 20;
 
-impl<P: Deceit> Simulation<'_, P> {
+impl<P: Protocol> Simulation<'_, P> {
     /// Puts a message on the wire where nothing is said of single messages.
     #[inline]
     pub(crate) fn carry_plainly(&mut self, letter: Letter, message: P::Message) {
@@ -218,6 +218,9 @@ impl<P: Deceit> Simulation<'_, P> {
             FaultEvent::Crash { process, within: None, forgotten } => {
                 if self.nodes[process.index()].host.is_up() {
                     self.down(*process, *forgotten, None);
+                    if P::is_observed(self.arena.config) {
+                        self.end_step(*process);
+                    }
                 }
             }
             FaultEvent::Crash { process, within: Some(cut), forgotten } => {

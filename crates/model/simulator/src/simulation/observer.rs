@@ -1,8 +1,9 @@
 //! What the ledger and the monitors see of a run.
 
 use quorate_kernel::any::NO_PANIC;
-use quorate_kernel::{Class, Deceit, End, Ledger, LedgerOf, Process, ProcessSet, Timing};
-use quorate_semantics::Manner;
+use quorate_kernel::engine::Step;
+use quorate_kernel::{Class, End, Ledger, LedgerOf, Process, ProcessSet, Protocol, Timing};
+use quorate_semantics::{Manner, Occurrence};
 
 use crate::arena::Arena;
 use crate::monitor::{Monitor, Suffix};
@@ -13,7 +14,7 @@ use crate::simulation::Simulation;
 const SILENT_STEPS_MAX: u32 = 64;
 
 /// A monitor for each requirement that the end of a run does not decide.
-pub(super) fn monitors<P: Deceit>(arena: &Arena<'_, P>, plan: &Plan) -> Vec<Monitor> {
+pub(super) fn monitors<P: Protocol>(arena: &Arena<'_, P>, plan: &Plan) -> Vec<Monitor> {
     let all = arena.requirements.iter().enumerate();
     let loops = |class| class == Class::Persistence && plan.circle.is_some();
     let watched = all.filter(|(_, one)| !one.is_standard() || loops(one.class));
@@ -24,11 +25,11 @@ pub(super) fn monitors<P: Deceit>(arena: &Arena<'_, P>, plan: &Plan) -> Vec<Moni
 ///
 /// The ledger knows its problem's requirements, and nothing of others. A user's protocol is also
 /// held to `no-panic`, and a timer that it leaves running may yet panic or decide again.
-pub(super) fn may_end_early<P: Deceit>(arena: &Arena<'_, P>, plan: &Plan) -> bool {
+pub(super) fn may_end_early<P: Protocol>(arena: &Arena<'_, P>, plan: &Plan) -> bool {
     monitors(arena, plan).is_empty() && arena.requirements.iter().all(|one| one.name != NO_PANIC)
 }
 
-impl<P: Deceit> Simulation<'_, P> {
+impl<P: Protocol> Simulation<'_, P> {
     /// True if the ledger sees the requests of a process. A traitor's handlers can pass requests
     /// on, so standard requirements count them. So do timed rounds, where a traitor has an input.
     pub(crate) fn shows_inputs(&self, who: Process) -> bool {
@@ -55,6 +56,31 @@ impl<P: Deceit> Simulation<'_, P> {
             self.is_unjudged = true;
             self.judge_moment((before != self.ledger).then_some(who));
         }
+    }
+
+    /// Begins to note what a step changes. Of a traitor, only its first boot is seen.
+    #[cold]
+    pub(super) fn begin_step(&mut self, who: Process, occurrence: &Occurrence<P>) {
+        if self.is_copy(who) || self.traitors.contains(who) {
+            if who.0 < self.arena.group.n && !self.nodes[who.index()].has_booted {
+                self.observe(who, |ledger, _| ledger.stepped(who, &Step::<P>::hidden()));
+            }
+            return;
+        }
+        let received = match occurrence {
+            Occurrence::Message(from, message) => Some((*from, message.clone())),
+            _ => None,
+        };
+        self.step = Some(Box::new(Step { received, ..Step::hidden() }));
+    }
+
+    /// Shows the ledger the state of a process after a step, or after a crash between two steps.
+    #[cold]
+    pub(super) fn end_step(&mut self, who: Process) {
+        let (step, host) = (self.step.take(), &self.nodes[who.index()].host);
+        let (state, stable) = (host.state().cloned(), Some(host.stable().clone()));
+        let step = Step { state, stable, ..step.map_or_else(Step::hidden, |step| *step) };
+        self.observe(who, |ledger, _| ledger.stepped(who, &step));
     }
 
     #[cold]

@@ -1,6 +1,6 @@
 //! Timers by clocks that may drift.
 
-use quorate_kernel::{Deceit, Process, Protocol, TimerAsk};
+use quorate_kernel::{Process, Protocol, TimerAsk};
 
 use super::queue::Queue;
 use crate::plan::Plan;
@@ -9,7 +9,7 @@ use crate::simulation::{Due, Node, Simulation};
 /// A timer that was set: its number in the run and among those of its process, and when.
 pub(crate) type Setting = (u64, u32, u64);
 
-impl<P: Deceit> Simulation<'_, P> {
+impl<P: Protocol> Simulation<'_, P> {
     /// True if a process is paused: what comes to it waits.
     pub(crate) fn waits(&self, who: Process) -> bool {
         self.nodes[who.index()].paused_until > self.now

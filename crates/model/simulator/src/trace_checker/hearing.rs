@@ -1,6 +1,6 @@
 //! One event of a trace, held against what the protocol's code does there.
 
-use quorate_kernel::{Bits, Deceit, Message, Pen, Process, Turncoat, engine};
+use quorate_kernel::{Bits, Message, Pen, Process, Protocol, Turncoat, engine};
 use quorate_trace::{Event, Flipped, What};
 
 use super::actor::{Actor, Cause, Expected};
@@ -9,7 +9,7 @@ use super::{Known, TraceChecker};
 /// The ways in which a process goes on, and what that makes known; or what the code does instead.
 type Went<P> = Result<(Vec<Actor<P>>, Known<P>), String>;
 
-impl<P: Deceit> TraceChecker<'_, P> {
+impl<P: Protocol> TraceChecker<'_, P> {
     /// What the code does, for people.
     pub(crate) fn expected(&self, due: &Expected<P>) -> String {
         match due {

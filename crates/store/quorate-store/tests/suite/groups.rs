@@ -227,6 +227,27 @@ fn leases_and_leaders_change_hands() {
     }
 }
 
+/// The leader of an idle group dies, and no client asks for anything that needs a leader. A group
+/// of Multi-Paxos once elected nobody then, and kept its leases for ever.
+#[test]
+#[ignore = "needs etcdctl"]
+fn an_idle_group_replaces_its_leader_and_ends_leases() {
+    for protocol in ["raft", "multi-paxos"] {
+        let folder = tempfile::tempdir().expect("there is room");
+        let mut group = Group::start(&format!("up {protocol} --nodes 3"), folder.path());
+        let granted = etcdctl(&group, &["lease", "grant", "3"]);
+        let lease = granted.split(' ').nth(1).expect("it names the lease");
+        etcdctl(&group, &["put", "mortal", "x", &format!("--lease={lease}")]);
+        group.agrees();
+        group.kill_leader();
+        let until = Instant::now() + PATIENCE;
+        while !etcdctl(&group, &["get", "mortal", "--consistency=s"]).is_empty() {
+            assert!(Instant::now() < until, "the lease does not end with {protocol}");
+            std::thread::sleep(Duration::from_millis(100));
+        }
+    }
+}
+
 /// Clients find p0 at the port that was chosen, p1 ten higher and p2 twenty. Somebody else may have
 /// one of them: then that is said, and the next port is tried.
 #[test]

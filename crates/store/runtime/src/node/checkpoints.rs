@@ -13,7 +13,7 @@
 
 use std::ops::Range;
 
-use quorate_kernel::Deceit;
+use quorate_kernel::Protocol;
 use quorate_wal::{Disk, Error};
 
 use super::Node;
@@ -76,7 +76,7 @@ impl Checkpoints {
     }
 }
 
-impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
+impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
     /// Brings what the steps have stored to the disk.
     pub(super) fn store(&mut self) -> Result<(), Error> {
         if let Some(recording) = &mut self.recording {

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use quorate_kernel::engine::{Occurrence, decode_for, encode};
-use quorate_kernel::{Deceit, Garbled, Process};
+use quorate_kernel::{Garbled, Process, Protocol};
 use quorate_wal::Disk;
 
 use super::{BATCHES_BYTES, LAST_PART, MESSAGE, Node, PART, RECEIPT, TRACED, WITH_STATE, WORDS};
@@ -11,7 +11,7 @@ use crate::application::Application;
 /// The size above which a message is lost while the application is congested, in bytes.
 const SMALL_BYTES: usize = 1 << 10;
 
-impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
+impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
     /// Something arrives: a message of the protocol, or words of the application.
     ///
     /// # Errors

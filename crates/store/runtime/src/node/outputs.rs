@@ -1,12 +1,12 @@
 //! The way of a protocol's outputs to its application.
 
-use quorate_kernel::{Deceit, OutputOf};
+use quorate_kernel::{OutputOf, Protocol};
 use quorate_wal::Disk;
 
 use super::Node;
 use crate::application::Application;
 
-impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
+impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
     /// The application takes what the protocol hands out. Where nobody else has a vote, that may be
     /// nowhere but in the records of this step: then they are stored first, so that no reader sees
     /// what a crash would take back.

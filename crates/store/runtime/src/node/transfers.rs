@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use quorate_kernel::{Deceit, Garbled, Process};
+use quorate_kernel::{Garbled, Process, Protocol};
 use quorate_wal::Disk;
 
 use super::{BATCHES_BYTES, LAST_PART, Node, PART, RECEIPT, Said};
@@ -156,7 +156,7 @@ impl Transfers {
     }
 }
 
-impl<P: Deceit, A: Application<P>, D: Disk> Node<P, A, D> {
+impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
     /// Takes a part or a receipt. For the last part of a whole state, returns the message with it.
     pub(super) fn hear_transfer(
         &mut self,

@@ -8,9 +8,9 @@ use quorate_catalogue::{Configured, entry};
 use quorate_conformance::inside;
 use quorate_kernel::any::{AnyConfig, AnyDatum, AnyLedger, AnyProtocol};
 use quorate_kernel::{
-    Domain, End, Group, Ledger, Oracle, Process, ProcessSet, Protocol, Seen, Value,
+    Domain, End, Group, Ledger, Oracle, Process, ProcessSet, Protocol, Request, Seen, Setup, Value,
 };
-use quorate_protocols::{Card, Request, Setup, cards};
+use quorate_protocols::{Card, cards};
 use quorate_runtime::{Fate, Node, Owner, Plain, ProcessSetup, Storage};
 use quorate_wal::Settings;
 use quorate_wal::memory::Memory;

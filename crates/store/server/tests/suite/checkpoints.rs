@@ -44,7 +44,7 @@ impl Machine {
     fn start_keeping(disk: &Memory, life: u64, log_bytes: usize) -> Self {
         let pulse = Pulse { beat: Duration::from_millis(1), election: Duration::from_millis(4) };
         let set = [("snapshot".to_string(), ENTRIES.to_string())];
-        let config = Alone::configure("", GROUP, pulse, &set).expect("these fit");
+        let config = Alone::configure_store("", GROUP, pulse, &set).expect("these fit");
         let owner = Owner { cluster: 7, process: ME, log: 1 };
         let found = Storage::open::<Alone>(disk.clone(), Default::default(), owner, (&config, 1));
         let (mut found, shared) = (found.expect("the disk is whole"), Arc::new(Shared::default()));

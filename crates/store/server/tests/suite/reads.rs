@@ -38,7 +38,7 @@ fn nobody_reads_what_a_crash_takes_back() {
     type Alone = Raft<Item>;
     let (me, group) = (Process(0), Group { n: 1, f: 0 });
     let pulse = Pulse { beat: Duration::from_millis(1), election: Duration::from_millis(4) };
-    let config = Alone::configure("", group, pulse, &[]).expect("it fits");
+    let config = Alone::configure_store("", group, pulse, &[]).expect("it fits");
     let disk = Memory::new(1);
     let owner = Owner { cluster: 7, process: me, log: 1 };
     let boot = |life: u64| {

@@ -22,6 +22,7 @@ pub(super) fn trace(shown: &Shown<'_>) -> Trace {
         round_ticks: None,
         links: "lossy".into(),
         fifo: false,
+        once: false,
         restarts: true,
         forgetful: false,
         settled: true,

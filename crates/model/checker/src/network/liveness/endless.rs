@@ -3,7 +3,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use quorate_kernel::{Deceit, Links};
+use quorate_kernel::{Links, Protocol};
 
 use super::chase::chase;
 use super::fair::{Circles, Lasso};
@@ -35,7 +35,7 @@ const CHASED_MAX: usize = 200_000;
 /// With partial synchrony they are looked for in the calm. Otherwise timers go off any number of
 /// times, and first, where it is simplest, nothing fails and no message is lost: a run without end
 /// that there is then, there is in any case.
-pub(crate) fn look_for_ever<P: Deceit>(
+pub(crate) fn look_for_ever<P: Protocol>(
     mut roles: Interner<'_, P>,
     roots: &[Root],
     found: &mut Findings,
@@ -64,6 +64,7 @@ pub(crate) fn look_for_ever<P: Deceit>(
     let mild = Scope {
         links: if open.links == Links::Lossy { Links::Reliable } else { open.links },
         any_number: false,
+        losses: None,
         crashes: 0,
         flips: 0,
         patient: true,
@@ -84,7 +85,7 @@ pub(crate) fn look_for_ever<P: Deceit>(
 }
 
 /// Looks for them within a scope, from some of the roots.
-fn look<'q, P: Deceit>(
+fn look<'q, P: Protocol>(
     roles: Interner<'q, P>,
     (scope, from, whole): (&Scope, &[Root], bool),
     (found, roots): (&mut Findings, &[Root]),

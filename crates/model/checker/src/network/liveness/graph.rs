@@ -101,7 +101,7 @@ impl Graph {
         for (step, words) in &mut next.all {
             let seat = here[usize::from(step.process)];
             if let Some(heights) = heights.as_deref_mut()
-                && step.kind != Kind::Calm
+                && !matches!(step.kind, Kind::Calm | Kind::Lose)
                 && !heights.may_be_lowered(&mut expander.tables, seat, step.event)
             {
                 return None;

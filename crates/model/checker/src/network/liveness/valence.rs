@@ -9,7 +9,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use quorate_kernel::{Deceit, Links, marked};
+use quorate_kernel::{Links, Protocol, marked};
 
 use super::graph::Successors;
 use crate::network::model::step::{Kind, Step};
@@ -52,7 +52,7 @@ struct BivalentState {
 
 /// Keeps a run undecided for so many steps; `None` if none of the beginnings is seen to be
 /// bivalent, or it could not be kept so, or the time was up.
-pub(crate) fn keep_undecided<P: Deceit>(
+pub(crate) fn keep_undecided<P: Protocol>(
     inquiry: &Inquiry<'_, P>,
     steps: usize,
 ) -> Option<Undecided> {
@@ -103,7 +103,7 @@ pub(crate) fn keep_undecided<P: Deceit>(
 }
 
 /// What is handed out in an entry, for people.
-fn result<P: Deceit>(roles: &Interner<'_, P>, entry: u32) -> String {
+fn result<P: Protocol>(roles: &Interner<'_, P>, entry: u32) -> String {
     let outputs = roles.entries_of(entry).iter().filter_map(|entry| match entry {
         Entry::Output(output) => Some(marked(output)),
         _ => None,

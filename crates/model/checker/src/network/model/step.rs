@@ -33,6 +33,8 @@ pub(crate) enum Kind {
     Restart,
     /// A bit flips in a process or on its disk.
     Flip,
+    /// A message in flight is lost, where losses are counted.
+    Lose,
     /// From here on nothing fails.
     Calm,
 }

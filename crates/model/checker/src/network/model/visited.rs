@@ -253,7 +253,8 @@ impl Visited {
     }
 
     /// True if a state was entered.
-    pub(crate) fn contains(&self, print: Fingerprint) -> bool {
+    #[cfg(test)]
+    fn contains(&self, print: Fingerprint) -> bool {
         self.shard(shard_of(print)).vacancy(split(print)).is_none()
     }
 

@@ -14,7 +14,7 @@
 use std::sync::{Mutex, PoisonError};
 
 use num_rational::BigRational;
-use quorate_kernel::Deceit;
+use quorate_kernel::Protocol;
 use rustc_hash::FxHashMap;
 
 use super::backwards::{Decisions, Outcome, UNWEIGHED};
@@ -66,7 +66,7 @@ impl Odds {
 /// Computes them for the rounds up to `last`; an objection if that cannot be done.
 ///
 /// No names are exchanged here, whatever the scope says.
-pub fn weigh<P: Deceit>(
+pub fn weigh<P: Protocol>(
     inquiry: &Inquiry<'_, P>,
     last: u32,
     progress: &Progress,
@@ -76,7 +76,7 @@ pub fn weigh<P: Deceit>(
     let scope = &inquiry.scope;
     if scope.crashes > 0 || scope.flips > 0 || scope.calm {
         return Err("probabilities are computed where nothing comes back, no bit flips, and no \
-             calm is promised: take --restarts 0, no --flips, and --timing asynchronous");
+             calm is promised: take --max-restarts 0, no --max-flips, and --timing asynchronous");
     }
     let mut roles = Interner::new(inquiry);
     if !roles.asks_termination() {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use quorate_kernel::{Class, Deceit, Links, Process, engine};
+use quorate_kernel::{Class, Links, Process, Protocol, engine};
 use rustc_hash::FxHashSet;
 
 use super::{Event, Interner, LocalState};
@@ -14,7 +14,7 @@ use crate::network::model::transition::{
 };
 use crate::network::state::{Coins, HEAD};
 
-impl<P: Deceit> Model for Interner<'_, P> {
+impl<P: Protocol> Model for Interner<'_, P> {
     fn undecided(&self, ledger: u32) -> u64 {
         self.have_not_decided(ledger)
     }
@@ -145,7 +145,7 @@ struct Booted {
     boots: Vec<usize>,
 }
 
-impl<P: Deceit> Interner<'_, P> {
+impl<P: Protocol> Interner<'_, P> {
     /// The roots of one beginning, each with the outcomes of the boots that lead to it.
     pub(crate) fn roots_of(&mut self, beginning: u16) -> Vec<(Root, Vec<usize>)> {
         let (all, lossy) = (self.boot_all(beginning), self.inquiry.scope.links == Links::Lossy);

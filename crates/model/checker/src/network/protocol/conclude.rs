@@ -1,6 +1,6 @@
 //! The findings of a search, with the names of the protocol.
 
-use quorate_kernel::Deceit;
+use quorate_kernel::Protocol;
 
 use super::Interner;
 use super::trail::follow;
@@ -10,7 +10,7 @@ use crate::network::model::taken::Taken;
 use crate::network::question::findings::{Broken, Findings};
 use crate::question::Stop;
 /// Puts into words what was found: by requirement, whether it shows in the end, and the way there.
-pub(crate) fn conclude<P: Deceit>(
+pub(crate) fn conclude<P: Protocol>(
     roles: &mut Interner<'_, P>,
     found: &mut Findings,
     ways: Vec<(usize, bool, Way)>,

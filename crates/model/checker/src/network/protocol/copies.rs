@@ -11,11 +11,11 @@
 //! some run of what it heard: who may lie in any way may lie like this, and not the other way
 //! round.
 
-use quorate_kernel::{Deceit, Process};
+use quorate_kernel::{Process, Protocol};
 
 use super::{Interner, LocalState};
 
-impl<P: Deceit> Interner<'_, P> {
+impl<P: Protocol> Interner<'_, P> {
     /// Whose name is borne by whoever has a seat.
     pub(crate) fn name_of(&self, seat: &LocalState<P>) -> Process {
         self.inquiry.named(seat.beginning, seat.process).unwrap_or(seat.process)

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_kernel::{Deceit, Ledger, Links, OutputOf, Problem, Process, Seen};
+use quorate_kernel::{Ledger, Links, OutputOf, Problem, Process, Protocol, Seen};
 use quorate_semantics::{exempt, outputs_to_try, tested};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -30,7 +30,7 @@ const NONE: u128 = 1 << 64;
 struct Phases(Vec<u128>);
 
 impl Phases {
-    fn new<P: Deceit>(roles: &mut Interner<'_, P>, steps: &[(LocalStep, u64, u8)]) -> Self {
+    fn new<P: Protocol>(roles: &mut Interner<'_, P>, steps: &[(LocalStep, u64, u8)]) -> Self {
         let mut phases = Self(vec![0; roles.seats.len()]);
         let mut waiting = Vec::new();
         for beginning in 0..roles.inquiry.beginnings.len() as u16 {
@@ -75,7 +75,7 @@ fn after(phases: u128, cited: u64) -> u128 {
     }
 }
 
-impl<P: Deceit> Interner<'_, P> {
+impl<P: Protocol> Interner<'_, P> {
     /// Which faults met how many local states, by phase; nothing of a fault that met none although
     /// the bounds have it.
     pub(crate) fn met(&mut self, taken: &Taken) -> Met {

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use quorate_kernel::{Deceit, Process};
+use quorate_kernel::{Process, Protocol};
 
 use super::Interner;
 use super::mirrors::Ask;
 use crate::network::model::transition::{Case, Thing, Transition};
 
-impl<P: Deceit> Interner<'_, P> {
+impl<P: Protocol> Interner<'_, P> {
     /// Checks the beginnings: what processes do when they boot, and the empty ledger.
     pub(crate) fn check_boots(&mut self, open: u32) {
         self.make_known(Thing::Ledger, open);

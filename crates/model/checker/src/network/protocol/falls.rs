@@ -1,6 +1,6 @@
 //! What goes wrong at one process: crashes, in a step or between two, restarts, flipped bits.
 
-use quorate_kernel::{Bits, Deceit, Links, Process, Protocol, RecordOf, Stable};
+use quorate_kernel::{Bits, Links, Process, Protocol, RecordOf, Stable};
 use quorate_semantics::{Code, Occurrence};
 
 use super::steps::{Trial, Turn};
@@ -8,7 +8,7 @@ use super::{Body, Entry, Event, Interner, Kept, LocalState, Up};
 use crate::flips::{Hit, Read};
 use crate::network::model::transition::{Cut, How, Transition};
 
-impl<P: Deceit> Interner<'_, P> {
+impl<P: Protocol> Interner<'_, P> {
     /// Every way in which a crash can cut a step short.
     pub(crate) fn cuts(
         &mut self,
@@ -23,9 +23,11 @@ impl<P: Deceit> Interner<'_, P> {
         let mut all = Vec::new();
         let mut kept = up.kept.clone();
         let mut passed = 0;
-        // A step that has stored nothing differs from a crash before it only for the ledger.
-        let is_seen =
-            !self.is_standard() && matches!(event, Event::Request { .. } | Event::Restart { .. });
+        // A step that has stored nothing differs from a crash before it only for the ledger, or for
+        // a property of states: its message is no longer in flight.
+        let is_seen = P::is_observed(self.inquiry.config)
+            || !self.is_standard()
+                && matches!(event, Event::Request { .. } | Event::Restart { .. });
         for (at, turn) in trial.turns.iter().enumerate() {
             if turn.records.is_empty() && turn.sends.iter().all(|(to, _)| *to == seat.process) {
                 continue;
@@ -66,11 +68,12 @@ impl<P: Deceit> Interner<'_, P> {
     }
 
     /// To whom the messages of a turn get that is cut short: to everybody, or over strong links,
-    /// where what was sent arrives for sure, to any of them.
+    /// where what was sent arrives for sure, to any of them. A property of states can tell too.
     fn reaches(&self, me: Process, turn: &Turn<P>, written: bool) -> Vec<u64> {
         let all = turn.sends.iter().fold(0u64, |set, (to, _)| set | 1 << to.0) & !(1 << me.0);
         match self.inquiry.scope.links {
             _ if !written => vec![0],
+            _ if P::is_observed(self.inquiry.config) => subsets(all),
             Links::Strong => subsets(all),
             Links::Reliable | Links::Lossy => vec![all],
         }
@@ -114,7 +117,8 @@ impl<P: Deceit> Interner<'_, P> {
 
     /// What is left of a process after a crash, and how many records its disk forgot.
     fn left(&self, kept: Kept<P>, for_good: bool) -> Vec<(u32, Body<P>)> {
-        if for_good {
+        // A property of states may ask what a process has stored, even if it never comes back.
+        if for_good && !P::is_observed(self.inquiry.config) {
             return vec![(0, Body::Gone)];
         }
         let most = if self.inquiry.scope.forgetful { kept.disk.len() } else { 0 };

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use quorate_kernel::Deceit;
+use quorate_kernel::Protocol;
 use rustc_hash::FxHashSet;
 
 use super::{Body, Event, Interner};
@@ -23,7 +23,7 @@ use crate::network::model::transition::{Case, EventInfo, Image, Root, Thing, Tra
 use crate::network::question::symmetry::Symmetry;
 
 /// The tables of one search, with what was asked of them.
-pub(crate) struct Logged<'q, P: Deceit> {
+pub(crate) struct Logged<'q, P: Protocol> {
     pub(crate) roles: Interner<'q, P>,
     /// The states that runs begin with.
     pub(crate) begun: Vec<Root>,
@@ -46,7 +46,7 @@ pub(crate) struct Logged<'q, P: Deceit> {
 const CALLS: u8 = 0;
 const GATHERED: u8 = 1;
 
-impl<'q, P: Deceit> Logged<'q, P> {
+impl<'q, P: Protocol> Logged<'q, P> {
     pub(crate) fn new(roles: Interner<'q, P>, keeps: bool) -> Self {
         Self {
             roles,
@@ -225,7 +225,7 @@ fn digest_of(landings: &[Transition]) -> u64 {
     }))
 }
 
-impl<P: Deceit> Model for Logged<'_, P> {
+impl<P: Protocol> Model for Logged<'_, P> {
     fn seats(&self, from: usize) -> &[Arc<SeatInfo>] {
         self.roles.seats(from)
     }

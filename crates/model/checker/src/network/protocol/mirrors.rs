@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use quorate_kernel::{Deceit, InputOf, Process, ProcessSet, Renamed, Renaming, Value, engine};
+use quorate_kernel::{InputOf, Process, ProcessSet, Protocol, Renamed, Renaming, Value, engine};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{Body, Entry, Event, Interner, Kept, LocalState};
@@ -213,7 +213,7 @@ fn renamed<I: Renamed + Clone>(key: &Key<I>, by: &Renaming) -> Key<I> {
     new
 }
 
-impl<P: Deceit> Interner<'_, P> {
+impl<P: Protocol> Interner<'_, P> {
     /// Finds the exchanges of names that the question admits, without those that were refused:
     /// before a search, and again after one that lapsed.
     pub(crate) fn find_symmetry(&mut self) {
@@ -353,6 +353,7 @@ impl<P: Deceit> Interner<'_, P> {
             match entry {
                 Entry::Input(input) => input.rename(by),
                 Entry::Output(output) => output.rename(by),
+                Entry::Step(step) => step.rename(by),
                 Entry::Crashed | Entry::Restarted => {}
             }
         }
@@ -426,7 +427,7 @@ impl<P: Deceit> Interner<'_, P> {
     }
 }
 
-fn rename_kept<P: Deceit>(kept: &mut Kept<P>, by: &Renaming) {
+fn rename_kept<P: Protocol>(kept: &mut Kept<P>, by: &Renaming) {
     kept.stable.rename(by);
     kept.disk.rename(by);
 }

@@ -1,24 +1,78 @@
 //! The ledgers of a search, and what judges say of them (docs/model.md, Judging).
 
-use quorate_kernel::{Class, Deceit, End, Ledger, LedgerOf, Process, ProcessSet, Seen};
+use quorate_kernel::engine::Step;
+use quorate_kernel::{Class, End, Ledger, LedgerOf, Process, ProcessSet, Protocol, Seen};
 
-use super::{Entry, Interner};
-use crate::network::model::transition::{Case, Thing, Waiting};
+use super::{Body, Entry, Event, Interner, LocalState};
+use crate::network::model::transition::{Case, Thing, Transition, Waiting};
 use crate::network::question::run::STEP_TICKS;
 
 /// A time far beyond that of any step. A ledger that is the same with it does not keep the time.
 const MUCH_LATER: u64 = 1 << 40;
 
-fn observe<P: Deceit>(ledger: &mut LedgerOf<P>, who: Process, at: u64, entry: &Entry<P>) {
+fn observe<P: Protocol>(ledger: &mut LedgerOf<P>, who: Process, at: u64, entry: &Entry<P>) {
     match entry {
         Entry::Input(input) => ledger.observe(who, at, Seen::Input(input)),
         Entry::Output(output) => ledger.observe(who, at, Seen::Output(output)),
         Entry::Crashed => ledger.crashed(who, at),
         Entry::Restarted => ledger.restarted(who, at),
+        Entry::Step(step) => ledger.stepped(who, &**step),
     }
 }
 
-impl<P: Deceit> Interner<'_, P> {
+impl<P: Protocol> Interner<'_, P> {
+    /// Adds to each transition what it changes, where properties of states are judged. `cause` is
+    /// the local state before and the event; there is none for a first boot.
+    pub(super) fn observed(
+        &mut self,
+        cause: Option<(&LocalState<P>, &Event<P>)>,
+        mut all: Vec<Transition>,
+    ) -> Vec<Transition> {
+        for landing in all.iter_mut().filter(|_| P::is_observed(self.inquiry.config)) {
+            let Some(step) = self.change(cause, landing) else { continue };
+            let mut entries = self.entries_of(landing.entry).to_vec();
+            entries.push(Entry::Step(Box::new(step)));
+            (landing.entry, landing.silent) = (self.entry(entries), false);
+        }
+        all
+    }
+
+    /// What a transition changes of the global state; `None` if nothing.
+    fn change(
+        &self,
+        cause: Option<(&LocalState<P>, &Event<P>)>,
+        landing: &Transition,
+    ) -> Option<Step<P>> {
+        let (after, group) = (&self.seats[landing.seat as usize], self.inquiry.group);
+        let traitors = &self.inquiry.beginnings[usize::from(after.beginning)].traitors;
+        let is_honest = |who: Process| who.0 < group.n && !traitors.contains(who);
+        let (state, kept) = match &after.body {
+            Body::Up(up) if is_honest(after.process) => (Some(up.state.clone()), &up.kept),
+            Body::Down(kept) => (None, kept),
+            _ => return (cause.is_none() && after.process.0 < group.n).then(Step::hidden),
+        };
+        let event = cause.map(|(_, event)| match event {
+            Event::Cut { event, .. } => &self.events[*event as usize],
+            event => event,
+        });
+        let received = match event {
+            Some(Event::Message { from, message, .. })
+                if is_honest(*from) && !self.inquiry.scope.any_number =>
+            {
+                Some((*from, message.clone()))
+            }
+            _ => None,
+        };
+        let sent = landing.sends.iter().filter_map(|event| match &self.events[*event as usize] {
+            Event::Message { to, message, .. } if to.0 < group.n => Some((*to, message.clone())),
+            _ => None,
+        });
+        let step =
+            Step { received, sent: sent.collect(), state, stable: Some(kept.stable.clone()) };
+        let is_still = cause.is_some_and(|(before, _)| before == after);
+        (!is_still || step.received.is_some() || !step.sent.is_empty()).then_some(step)
+    }
+
     pub(crate) fn end(&self, case: Case) -> End {
         let set = |mask: u64| -> ProcessSet {
             self.inquiry.group.processes().filter(|p| mask >> p.0 & 1 == 1).collect()

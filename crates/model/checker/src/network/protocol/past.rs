@@ -9,7 +9,7 @@
 
 use std::sync::atomic::Ordering;
 
-use quorate_kernel::Deceit;
+use quorate_kernel::Protocol;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{Body, Event, Interner};
@@ -29,7 +29,7 @@ pub(crate) struct Past {
     after: FxHashMap<u32, Vec<u32>>,
 }
 
-impl<P: Deceit> Interner<'_, P> {
+impl<P: Protocol> Interner<'_, P> {
     /// True if messages that are past are dropped. A process whose bits flip may want what it has
     /// had.
     pub(crate) fn drops(&self) -> bool {

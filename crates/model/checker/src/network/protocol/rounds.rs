@@ -1,10 +1,10 @@
 //! Seats and events with other rounds.
 
-use quorate_kernel::{Deceit, Renamed, Renaming};
+use quorate_kernel::{Protocol, Renamed, Renaming};
 
 use super::{Body, Event, Interner, Kept};
 use crate::network::model::transition::{Root, Thing};
-impl<P: Deceit> Interner<'_, P> {
+impl<P: Protocol> Interner<'_, P> {
     /// True if nobody fails in what begins with a root.
     pub(crate) fn is_plain(&self, root: &Root) -> bool {
         let beginning = &self.inquiry.beginnings[root.beginning];

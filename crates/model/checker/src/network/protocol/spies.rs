@@ -8,12 +8,12 @@
 
 use std::collections::BTreeSet;
 
-use quorate_kernel::{Deceit, Process, engine};
+use quorate_kernel::{Process, Protocol, engine};
 
 use super::{Body, Event, Interner, LocalState};
 use crate::network::model::transition::{How, Transition};
 
-impl<P: Deceit> Interner<'_, P> {
+impl<P: Protocol> Interner<'_, P> {
     /// The place of a traitor that says its words.
     pub(crate) fn mute(&self) -> Body<P> {
         let is_signed = P::is_signed(self.inquiry.config);

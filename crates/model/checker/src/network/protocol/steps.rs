@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use quorate_kernel::{
-    Deceit, Effects, OWN_MESSAGES_MAX, Oracle, OutputOf, Process, Protocol, RecordOf, TimerAsk,
-    Turncoat, engine,
+    Effects, OWN_MESSAGES_MAX, Oracle, OutputOf, Process, Protocol, RecordOf, TimerAsk, Turncoat,
+    engine,
 };
 use quorate_semantics::Occurrence;
 use rustc_hash::FxHashSet;
@@ -93,7 +93,7 @@ fn advance(asked: &[(u32, u32, Option<u64>)]) -> Option<Vec<u32>> {
     Some(next)
 }
 
-impl<P: Deceit> Interner<'_, P> {
+impl<P: Protocol> Interner<'_, P> {
     /// Every way in which an event can go at a seat.
     pub(crate) fn lands(&mut self, seat: &LocalState<P>, event: &Event<P>) -> Vec<Transition> {
         let mishap = matches!(event, Event::Crash { .. } | Event::Cut { .. } | Event::Flip { .. });

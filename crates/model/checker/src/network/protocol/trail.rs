@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
-use quorate_kernel::{Deceit, Links, Process};
+use quorate_kernel::{Links, Process, Protocol};
 use quorate_simulator::Letter;
 
 use super::fifo::{Sent, renumber};
@@ -35,7 +35,7 @@ struct Counts {
 }
 
 /// Puts the steps from a root into words, and what still arrives after them.
-pub(crate) fn follow<P: Deceit>(
+pub(crate) fn follow<P: Protocol>(
     roles: &mut Interner<'_, P>,
     root: &Root,
     steps: &[Step],
@@ -59,11 +59,12 @@ pub(crate) fn follow<P: Deceit>(
     for step in steps.iter().chain(last) {
         let at = usize::from(step.process);
         let landing = match step.kind {
-            Kind::Calm => Transition { seat: seats[at], ..Transition::default() },
+            Kind::Calm | Kind::Lose => Transition { seat: seats[at], ..Transition::default() },
             _ => roles.land(seats[at], step.event).swap_remove(step.landing as usize),
         };
         let what = match step.kind {
             Kind::Calm => What::Calm,
+            Kind::Lose => What::Lose,
             _ => counts.name(roles, step, seats[at]),
         };
         moves.push(moved(roles, step, what, &landing));
@@ -75,14 +76,14 @@ pub(crate) fn follow<P: Deceit>(
         }
     }
     let scope = &roles.inquiry.scope;
-    if scope.fifo && scope.restarts > 0 && scope.links != Links::Lossy {
+    if scope.fifo && scope.restarts > 0 && scope.links != Links::Lossy && scope.losses.is_none() {
         counts.links.iter().for_each(|(link, sent)| renumber(&mut moves, *link, sent));
     }
     let last = moves.split_off(steps.len());
     Shown { beginning: root.beginning, boots, moves, last, ignored, circle: None, raised: 0 }
 }
 
-fn done<P: Deceit>(roles: &Interner<'_, P>, landing: &Transition) -> Done {
+fn done<P: Protocol>(roles: &Interner<'_, P>, landing: &Transition) -> Done {
     let receiver = |event: &u32| match &roles.events[*event as usize] {
         Event::Message { to, .. } => Some(*to),
         _ => None,
@@ -95,7 +96,7 @@ fn done<P: Deceit>(roles: &Interner<'_, P>, landing: &Transition) -> Done {
     }
 }
 
-fn moved<P: Deceit>(
+fn moved<P: Protocol>(
     roles: &Interner<'_, P>,
     step: &Step,
     what: What,
@@ -115,7 +116,7 @@ fn moved<P: Deceit>(
 
 impl Counts {
     /// Counts the messages that are sent, and the timers that are set.
-    fn take<P: Deceit>(&mut self, roles: &Interner<'_, P>, who: u16, landing: &Transition) {
+    fn take<P: Protocol>(&mut self, roles: &Interner<'_, P>, who: u16, landing: &Transition) {
         self.has_crashed |= landing.crashed;
         for event in &landing.sends {
             if let Event::Message { from, to, .. } = &roles.events[*event as usize] {
@@ -132,7 +133,7 @@ impl Counts {
     }
 
     /// Notes what a process has sent in the last of so many moves, and what may now be lost.
-    fn note_links<P: Deceit>(
+    fn note_links<P: Protocol>(
         &mut self,
         roles: &Interner<'_, P>,
         (who, landing): (Process, &Transition),
@@ -155,7 +156,7 @@ impl Counts {
     }
 
     /// The messages on their way that the search drops, since their receivers ignore them.
-    fn past<P: Deceit>(&self, roles: &Interner<'_, P>, seats: &[u32]) -> Vec<Letter> {
+    fn past<P: Protocol>(&self, roles: &Interner<'_, P>, seats: &[u32]) -> Vec<Letter> {
         let mut all = Vec::new();
         for (event, numbers) in self.under_way.iter().filter(|_| roles.drops()) {
             if let Event::Message { from, to, .. } = roles.events[*event as usize]
@@ -167,7 +168,7 @@ impl Counts {
         all
     }
 
-    fn name<P: Deceit>(&mut self, roles: &Interner<'_, P>, step: &Step, seat: u32) -> What {
+    fn name<P: Protocol>(&mut self, roles: &Interner<'_, P>, step: &Step, seat: u32) -> What {
         let mut event = step.event;
         while let Event::Cut { event: inner, .. } | Event::Garbled { event: inner } =
             &roles.events[event as usize]

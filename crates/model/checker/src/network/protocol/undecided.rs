@@ -1,6 +1,6 @@
 //! Who has not decided, and what chance a local step leaves open.
 
-use quorate_kernel::{Deceit, Process, Protocol, Requirement};
+use quorate_kernel::{Process, Protocol, Requirement};
 
 use super::Interner;
 use crate::network::model::transition::Case;
@@ -11,7 +11,7 @@ fn termination<P: Protocol>(config: &P::Config) -> Option<Requirement<P::Problem
     all.find(|one| one.name == "termination" && one.class.is_liveness())
 }
 
-impl<P: Deceit> Interner<'_, P> {
+impl<P: Protocol> Interner<'_, P> {
     /// True if the problem asks processes to decide.
     pub(crate) fn asks_termination(&self) -> bool {
         termination::<P>(self.inquiry.config).is_some()

@@ -17,8 +17,7 @@ pub struct Explored {
     pub transitions: u64,
     /// States in which nothing more must happen.
     pub ends: u64,
-    /// The most steps from a beginning to a state by a shortest way, the beginning counted; where
-    /// the search is not breadth first, by the way on which it was found.
+    /// The most steps from a beginning to a state by a shortest way, the beginning counted.
     pub depth: u32,
     /// The most states that waited at a time.
     pub frontier_max: u64,
@@ -26,11 +25,9 @@ pub struct Explored {
     pub bytes: u64,
     /// Bytes of states that waited on disk, since memory was short.
     pub spilled: u64,
-    /// The number of random walks that were made.
-    pub walks: u64,
 }
 
-/// A requirement that some run breaks, and such a run: a shortest, if the search is breadth first.
+/// A requirement that some run breaks, and a shortest such run.
 #[derive(Clone, Debug)]
 pub struct Broken {
     /// Its place in the question's `requirements`.

@@ -4,7 +4,6 @@ pub(crate) mod copies;
 pub(crate) mod cut_off;
 pub(crate) mod fairness;
 pub(crate) mod findings;
-pub(crate) mod order;
 pub(crate) mod run;
 pub(crate) mod scope;
 pub(crate) mod symmetry;

@@ -93,6 +93,8 @@ pub enum What {
     Restart,
     /// One of its bits flips.
     Flip,
+    /// A message to the process is lost: one that the run never delivers.
+    Lose,
     /// From here on nothing fails.
     Calm,
 }

@@ -25,6 +25,9 @@ pub struct Scope {
     pub calm: bool,
     /// How often timers go off before the calm, where they are counted; any number if not said.
     pub timers: Option<u8>,
+    /// The number of messages that reliable links lose, at most [`LOSSES_MAX`]. A loss is an event:
+    /// after it the message need not arrive.
+    pub losses: Option<u8>,
     /// The number of crashes.
     pub crashes: u8,
     /// The number of processes that may stay down.
@@ -71,6 +74,9 @@ pub const PACED_MAX: u16 = 8;
 /// The most that can be said of it.
 pub const PACE_MAX: u8 = 15;
 
+/// The largest bound on losses.
+pub const LOSSES_MAX: u8 = 63;
+
 impl Scope {
     /// True if a crash can be told from nothing but that a process takes no more steps: nobody
     /// comes back, and what somebody sent before need not arrive.
@@ -87,6 +93,7 @@ impl Scope {
             selective: false,
             calm: false,
             timers: Some(0),
+            losses: None,
             crashes: 0,
             faulty_max: 0,
             restarts: 0,

@@ -1,13 +1,13 @@
 //! Checks that a saved search names only what exists.
 
-use quorate_kernel::Deceit;
+use quorate_kernel::Protocol;
 
 use super::checkpoint::Saved;
 use crate::network::model::taken::LocalStep;
 use crate::network::model::transition::WEAK;
 use crate::network::protocol::logged::Logged;
 use crate::network::state::{HEAD, State};
-impl<P: Deceit> Logged<'_, P> {
+impl<P: Protocol> Logged<'_, P> {
     /// True if all that the states of a search name is there.
     pub(crate) fn knows(&self, saved: &Saved) -> bool {
         let roles = &self.roles;

@@ -4,7 +4,7 @@ use super::offers::Sink;
 use super::{Base, Expander, Owed};
 use crate::network::model::step::{Kind, Step};
 use crate::network::model::transition::{Mishap, WEAK};
-use crate::network::state::{Overtaken, Spent, State, members};
+use crate::network::state::{HEAD, Overtaken, Spent, State, members};
 
 impl Expander<'_> {
     /// Every event on its own.
@@ -70,9 +70,34 @@ impl Expander<'_> {
         owed
     }
 
+    /// Lets each message that must arrive be lost, while the bound on losses allows that.
+    pub(super) fn losses(&mut self, state: State<'_>, sink: &mut impl Sink) {
+        let spent = self.base.spent;
+        if self.scope.losses.is_none_or(|most| spent.losses >= most) {
+            return;
+        }
+        let head = self.n + HEAD;
+        for (place, &event) in state.messages().iter().enumerate() {
+            if event & WEAK != 0 {
+                continue;
+            }
+            let mut words = state.words.to_vec();
+            words[head - 2..head]
+                .copy_from_slice(&Spent { losses: spent.losses + 1, ..spent }.pack());
+            words[head + place] |= WEAK;
+            if !self.scope.fifo {
+                words[head..].sort_unstable();
+            }
+            let step =
+                Step { kind: Kind::Lose, process: self.tables.event(event).to, event, landing: 0 };
+            self.offer_state(words, (&[step], 0), sink);
+        }
+    }
+
     /// True if a FIFO link can lose these messages, and deliver the next one.
     fn may_skip(&self, messages: &[u32]) -> bool {
-        let has_gaps = self.base.wires.lossy || self.scope.restarts > 0;
+        let has_gaps =
+            self.base.wires.lossy || self.scope.restarts > 0 || self.scope.losses.is_some();
         has_gaps && messages.iter().all(|event| event & WEAK != 0)
     }
 

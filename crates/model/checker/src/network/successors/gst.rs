@@ -99,12 +99,21 @@ impl Expander<'_> {
         if !self.base.wires.lossy {
             words.extend_from_slice(state.messages());
         }
-        let next = State { words: &words, n: self.n };
-        let print = self.mask & next.print(self.scope.fifo, &mut self.tables);
-        let orbit = self.orbit(next, print);
         steps.push(Step { kind: Kind::Calm, process: 0, event: 0, landing: 0 });
         let cited = informed.iter().fold(0, |set, one| set | one.cited);
-        let offer = Offer { print, orbit, steps: &steps, judged: None, cited };
+        self.offer_state(words, (&steps, cited), sink);
+    }
+
+    /// Hands out a whole state, after steps that cite these rules and leave the ledger as it is.
+    pub(super) fn offer_state(
+        &mut self,
+        words: Vec<u32>,
+        (steps, cited): (&[Step], u64),
+        sink: &mut impl Sink,
+    ) {
+        let next = State { words: &words, n: self.n };
+        let print = self.mask & next.print(self.scope.fifo, &mut self.tables);
+        let offer = Offer { print, orbit: self.orbit(next, print), steps, judged: None, cited };
         sink.offer(&offer, &mut |out| out.clone_from(&words));
         self.out = words;
     }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_kernel::{Process, ProcessSet, inspect};
+use quorate_kernel::{Data, Process, ProcessSet};
 
 use super::register::{Desk, Server, Words, Written, majority, others};
 
@@ -12,7 +12,7 @@ type Stamp = (u32, Process);
 /// A client, and whether it writes.
 type Request = (Process, bool);
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) enum Among {
     Ask(Request),
     Answer(Request, Stamp, Written),
@@ -20,17 +20,8 @@ pub(crate) enum Among {
     Told(Request),
 }
 
-inspect!(
-    enum Among {
-        Ask(request),
-        Answer(request, stamp, written),
-        Tell(request, stamp, written),
-        Told(request),
-    }
-);
-
 /// What a server is doing for a client.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 enum Phase {
     #[default]
     Idle,
@@ -38,22 +29,12 @@ enum Phase {
     Telling(Request, Written, ProcessSet),
 }
 
-inspect!(
-    enum Phase {
-        Idle,
-        Asking(request, answers),
-        Telling(request, read, told),
-    }
-);
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub(crate) struct Abd {
     stamp: Stamp,
     written: Written,
     phase: Phase,
 }
-
-inspect!(Abd { stamp, written, phase });
 
 impl Server for Abd {
     type Among = Among;

@@ -8,29 +8,17 @@ use std::collections::BTreeMap;
 
 use quorate_checker::network::{Beginning, Inquiry, Scope};
 use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Renamed,
-    Renaming, Value, inspect,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Renaming, Value,
 };
 use quorate_problems::Consensus;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) enum Words {
     Request,
     Vote(bool),
     Decision(bool),
     Dead,
 }
-
-inspect!(
-    enum Words {
-        Request,
-        Vote(yes),
-        Decision(commit),
-        Dead,
-    }
-);
-
-impl Message for Words {}
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Timer {
@@ -49,7 +37,7 @@ impl Renamed for Timer {
     }
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Committer {
     dead: bool,
     decision: Option<bool>,
@@ -60,8 +48,6 @@ pub(crate) struct Committer {
     votes_yes: bool,
     voted: bool,
 }
-
-inspect!(Committer { dead, decision, asked, votes, votes_yes, voted });
 
 const COORDINATOR: Process = Process(0);
 
@@ -167,8 +153,6 @@ impl Committer {
         }
     }
 }
-
-impl Deceit for Committer {}
 
 /// The inquiry for so many participants.
 pub(crate) fn inquiry(participants: u16) -> Inquiry<'static, Committer> {

@@ -7,8 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_checker::network::{Beginning, Inquiry, Scope};
 use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Renamed,
-    Renaming, Value, inspect,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Renaming, Value,
 };
 use quorate_problems::Consensus;
 
@@ -26,20 +25,11 @@ type Ballot = u8;
 type Acceptor = u8;
 type Vote = Option<(Ballot, Value)>;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) enum Words {
     Prepare(Acceptor, Ballot),
     Accepted(Acceptor, Ballot),
 }
-
-inspect!(
-    enum Words {
-        Prepare(acceptor, ballot),
-        Accepted(acceptor, ballot),
-    }
-);
-
-impl Message for Words {}
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Timer {
@@ -58,7 +48,7 @@ impl Renamed for Timer {
     }
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub(crate) struct Ballots {
     promised: BTreeMap<Acceptor, Ballot>,
     votes: BTreeMap<Acceptor, (Ballot, Value)>,
@@ -66,8 +56,6 @@ pub(crate) struct Ballots {
     proposed: BTreeMap<Ballot, Value>,
     accepted: BTreeSet<(Ballot, Acceptor)>,
 }
-
-inspect!(Ballots { promised, votes, promises, proposed, accepted });
 
 impl Protocol for Ballots {
     type Problem = Consensus;
@@ -180,8 +168,6 @@ fn safe(promises: &[(Acceptor, Vote)]) -> Vec<(Value, Option<Acceptor>)> {
     let newest = shown.filter(|(_, (ballot, _))| Some(*ballot) == last);
     newest.map(|(acceptor, (_, value))| (value, Some(acceptor))).collect()
 }
-
-impl Deceit for Ballots {}
 
 /// The inquiry for ballots up to the last.
 pub(crate) fn inquiry(last: &Ballot) -> Inquiry<'_, Ballots> {

@@ -4,25 +4,16 @@
 
 use quorate_checker::network::{Beginning, Inquiry, Scope};
 use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Renamed,
-    Turncoat, Value, Vocabulary, inspect,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Turncoat, Value,
+    Vocabulary,
 };
 use quorate_problems::Consensus;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) enum Words {
     Echo,
     Crash,
 }
-
-inspect!(
-    enum Words {
-        Echo,
-        Crash,
-    }
-);
-
-impl Message for Words {}
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Timer {
@@ -33,7 +24,7 @@ pub(crate) enum Timer {
 
 impl Renamed for Timer {}
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 enum Phase {
     /// It did not get the message from its first sender, or did.
     Open(bool),
@@ -41,21 +32,11 @@ enum Phase {
     Crashed,
 }
 
-inspect!(
-    enum Phase {
-        Open(asked),
-        Accepted,
-        Crashed,
-    }
-);
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Relay {
     phase: Phase,
     received: ProcessSet,
 }
-
-inspect!(Relay { phase, received });
 
 impl Protocol for Relay {
     type Problem = Consensus;
@@ -110,9 +91,7 @@ impl Protocol for Relay {
             }
         }
     }
-}
 
-impl Deceit for Relay {
     fn lies<'a>(_: Turncoat<'a, Self>, _: Process, _: Option<&Words>) -> Vocabulary<'a, Words> {
         Vocabulary::one_of(vec![Words::Crash])
     }

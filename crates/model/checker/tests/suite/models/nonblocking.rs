@@ -6,19 +6,14 @@ use std::collections::BTreeMap;
 
 use quorate_checker::network::{Beginning, Inquiry, Scope};
 use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Renamed, Value,
-    inspect,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Value,
 };
 use quorate_problems::Consensus;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Vote {
     yes: bool,
 }
-
-inspect!(Vote { yes });
-
-impl Message for Vote {}
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Timer {
@@ -34,7 +29,7 @@ pub(crate) enum Timer {
 
 impl Renamed for Timer {}
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 enum Phase {
     Open(bool),
     Voted,
@@ -43,17 +38,7 @@ enum Phase {
     Crashed,
 }
 
-inspect!(
-    enum Phase {
-        Open(yes),
-        Voted,
-        Aborted,
-        Committed,
-        Crashed,
-    }
-);
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Voter {
     phase: Phase,
     suspects: bool,
@@ -61,8 +46,6 @@ pub(crate) struct Voter {
     own: Option<bool>,
     votes: BTreeMap<Process, bool>,
 }
-
-inspect!(Voter { phase, suspects, own, votes });
 
 impl Protocol for Voter {
     type Problem = Consensus;
@@ -132,8 +115,6 @@ impl Voter {
         }
     }
 }
-
-impl Deceit for Voter {}
 
 /// The inquiry for so many processes.
 pub(crate) fn inquiry(processes: u16) -> Inquiry<'static, Voter> {

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 
 use quorate_checker::network::{Beginning, Inquiry, Scope};
 use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Value, inspect,
-    rules,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Value, rules,
 };
 use quorate_problems::Consensus;
 
@@ -26,7 +25,7 @@ type Ballot = u16;
 /// What an acceptor accepted, and in which ballot.
 type Vote = Option<(Ballot, Value)>;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) enum Words {
     Prepare(Ballot),
     Promise(Vote),
@@ -34,18 +33,7 @@ pub(crate) enum Words {
     Accepted,
 }
 
-inspect!(
-    enum Words {
-        Prepare(ballot),
-        Promise(vote),
-        Propose(ballot, value),
-        Accepted,
-    }
-);
-
-impl Message for Words {}
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub(crate) struct Paxos {
     // As a proposer.
     promises: BTreeMap<Process, Vote>,
@@ -55,8 +43,6 @@ pub(crate) struct Paxos {
     promised: Ballot,
     vote: Vote,
 }
-
-inspect!(Paxos { promises, proposed, accepted_by, promised, vote });
 
 impl Protocol for Paxos {
     type Problem = Consensus;
@@ -133,8 +119,6 @@ fn tell(words: &Words, cx: &mut Context<'_, Paxos>) {
         cx.send(Process(proposers + acceptor), words.clone());
     }
 }
-
-impl Deceit for Paxos {}
 
 /// The inquiry for so many proposers.
 pub(crate) fn inquiry(proposers: &u16) -> Inquiry<'_, Paxos> {

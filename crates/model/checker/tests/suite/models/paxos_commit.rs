@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_checker::network::{Beginning, Inquiry, Scope};
 use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Renamed,
-    Renaming, Value, inspect, rules,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Renaming, Value,
+    rules,
 };
 use quorate_problems::Consensus;
 
@@ -31,7 +31,7 @@ type Ballot = bool;
 /// True if the resource is prepared.
 type Prepared = bool;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) enum Words {
     /// Ballot 0, by the resource.
     Propose(Acceptor, Prepared),
@@ -40,17 +40,6 @@ pub(crate) enum Words {
     Accepted(Acceptor, Process, Ballot, Prepared),
     Decided(bool),
 }
-
-inspect!(
-    enum Words {
-        Propose(acceptor, prepared),
-        Prepare(acceptor, resource),
-        Accepted(acceptor, resource, ballot, prepared),
-        Decided(commit),
-    }
-);
-
-impl Message for Words {}
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Timer {
@@ -79,7 +68,7 @@ impl Renamed for Timer {
 }
 
 /// Paxos for one resource: what its acceptors know, and what they have sent.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 struct Instance {
     /// Who has promised ballot 1.
     promised: BTreeSet<Acceptor>,
@@ -89,17 +78,13 @@ struct Instance {
     accepted: BTreeMap<(Ballot, Acceptor), Prepared>,
 }
 
-inspect!(Instance { promised, votes, promises, proposed, accepted });
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub(crate) struct PaxosCommit {
     instances: BTreeMap<Process, Instance>,
     // Of a resource.
     prepared: bool,
     outcome: Option<bool>,
 }
-
-inspect!(PaxosCommit { instances, prepared, outcome });
 
 fn resources(group: Group) -> impl Iterator<Item = Process> + Clone {
     group.processes().skip(usize::from(BEFORE))
@@ -272,8 +257,6 @@ impl PaxosCommit {
         open
     }
 }
-
-impl Deceit for PaxosCommit {}
 
 /// The inquiry for so many resources.
 pub(crate) fn inquiry(resources: u16) -> Inquiry<'static, PaxosCommit> {

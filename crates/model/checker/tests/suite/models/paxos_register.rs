@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_kernel::{Process, ProcessSet, inspect};
+use quorate_kernel::{Data, Process, ProcessSet};
 
 use super::register::{Desk, Server, Words, majority, others};
 
@@ -12,7 +12,7 @@ type Ballot = (u32, Process);
 /// A proposal: the client that wants to write.
 type Proposal = Process;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) enum Among {
     Prepare(Ballot),
     Prepared(Ballot, Option<(Ballot, Proposal)>),
@@ -21,17 +21,7 @@ pub(crate) enum Among {
     Decided(Ballot, Proposal),
 }
 
-inspect!(
-    enum Among {
-        Prepare(ballot),
-        Prepared(ballot, accepted),
-        Accept(ballot, proposal),
-        Accepted(ballot),
-        Decided(ballot, proposal),
-    }
-);
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub(crate) struct Paxos {
     ballot: Ballot,
     // As a leader.
@@ -42,8 +32,6 @@ pub(crate) struct Paxos {
     accepted: Option<(Ballot, Proposal)>,
     decided: bool,
 }
-
-inspect!(Paxos { ballot, proposal, prepared, accepted_by, accepted, decided });
 
 impl Server for Paxos {
     type Among = Among;

@@ -3,9 +3,8 @@
 
 use quorate_checker::network::{Beginning, Inquiry, Scope};
 use quorate_kernel::{
-    Bits, Breach, Class, Coded, Context, Data, Deceit, Domain, Fields, Group, Judge, Ledger, Links,
+    Bits, Breach, Class, Coded, Context, Data, Domain, Fields, Group, Judge, Ledger, Links,
     Message, Problem, Process, ProcessSet, Protocol, Renamed, Renaming, Requirement, Seen, Value,
-    inspect,
 };
 
 /// What is in the register: who wrote last, nobody at first.
@@ -133,7 +132,8 @@ fn fits(histories: &[History], done: &mut [usize], now: Written) -> bool {
 }
 
 /// What is sent: to and from clients, and among servers.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub(crate) enum Words<M> {
     Write,
     Written,
@@ -141,16 +141,6 @@ pub(crate) enum Words<M> {
     Reads(Written),
     Among(M),
 }
-
-inspect!(
-    enum Words<M: Bits> {
-        Write,
-        Written,
-        Read,
-        Reads(what),
-        Among(words),
-    }
-);
 
 impl<M: Data + Ord + Bits + Coded> Message for Words<M> {
     fn label(&self, _: &dyn Fn(Value) -> String) -> String {
@@ -162,7 +152,7 @@ impl<M: Data + Ord + Bits + Coded> Message for Words<M> {
 pub(crate) type Desk<'a, S> = Context<'a, Member<S>>;
 
 /// How the register is served.
-pub(crate) trait Server: Data + Bits + Fields + Default {
+pub(crate) trait Server: Data + Ord + Bits + Coded + Fields + Default {
     /// What servers say among themselves.
     type Among: Data + Ord + Bits + Coded;
 
@@ -185,13 +175,11 @@ pub(crate) fn majority<S: Server>(desk: &Desk<'_, S>) -> usize {
 }
 
 /// A server, or a client that has heard so much.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Member<S> {
     server: Option<S>,
     heard: u8,
 }
-
-inspect!(Member<S: Server> { server, heard });
 
 impl<S: Server> Protocol for Member<S> {
     type Problem = Register;
@@ -231,11 +219,7 @@ impl<S: Server> Protocol for Member<S> {
             _ => {}
         }
     }
-
-    fn on_timer(&mut self, (): (), _: &mut Context<'_, Self>) {}
 }
-
-impl<S: Server> Deceit for Member<S> {}
 
 /// The inquiry for so many servers and clients, on links that keep an order or none.
 pub(crate) fn inquiry<S: Server>(

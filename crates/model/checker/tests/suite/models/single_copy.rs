@@ -1,15 +1,13 @@
 //! A register of which each server has a copy of its own: sound with one server, and not with two.
 
-use quorate_kernel::{Process, inspect};
+use quorate_kernel::{Data, Process};
 
 use super::register::{Desk, Server, Words, Written};
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub(crate) struct SingleCopy {
     copy: Written,
 }
-
-inspect!(SingleCopy { copy });
 
 impl Server for SingleCopy {
     type Among = ();

@@ -3,8 +3,8 @@
 
 use quorate_checker::network::{Beginning, Inquiry, Scope};
 use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Renamed, Value,
-    inspect, rules,
+    Context, Data, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Renamed, Value,
+    rules,
 };
 use quorate_problems::Consensus;
 
@@ -17,20 +17,13 @@ rules! {
     OBEY = "RMRcvMsg": "a resource does what the manager says";
 }
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub(crate) enum Words {
     Prepared,
     Commit,
     Abort,
 }
-
-inspect!(
-    enum Words {
-        Prepared,
-        Commit,
-        Abort,
-    }
-);
 
 impl Message for Words {
     fn label(&self, _: &dyn Fn(Value) -> String) -> String {
@@ -47,14 +40,12 @@ pub(crate) enum Timer {
 
 impl Renamed for Timer {}
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub(crate) struct TwoPhase {
     prepared: ProcessSet,
     ready: bool,
     outcome: Option<bool>,
 }
-
-inspect!(TwoPhase { prepared, ready, outcome });
 
 const MANAGER: Process = Process(0);
 
@@ -138,8 +129,6 @@ impl Protocol for TwoPhase {
         }
     }
 }
-
-impl Deceit for TwoPhase {}
 
 /// The inquiry for so many resource managers.
 pub(crate) fn inquiry(managers: u16) -> Inquiry<'static, TwoPhase> {

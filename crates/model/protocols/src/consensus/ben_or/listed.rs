@@ -1,11 +1,21 @@
 //! Ben-Or's consensus in the catalogue, with the parts that its two forms share.
 
-use super::*;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use quorate_kernel::{
+    Bound, Claim, Cost, Description, Domain, Faults, Group, Links, Search, Setup, Tail, Timing,
+    Value,
+};
+
+use super::{Config, MUTANTS, RULES, STANDS};
+use crate::chance::{at_most, exactly, power, unanimous};
 
 pub(crate) const MESSAGES: &str = "2n(n-1) a round, and n(n-1) to halt; 3n(n-1) if all agree";
 
 /// The configuration of either form.
-pub(crate) fn configure(setup: &Setup<'_>) -> Result<Config, String> {
+pub(crate) fn configure(setup: &Setup) -> Result<Config, String> {
     setup.only(&[])?;
     if setup.domain != Domain::BINARY {
         let size = setup.domain.size;
@@ -42,73 +52,47 @@ pub(crate) fn tail(group: Group, inputs: &[Option<Value>], round: u32) -> Tail {
     at_most(power(1.0 - agree, round - 1))
 }
 
-impl Deceit for BenOr {}
-
-impl Listed for BenOr {
-    const NAME: &'static str = "ben-or";
-    const TITLE: &'static str = "report, propose, else toss a coin: agreement without any timing";
-    const SOURCE: &'static str = "Ben-Or 1983; Aguilera, Toueg 2012";
-    const NOTES: &'static str = "What no deterministic protocol can do (Fischer, Lynch, Paterson \
-        1985) coins do with probability 1: decide without any bound on time although one may \
-        crash. The coins are local, so that against an adversary that sees them the rounds \
-        expected grow like 2^n; with random delays they are few. Thresholds count all n and not \
-        the n-f that were heard: a majority of those heard breaks agreement. With n = 2f no n-f \
-        reports are a majority of n, so that even equal inputs end in endless tossing, and \
-        nothing is ever decided wrongly. A process that decides must not leave in silence: the \
-        others wait for n-f. Here it tells its decision, and whoever hears it decides too.";
-    const TIMING: Timing = Timing::Asynchronous;
-    const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search { rounds: Some(2), ..Search::WHOLE };
-    const BOUND: Bound = Bound::HALF;
-    const ROUNDS: &'static str = "1 if all agree, else 2^(n-1) + 1 expected at most";
-    const MESSAGES: &'static str = MESSAGES;
-
-    /// All but the last, which is right without traitors.
-    fn mutants() -> Vec<Mutant> {
-        MUTANTS[..MUTANTS.len() - 1].to_vec()
-    }
-
-    /// All but the last, which is for traitors.
-    fn rules() -> Vec<Rule> {
-        RULES[..usize::from(STANDS.0)].to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let claim = |requirement, bound| {
-            Claim::new(requirement, Faults::Crash, bound).timed(Timing::Asynchronous)
-        };
-        let safe = |requirement| claim(requirement, Bound::ANY).over(Links::Lossy);
-        let valid = |requirement| claim(requirement, Bound::HALF).over(Links::Lossy);
-        [
-            safe("agreement"),
-            safe("uniform-agreement"),
-            safe("irrevocability"),
-            valid("validity-all"),
-            valid("validity-proposed"),
-            claim("termination", Bound::HALF).breaks(&[(2, 1), (4, 2)]),
-        ]
-        .into()
+pub(crate) fn describe() -> Description {
+    Description {
+        title: "report, propose, else toss a coin: agreement without any timing",
+        source: "Ben-Or 1983; Aguilera, Toueg 2012",
+        notes: "What no deterministic protocol can do (Fischer, Lynch, Paterson 1985) coins do \
+            with probability 1: decide without any bound on time although one may crash. The \
+            coins are local, so that against an adversary that sees them the rounds expected \
+            grow like 2^n; with random delays they are few. Thresholds count all n and not the \
+            n-f that were heard: a majority of those heard breaks agreement. With n = 2f no \
+            n-f reports are a majority of n, so that even equal inputs end in endless tossing, \
+            and nothing is ever decided wrongly. A process that decides must not leave in \
+            silence: the others wait for n-f. Here it tells its decision, and whoever hears it \
+            decides too.",
+        timing: Timing::Asynchronous,
+        faults: Faults::Crash,
+        default_search: Some(Search { rounds: Some(2), ..Search::WHOLE }),
+        bound: Bound::HALF,
+        rounds: "1 if all agree, else 2^(n-1) + 1 expected at most",
+        messages: MESSAGES,
+        // All but the last, which is right without traitors.
+        mutants: MUTANTS[..MUTANTS.len() - 1].to_vec(),
+        // All but the last, which is for traitors.
+        rules: RULES[..usize::from(STANDS.0)].to_vec(),
+        claims: claims(),
+        ..Description::new("ben-or")
     }
 }
 
-impl Hosted for BenOr {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        configure(setup)
-    }
-
-    fn requests(_: &Setup<'_>, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        Request::at_once(inputs.iter().copied())
-    }
-
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        calm_ticks(group, config)
-    }
-
-    fn cost(group: Group, _: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        cost(group, inputs).filter(|_| (Bound::HALF.admits)(group))
-    }
-
-    fn tail(group: Group, _: &Config, inputs: &[Option<Value>], round: u32) -> Option<Tail> {
-        Some(tail(group, inputs, round)).filter(|_| (Bound::HALF.admits)(group))
-    }
+fn claims() -> Vec<Claim> {
+    let claim = |requirement, bound| {
+        Claim::new(requirement, Faults::Crash, bound).timed(Timing::Asynchronous)
+    };
+    let safe = |requirement| claim(requirement, Bound::ANY).over(Links::Lossy);
+    let valid = |requirement| claim(requirement, Bound::HALF).over(Links::Lossy);
+    [
+        safe("agreement"),
+        safe("uniform-agreement"),
+        safe("irrevocability"),
+        valid("validity-all"),
+        valid("validity-proposed"),
+        claim("termination", Bound::HALF).breaks(&[(2, 1), (4, 2)]),
+    ]
+    .into()
 }

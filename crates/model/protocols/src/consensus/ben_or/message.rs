@@ -3,26 +3,19 @@
 use alloc::format;
 use alloc::string::String;
 
-use quorate_kernel::{Value, inspect};
+use quorate_kernel::{Data, Round, Value};
 
 /// What is sent.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// The estimate in a round.
-    Report(u32, Value),
+    Report(Round, Value),
     /// What the reports of a round speak for, if anything.
-    Proposal(u32, Option<Value>),
+    Proposal(Round, Option<Value>),
     /// What was decided.
     Decided(Value),
 }
-
-inspect!(
-    enum Message {
-        Report(round, value),
-        Proposal(round, value),
-        Decided(value),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {

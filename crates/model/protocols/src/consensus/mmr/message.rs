@@ -4,18 +4,16 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Value, inspect};
+use quorate_kernel::{Data, Round, Value};
 
 /// A set of the two values.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Copy, Default, Data)]
 pub struct Pair {
     /// True if 0 is in it.
     pub zero: bool,
     /// True if 1 is in it.
     pub one: bool,
 }
-
-inspect!(Pair { zero, one });
 
 impl Pair {
     pub(super) const BOTH: Self = Self { zero: true, one: true };
@@ -48,26 +46,18 @@ impl Pair {
 }
 
 /// What is sent.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// A value that somebody correct may hold in a round.
-    Bval(u32, Value),
+    Bval(Round, Value),
     /// The first valid value of a round.
-    Aux(u32, Value),
+    Aux(Round, Value),
     /// The valid values that n-f sent in a round.
-    Conf(u32, Pair),
+    Conf(Round, Pair),
     /// What was decided, and the last round that the sender takes part in.
-    Term(u32, Value),
+    Term(Round, Value),
 }
-
-inspect!(
-    enum Message {
-        Bval(round, value),
-        Aux(round, value),
-        Conf(round, values),
-        Term(round, value),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {

@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Domain, Process, ProcessSet, Renamed, Stable, Value, inspect};
+use quorate_kernel::{Data, Domain, Process, ProcessSet, Renamed, Stable, Value};
 
 use crate::log::entry::{Entry, values};
 
@@ -19,7 +19,8 @@ pub struct Config {
 }
 
 /// What the controller says: the epoch, its leader, and the replicas that are in sync.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Debug))]
 pub struct Epoch {
     /// Its number, from 1.
     pub number: u32,
@@ -29,8 +30,6 @@ pub struct Epoch {
     pub in_sync: ProcessSet,
 }
 
-inspect!(Epoch { number, leader, in_sync });
-
 impl Debug for Epoch {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{} under {:?} with {:?}", self.number, self.leader, self.in_sync)
@@ -38,7 +37,7 @@ impl Debug for Epoch {
 }
 
 /// What survives a crash.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Durable {
     /// The epoch.
     pub epoch: Epoch,
@@ -50,10 +49,8 @@ pub struct Durable {
     pub own: Vec<Value>,
 }
 
-inspect!(Durable { epoch, log, watermark, own });
-
 /// A change of what survives a crash.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Record {
     /// An epoch begins.
     Epoch(Epoch),
@@ -64,15 +61,6 @@ pub enum Record {
     /// A command of this process.
     Own(Value),
 }
-
-inspect!(
-    enum Record {
-        Epoch(epoch),
-        Log(after, entries),
-        Watermark(index),
-        Own(value),
-    }
-);
 
 impl Stable for Durable {
     type Record = Record;
@@ -91,7 +79,8 @@ impl Stable for Durable {
 }
 
 /// What is sent; the first number is the epoch.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// The controller begins an epoch.
     Named(Epoch),
@@ -109,18 +98,6 @@ pub enum Message {
     /// A command for the leader, with its number among those of the sender.
     Produce(u16, Value),
 }
-
-inspect!(
-    enum Message {
-        Named(epoch),
-        Alive(epoch),
-        Fetch(epoch, after, watermark),
-        Records(epoch, after, entries, watermark),
-        AskEnd(epoch, of, length),
-        End(epoch, of, index, length),
-        Produce(number, value),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {

@@ -16,14 +16,16 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Domain, Process, ProcessSet, Protocol, Value, inspect, mutants, rules,
+    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Links, Process, ProcessSet,
+    Protocol, Request, Search, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::{Applied, Call, LogPosition, Membership, ReplicatedLog};
 
 use super::entry::{Entry, applied, place};
+use crate::log::{SAFE, later_writes, safe};
+use alloc::string::String;
 
 mod data;
-mod listed;
 
 pub use data::{Config, Durable, Epoch, Message, Record, Timer};
 
@@ -49,7 +51,7 @@ mutants! {
 const CONTROLLER: Process = Process(0);
 
 /// The controller, or a replica with its client.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Kafka {
     /// The number of the epoch, for pictures.
     epoch: u32,
@@ -61,10 +63,8 @@ pub struct Kafka {
     fetches: BTreeMap<Process, Fetch>,
 }
 
-inspect!(Kafka { epoch, applied, cut, fetches });
-
 /// What a follower asked for.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub struct Fetch {
     /// Its log reaches to this index.
     after: u64,
@@ -73,8 +73,6 @@ pub struct Fetch {
     /// True if it has no answer.
     waits: bool,
 }
-
-inspect!(Fetch { after, watermark, waits });
 
 type Cx<'a> = Context<'a, Kafka>;
 
@@ -349,6 +347,59 @@ impl Protocol for Kafka {
             }
         }
     }
+
+    fn describe() -> Description {
+        Description {
+            aliases: &["in-sync-replicas"],
+            title: "a controller names the leader among the replicas that are in sync",
+            source: "Kafka, KIP-101 and KIP-279",
+            notes: "p0 is the controller, and the others are replicas. A command waits for all \
+                replicas in sync and not for a majority, so one copy is enough to go on. Who is in \
+                sync has to be agreed on, which is another protocol's task. A follower that \
+                crashes holds up new commands: Kafka's leader has it taken out of those in sync, \
+                which is left out here.",
+            timing: Timing::Partial,
+            links: Links::Lossy,
+            restarts: true,
+            faults: Faults::Crash,
+            default_search: Some(Search {
+                rounds: Some(2),
+                timers: 1,
+                inputs: "-,1,-",
+                ..Search::WHOLE
+            }),
+            bound: Bound::ANY,
+            rounds: "3 delays a command",
+            messages: "4(n-2) a command",
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("kafka")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only(&[])?;
+        if setup.group.n < 2 {
+            return Err("p0 is the controller: there must be a replica beside it, so n >= 2".into());
+        }
+        Ok(Config { domain: setup.domain, beat_ticks: 2 * setup.delay_ticks + 1 })
+    }
+
+    fn requests(setup: &Setup, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
+        later_writes(1, setup, inputs)
+    }
+
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        (20 + 8 * u64::from(group.n)) * config.beat_ticks
+    }
 }
 
-impl quorate_kernel::Deceit for Kafka {}
+fn claims() -> Vec<Claim> {
+    let applied = Claim::new("termination", Faults::None, Bound::NO_FAULT)
+        .timed(Timing::Partial)
+        .over(Links::Lossy);
+    // A follower may cut off what it takes for committed, and fetch the same again.
+    let safe = safe(SAFE).into_iter().filter(|claim| claim.requirement != "monotone-commit");
+    safe.chain([applied]).collect()
+}

@@ -4,7 +4,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Process, ProcessSet, Value, inspect};
+use quorate_kernel::{Data, Process, ProcessSet, Value};
 use quorate_problems::Payload;
 
 use super::learning::REPROPOSED_WEIGHT_MAX;
@@ -16,15 +16,14 @@ use crate::ballot::Ballot;
 use crate::log::batch::Batch;
 
 /// A ballot that waits for promises.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, Data)]
+#[data(except(Debug))]
 pub struct Election<C: Payload = Value> {
     /// The processes that promised.
     promised: ProcessSet,
     /// What was accepted in the largest ballot reported, slot by slot.
     best: BTreeMap<u64, Vote<C>>,
 }
-
-inspect!(Election<C: Payload> { promised, best });
 
 impl<C: Payload> Debug for Election<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -47,7 +46,7 @@ impl<C: Payload> MultiPaxos<C> {
 
     pub(super) fn campaign(&mut self, cx: &mut Cx<'_, C>) {
         cx.cite(PREPARE);
-        let round = cx.stable().promised.round.max(self.seen).saturating_add(1);
+        let round = cx.stable().promised.round.max(self.seen) + 1;
         self.ballot = Ballot { round, proposer: cx.me };
         cx.persist(Record::Promised(self.ballot));
         let from = self.commit.saturating_add(1);

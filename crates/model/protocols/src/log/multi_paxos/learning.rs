@@ -2,7 +2,7 @@
 
 use alloc::sync::Arc;
 
-use quorate_kernel::Process;
+use quorate_kernel::{Process, Round};
 use quorate_problems::{Applied, Payload};
 
 use super::{
@@ -14,7 +14,7 @@ use crate::log::batch::{BATCH, Batch, LOG_WEIGHT_MAX, hand_out, weight};
 
 /// The ballot of a vote that records the commit index: this slot and all before it are chosen. It
 /// is larger than every ballot in use, so a new leader that is told of it adopts the chosen value.
-const COMMITTED: Ballot = Ballot { round: u32::MAX, proposer: Process(0) };
+const COMMITTED: Ballot = Ballot { round: Round(u32::MAX), proposer: Process(0) };
 /// The weight of chosen slots with large commands that a new leader may have to propose again.
 pub(super) const REPROPOSED_WEIGHT_MAX: usize = 4 * BATCH;
 

@@ -31,7 +31,10 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Context, Domain, Process, Protocol, Renamed, Value, inspect, mutants, rules};
+use quorate_kernel::{
+    Context, Data, Description, Domain, Group, Process, Protocol, Renamed, Request, Round, Setup,
+    Value, mutants, rules,
+};
 use quorate_problems::{Call, Payload, ReplicatedLog};
 
 use crate::ballot::Ballot;
@@ -133,7 +136,8 @@ pub struct Config {
 pub type Vote<C = Value> = (Ballot, Entry<C>);
 
 /// A message between two processes.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message<C: Payload = Value> {
     /// Phase 1a: from this slot on.
     Prepare(Ballot, u64),
@@ -177,24 +181,8 @@ pub enum Message<C: Payload = Value> {
     InstallSnapshot(Snapshot),
 }
 
-inspect!(
-    enum Message<C: Payload> {
-        Prepare(ballot, from),
-        Promise(ballot, snapshot, votes),
-        Accept(proposal),
-        Accepted(ballot, through),
-        Nack(ballot, promised),
-        Heartbeat { ballot, start, commit, pace },
-        Applied(ballot, commit),
-        Forward(first, payloads),
-        Ask(from),
-        Learn { ballot, first, entries, commit },
-        InstallSnapshot(snapshot),
-    }
-);
-
 /// What a leader asks all to accept.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Proposal<C: Payload = Value> {
     /// The leader's ballot.
     pub ballot: Ballot,
@@ -207,8 +195,6 @@ pub struct Proposal<C: Payload = Value> {
     /// Through which slot everything is chosen.
     pub commit: u64,
 }
-
-inspect!(Proposal<C: Payload> { ballot, start, first, entries, commit });
 
 fn slots<C: Payload>(first: u64, entries: &[Entry<C>], name: &dyn Fn(Value) -> String) -> String {
     match entries {
@@ -278,7 +264,7 @@ pub enum Timer {
 impl Renamed for Timer {}
 
 /// What part the process plays.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Role<C: Payload = Value> {
     /// It follows.
     Follower,
@@ -288,22 +274,14 @@ pub enum Role<C: Payload = Value> {
     Leader(LeaderState<C>),
 }
 
-inspect!(
-    enum Role<C: Payload> {
-        Follower,
-        Candidate(election_state),
-        Leader(lead),
-    }
-);
-
 /// Proposer, acceptor, learner and client in one.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct MultiPaxos<C: Payload = Value> {
     role: Role<C>,
     /// The own ballot under way, or the last one.
     ballot: Ballot,
     /// The largest round that another's ballot was seen in.
-    seen: u32,
+    seen: Round,
     /// The ballot of the leader that was heard last.
     following: Ballot,
     /// Up to which slot nothing is missing in that ballot.
@@ -320,10 +298,6 @@ pub struct MultiPaxos<C: Payload = Value> {
     patience: u32,
 }
 
-inspect!(MultiPaxos<C: Payload> {
-    role, ballot, seen, following, accepted_to, commit, length, done, asked, patience
-});
-
 type Cx<'a, C> = Context<'a, MultiPaxos<C>>;
 
 impl<C: Payload> Protocol for MultiPaxos<C> {
@@ -338,14 +312,14 @@ impl<C: Payload> Protocol for MultiPaxos<C> {
     }
 
     fn round(&self) -> u32 {
-        self.ballot.round.max(self.following.round)
+        self.ballot.round.max(self.following.round).0
     }
 
     fn start(cx: &mut Cx<'_, C>) -> Self {
         let mut new = Self {
             role: Role::Follower,
             ballot: Ballot::default(),
-            seen: 0,
+            seen: Round(0),
             following: Ballot::default(),
             accepted_to: 0,
             commit: 0,
@@ -411,6 +385,25 @@ impl<C: Payload> Protocol for MultiPaxos<C> {
             Timer::Gather => self.flush(cx),
         }
     }
+
+    fn describe() -> Description {
+        listed::describe()
+    }
+
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        listed::configure(setup)
+    }
+
+    /// One after the other, a delay apart.
+    fn requests(setup: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call<C>>> {
+        Request::cast(super::writes(config.each, setup, inputs))
+    }
+
+    /// Each try is left alone with a chance of more than a half: after thirty, somebody was. Where
+    /// all is quiet the first comes eight times as late.
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        38 * (config.patience_ticks + 2 * u64::from(group.n) * config.beat_ticks)
+    }
 }
 
 /// Everybody but the process itself.
@@ -425,7 +418,7 @@ impl<C: Payload> MultiPaxos<C> {
     pub fn leader(&self) -> Option<Process> {
         match self.role {
             Role::Leader(_) => Some(self.ballot.proposer),
-            _ => (self.following.round > 0).then_some(self.following.proposer),
+            _ => (self.following.round.0 > 0).then_some(self.following.proposer),
         }
     }
 

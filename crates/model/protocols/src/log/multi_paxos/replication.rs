@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Process, ProcessSet, Value, inspect};
+use quorate_kernel::{Data, Process, ProcessSet, Value};
 use quorate_problems::Payload;
 
 use super::{
@@ -17,7 +17,8 @@ use crate::ballot::Ballot;
 use crate::log::pace::{SOON, beats};
 
 /// What a leader keeps.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, Data)]
+#[data(except(Debug))]
 pub struct LeaderState<C: Payload = Value> {
     /// The first slot that it proposed for.
     start: u64,
@@ -40,10 +41,6 @@ pub struct LeaderState<C: Payload = Value> {
     /// True if one has fallen silent.
     silent: bool,
 }
-
-inspect!(LeaderState<C: Payload> {
-    start, next, queue, gathers, matched, flights, mark, rested, asked, silent
-});
 
 impl<C: Payload> Debug for LeaderState<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {

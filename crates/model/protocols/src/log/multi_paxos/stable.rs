@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Stable, Value, inspect};
+use quorate_kernel::{Data, Stable, Value};
 use quorate_problems::Payload;
 
 use super::{BATCH, Done, Entry, Slots, Vote};
@@ -13,7 +13,8 @@ use crate::ballot::Ballot;
 use crate::log::batch::{own_from, weight};
 
 /// The state that the log has made: which commands are in it.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Debug))]
 pub struct Snapshot {
     /// The last slot that is in it.
     pub through: u64,
@@ -22,8 +23,6 @@ pub struct Snapshot {
     /// The commands that are in it.
     pub done: Done,
 }
-
-inspect!(Snapshot { through, length, done });
 
 impl Debug for Snapshot {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -35,7 +34,7 @@ impl Debug for Snapshot {
 }
 
 /// What survives: promise, votes, state, and the own commands that may not be applied.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct PersistentState<C: Payload = Value> {
     /// No smaller ballot is heeded, and no ballot up to it was left unused.
     pub promised: Ballot,
@@ -49,10 +48,9 @@ pub struct PersistentState<C: Payload = Value> {
     pub own: Vec<C>,
 }
 
-inspect!(PersistentState<C: Payload> { promised, log, snapshot, number, own });
-
 /// A change of what survives.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, Data)]
+#[data(except(Debug))]
 pub enum Record<C: Payload = Value> {
     /// It promised, or took a ballot of its own.
     Promised(Ballot),
@@ -65,16 +63,6 @@ pub enum Record<C: Payload = Value> {
     /// It took a snapshot, or took one over; up to which own command that is.
     Snapshot(Snapshot, u32),
 }
-
-inspect!(
-    enum Record<C: Payload> {
-        Promised(ballot),
-        Accepted(ballot, first, entries),
-        Learned(ballot, first, entries),
-        Own(payload),
-        Snapshot(snapshot, own),
-    }
-);
 
 impl<C: Payload> Debug for Record<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Domain, Process, Renamed, Stable, Value, inspect};
+use quorate_kernel::{Data, Domain, Process, Renamed, Stable, Value};
 
 use crate::ballot::Ballot;
 
@@ -26,7 +26,8 @@ pub struct Config {
 }
 
 /// A command: whose, its number among those of that process, from 1, and its value.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Debug))]
 pub struct Command {
     /// Whose.
     pub client: Process,
@@ -35,8 +36,6 @@ pub struct Command {
     /// What it says.
     pub value: Value,
 }
-
-inspect!(Command { client, number, value });
 
 impl Debug for Command {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -51,7 +50,7 @@ pub type Entry = Option<Command>;
 pub type Vote = (Ballot, Entry);
 
 /// What survives a crash.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Durable {
     /// The number of times that the process has booted.
     pub boots: u32,
@@ -65,10 +64,8 @@ pub struct Durable {
     pub own: Vec<Value>,
 }
 
-inspect!(Durable { boots, promised, votes, learner, own });
-
 /// A change of what survives a crash.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Record {
     /// The process boots; true if its disk was damaged.
     Boot(bool),
@@ -81,16 +78,6 @@ pub enum Record {
     /// A command of this process.
     Own(Value),
 }
-
-inspect!(
-    enum Record {
-        Boot(damaged),
-        Promised(ballot),
-        Accepted(ballot, slot, entry),
-        Votes,
-        Own(value),
-    }
-);
 
 impl Stable for Durable {
     type Record = Record;
@@ -117,7 +104,8 @@ impl Stable for Durable {
 }
 
 /// What is sent.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// Phase 1a, for all slots after this one.
     Prepare(Ballot, u64),
@@ -137,19 +125,6 @@ pub enum Message {
     /// A command for the leader, with its number among those of the sender.
     Forward(u16, Value),
 }
-
-inspect!(
-    enum Message {
-        Prepare(ballot, after),
-        Promise(ballot, votes),
-        Accept(ballot, slot, entry),
-        Accepted(ballot, slot),
-        Heartbeat(ballot, chosen),
-        Ask(boots, after),
-        Chosen(boots, after, entries, next),
-        Forward(number, value),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {

@@ -16,14 +16,16 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Domain, Process, ProcessSet, Protocol, Value, inspect, mutants, rules,
+    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Links, Parameter, Process,
+    ProcessSet, Protocol, Request, Round, Search, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::{Applied, Call, ReplicatedLog};
 
 use crate::ballot::{Ballot, majority};
+use crate::log::later_writes;
+use alloc::string::String;
 
 mod data;
-mod listed;
 
 pub use data::{Command, Config, Durable, Entry, Message, Record, Timer, Vote};
 
@@ -54,7 +56,7 @@ mutants! {
 }
 
 /// What a process does.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Role {
     /// It follows, or waits for a leader.
     Follower,
@@ -64,16 +66,8 @@ pub enum Role {
     Leader(u64, BTreeMap<u64, ProcessSet>),
 }
 
-inspect!(
-    enum Role {
-        Follower,
-        Candidate(promised, best),
-        Leader(next, accepted),
-    }
-);
-
 /// Proposer, acceptor and learner in one.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct PaxosCore {
     role: Role,
     /// The ballot that it leads or stands in, or that of the leader it heard last.
@@ -84,8 +78,6 @@ pub struct PaxosCore {
     /// damaged.
     since: Option<u64>,
 }
-
-inspect!(PaxosCore { role, ballot, chosen, since });
 
 type Cx<'a> = Context<'a, PaxosCore>;
 
@@ -116,7 +108,7 @@ impl PaxosCore {
             return;
         }
         cx.cite(PREPARE);
-        let round = cx.stable().promised.max(self.ballot).round.saturating_add(1);
+        let round = cx.stable().promised.max(self.ballot).round + 1;
         self.ballot = Ballot { round, proposer: cx.me };
         cx.persist(Record::Promised(self.ballot));
         self.role = Role::Candidate(ProcessSet::new(), BTreeMap::new());
@@ -345,12 +337,12 @@ impl Protocol for PaxosCore {
 
     /// Everybody has promised the first ballot.
     fn blank(config: &Config) -> Durable {
-        let promised = Ballot { round: 1, proposer: config.leader };
+        let promised = Ballot { round: Round::FIRST, proposer: config.leader };
         Durable { promised, ..Durable::default() }
     }
 
     fn round(&self) -> u32 {
-        self.ballot.round
+        self.ballot.round.0
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
@@ -407,6 +399,77 @@ impl Protocol for PaxosCore {
             Timer::Heartbeat => self.beat(cx),
         }
     }
+
+    fn describe() -> Description {
+        Description {
+            form_of: Some("multi-paxos"),
+            aliases: &["paxos-made-live"],
+            title: "the rules of Multi-Paxos that its safety rests on, with disks that may be \
+                damaged",
+            source: "Lamport 2001, 3; Chandra, Griesemer, Redstone 2007, 5.1",
+            notes: "A run begins with p0 as the leader of the first ballot. With --set \
+                disks=damaged a restart loses all promises and votes, and the process only learns \
+                from then on. --set each=TIMES says how often each process proposes its value.",
+            timing: Timing::Partial,
+            links: Links::Lossy,
+            restarts: true,
+            faults: Faults::Crash,
+            default_search: Some(Search::LEADER),
+            bound: Bound::HALF,
+            rounds: "2 delays a command",
+            messages: "3(n-1) a command",
+            special: Some("leader"),
+            parameters: &[DISKS],
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("multi-paxos-core")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[DISKS], &["each"])?;
+        Ok(Config {
+            domain: setup.domain,
+            leader: setup.special,
+            damaged: setup.word(&DISKS)? == "damaged",
+            times: setup.number("each", 1, 0, 1 << 10)?,
+            beat_ticks: 2 * setup.delay_ticks + 1,
+        })
+    }
+
+    fn requests(setup: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
+        later_writes(config.times, setup, inputs)
+    }
+
+    /// Each election is left alone with a chance of more than a half: of sixteen, one was.
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        16 * (4 + 2 * u64::from(group.n)) * config.beat_ticks
+    }
 }
 
-impl quorate_kernel::Deceit for PaxosCore {}
+const DISKS: Parameter = Parameter {
+    key: "disks",
+    words: &["kept", "damaged"],
+    text: "damaged: whoever restarts has lost what it promised and accepted, and knows it",
+};
+
+/// What it keeps in any case.
+const SAFE: &[&str] =
+    &["log-agreement", "exactly-once", "in-order", "durability", "linearizability", "integrity"];
+
+fn claims() -> Vec<Claim> {
+    let safe = |requirement: &&'static str| {
+        Claim::new(requirement, Faults::Crash, Bound::ANY)
+            .timed(Timing::Asynchronous)
+            .over(Links::Lossy)
+            .with_restarts()
+    };
+    let applied = Claim::new("termination", Faults::Crash, Bound::HALF)
+        .timed(Timing::Partial)
+        .over(Links::Lossy)
+        .with_restarts()
+        .unless(&[("disks", "damaged")])
+        .breaks(&[(2, 1), (4, 2)]);
+    SAFE.iter().map(safe).chain([applied]).collect()
+}

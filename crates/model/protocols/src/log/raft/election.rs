@@ -3,7 +3,7 @@
 use alloc::sync::Arc;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Process, ProcessSet, Value, inspect};
+use quorate_kernel::{Data, Process, ProcessSet, Value};
 use quorate_problems::{Applied, Payload};
 
 use super::data::members::Members;
@@ -14,7 +14,8 @@ use super::{
 };
 
 /// An election that waits for votes, or for words on whether there would be any.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, Data)]
+#[data(except(Debug))]
 pub struct Election<C: Payload = Value> {
     /// True if it is only asked who would vote.
     pre: bool,
@@ -27,8 +28,6 @@ pub struct Election<C: Payload = Value> {
     /// The most up to date log that came with a vote, if it is ahead of the own one.
     best: Option<Arc<MissingLog<C>>>,
 }
-
-inspect!(Election<C: Payload> { pre, called, asked, votes, best });
 
 impl<C: Payload> Debug for Election<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {

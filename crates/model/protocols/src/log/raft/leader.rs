@@ -4,7 +4,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Process, ProcessSet, Value, inspect};
+use quorate_kernel::{Data, Process, ProcessSet, Value};
 use quorate_problems::Payload;
 
 use super::data::members::Members;
@@ -20,7 +20,7 @@ use crate::log::batch::Queue;
 use crate::log::pace::{SOON, beats};
 
 /// What a leader knows of a follower.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Progress {
     /// Through which index its log is the leader's.
     pub(super) match_index: u64,
@@ -33,8 +33,6 @@ pub struct Progress {
     /// True if anything is sent to it: it is a member, or is to be one.
     pub(super) linked: bool,
 }
-
-inspect!(Progress { match_index, next, probing, reply_to, linked });
 
 impl Progress {
     /// One of which nothing is known yet, in a membership with this number.
@@ -50,7 +48,8 @@ impl Progress {
 }
 
 /// What a leader keeps.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, Data)]
+#[data(except(Debug))]
 pub struct LeaderState<C: Payload = Value> {
     /// The index of its first entry.
     pub(super) first: u64,
@@ -88,11 +87,6 @@ pub struct LeaderState<C: Payload = Value> {
     /// Those that were refused, the last of each process.
     pub(super) refused: Vec<RefusedChange>,
 }
-
-inspect!(LeaderState<C: Payload> {
-    first, queue, gathers, progress, flights, mark, heard, missed, rested, asked, silent, round,
-    reads, transfer, no_lease, sessions, pending, refused
-});
 
 /// The state that the paper gives a leader.
 impl<C: Payload> Debug for LeaderState<C> {

@@ -6,19 +6,16 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Deceit, Faults, Group, Links, Mutant, Process, ProcessSet, Rule, Timing, Value,
+    Bound, Claim, Cost, Description, Faults, Group, Links, Parameter, Process, ProcessSet, Request,
+    Search, Setup, Timing, Value, Weaker,
 };
-use quorate_problems::{Call, Payload};
+use quorate_problems::Call;
 
 use super::data::members::Members;
 use super::data::script;
-use super::{Config, Form, NoPreVote, Plain, RULES, Raft, SingleServer};
-use crate::listing::{Bound, Claim, Cost, Formed, Hosted, Listed, Request, Search, Weaker};
+use super::{Config, Form, RULES};
 use crate::log::batch::BATCH;
 use crate::log::writes;
-use crate::setup::{Parameter, Setup};
-
-impl<C: Payload> Deceit for Raft<C> {}
 
 const UNSAFE: Parameter = Parameter {
     key: "unsafe",
@@ -98,68 +95,64 @@ const NOTES: &str = "The paper's log, with what has been added since: the questi
     what is proposed in one that has ended is not executed, and the client asks for another and \
     proposes it again.";
 
-impl<F: Form> Listed for F {
-    const NAME: &'static str = <F as Form>::NAME;
-    const FORM_OF: Option<&'static str> = <F as Form>::FORM_OF;
-    const ALIASES: &'static [&'static str] = <F as Form>::ALIASES;
-    const TITLE: &'static str = <F as Form>::TITLE;
-    const SOURCE: &'static str = "Ongaro, Ousterhout 2014; Ongaro 2014 (thesis)";
-    const NOTES: &'static str =
-        if <F as Form>::NOTES.is_empty() { NOTES } else { <F as Form>::NOTES };
-    const TIMING: Timing = Timing::Partial;
-    const LINKS: Links = Links::Lossy;
-    const RESTARTS: bool = true;
-    const FAULTS: Faults = Faults::Crash;
-    const SEARCH: Search = Search::LEADER;
-    const BOUND: Bound = Bound::HALF;
-    const ROUNDS: &'static str = "2 delays a command";
-    const MESSAGES: &'static str = "2(n-1) for all commands at hand, 2(n-1) to say that they are \
-        committed if none follow; 2(n-1) for an election, and as many for a pre-vote";
-    const SPECIAL: Option<&'static str> = Some("leader");
-    const PARAMETERS: &'static [Parameter] = PARAMETERS;
-    const FIELDS: &'static [&'static str] =
-        &["role", "term", "voted_for", "snapshot", "log", "commit"];
-
-    fn mutants() -> Vec<Mutant> {
-        F::MUTANTS.to_vec()
+/// The description of a form.
+pub fn describe<F: Form>() -> Description {
+    Description {
+        form_of: F::FORM_OF,
+        aliases: F::ALIASES,
+        title: F::TITLE,
+        source: "Ongaro, Ousterhout 2014; Ongaro 2014 (thesis)",
+        notes: if F::NOTES.is_empty() { NOTES } else { F::NOTES },
+        timing: Timing::Partial,
+        links: Links::Lossy,
+        restarts: true,
+        faults: Faults::Crash,
+        default_search: Some(Search::LEADER),
+        bound: Bound::HALF,
+        rounds: "2 delays a command",
+        messages: "2(n-1) for all commands at hand, 2(n-1) to say that they are committed if \
+            none follow; 2(n-1) for an election, and as many for a pre-vote",
+        special: Some("leader"),
+        parameters: PARAMETERS,
+        fields: &["role", "term", "voted_for", "snapshot", "log", "commit"],
+        mutants: F::MUTANTS.to_vec(),
+        rules: RULES[..F::RULES].to_vec(),
+        claims: claims::<F>(),
+        ..Description::new(F::NAME)
     }
+}
 
-    fn rules() -> Vec<Rule> {
-        RULES[..F::RULES].to_vec()
-    }
-
-    fn claims() -> Vec<Claim> {
-        let safe = |requirement| {
-            Claim::new(requirement, Faults::Crash, Bound::ANY)
-                .timed(Timing::Asynchronous)
-                .over(Links::Lossy)
-                .with_restarts()
-        };
-        let agreed = safe("log-agreement").breaks_under(&[(Weaker::Forgetful, (3, 1))]);
-        let live = |requirement| {
-            // What only a crashed process and a witness have stored, nobody can lead without.
-            Claim::new(requirement, Faults::Crash, Bound::HALF)
-                .timed(Timing::Partial)
-                .over(Links::Lossy)
-                .with_restarts()
-                .unless(&[("witness", "")])
-        };
-        let kept = safe("monotone-commit").breaks_under(&[(Weaker::Forgetful, (3, 1))]);
-        let applied = live("termination").breaks(&[(2, 1), (4, 2)]);
-        let read = safe("linearizability").unless(&[("reads", "lease")]);
-        let leased = safe("linearizability").only("reads", "lease").timed(Timing::Synchronous);
-        let safe = SAFE.iter().map(|requirement| safe(requirement));
-        // Who was taken out, and neither is told so nor hears it from a vote, deposes one leader
-        // after the other. Each lasts for some commands, and perhaps none until a newcomer has
-        // caught up.
-        let results = match F::PULL {
-            true => live("results"),
-            false => live("results").unless(&[("change", "")]),
-        };
-        let live = ["uniform-agreement", "answers"].map(live);
-        let safe = [agreed, kept, read, leased].into_iter().chain(safe);
-        safe.chain([applied]).chain(live).chain([results]).collect()
-    }
+fn claims<F: Form>() -> Vec<Claim> {
+    let safe = |requirement| {
+        Claim::new(requirement, Faults::Crash, Bound::ANY)
+            .timed(Timing::Asynchronous)
+            .over(Links::Lossy)
+            .with_restarts()
+    };
+    let agreed = safe("log-agreement").breaks_under(&[(Weaker::Forgetful, (3, 1))]);
+    let live = |requirement| {
+        // What only a crashed process and a witness have stored, nobody can lead without.
+        Claim::new(requirement, Faults::Crash, Bound::HALF)
+            .timed(Timing::Partial)
+            .over(Links::Lossy)
+            .with_restarts()
+            .unless(&[("witness", "")])
+    };
+    let kept = safe("monotone-commit").breaks_under(&[(Weaker::Forgetful, (3, 1))]);
+    let applied = live("termination").breaks(&[(2, 1), (4, 2)]);
+    let read = safe("linearizability").unless(&[("reads", "lease")]);
+    let leased = safe("linearizability").only("reads", "lease").timed(Timing::Synchronous);
+    let safe = SAFE.iter().map(|requirement| safe(requirement));
+    // Who was taken out, and neither is told so nor hears it from a vote, deposes one leader
+    // after the other. Each lasts for some commands, and perhaps none until a newcomer has
+    // caught up.
+    let results = match F::PULL {
+        true => live("results"),
+        false => live("results").unless(&[("change", "")]),
+    };
+    let live = ["uniform-agreement", "answers"].map(live);
+    let safe = [agreed, kept, read, leased].into_iter().chain(safe);
+    safe.chain([applied]).chain(live).chain([results]).collect()
 }
 
 /// What it keeps in any case, besides what ends somewhere that the claims say.
@@ -180,7 +173,7 @@ const NUMBERS: &[&str] = &[
 ];
 
 /// What quorums are set to, of so many members.
-fn quorums(setup: &Setup<'_>, members: u16, unsafe_: bool) -> Result<(u16, u16), String> {
+fn quorums(setup: &Setup, members: u16, unsafe_: bool) -> Result<(u16, u16), String> {
     let (n, majority) = (u64::from(members), u64::from(members) / 2 + 1);
     let q1 = setup.number("q1", majority, 1, n)?;
     let q2 = setup.number("q2", majority, 1, n)?;
@@ -207,7 +200,7 @@ fn quorums(setup: &Setup<'_>, members: u16, unsafe_: bool) -> Result<(u16, u16),
 
 /// The number of the processes that are members in the beginning, and how few voters a change may
 /// leave: so many that a majority is left of them if f fail.
-fn members(setup: &Setup<'_>, unsafe_: bool) -> Result<(u16, u16), String> {
+fn members(setup: &Setup, unsafe_: bool) -> Result<(u16, u16), String> {
     let (n, f) = (u64::from(setup.group.n), u64::from(setup.group.f));
     let members = setup.number("members", n, 1, n)?;
     if u64::from(setup.special.0) >= members {
@@ -229,7 +222,7 @@ fn members(setup: &Setup<'_>, unsafe_: bool) -> Result<(u16, u16), String> {
 
 /// Which members keep no commands. The others make a quorum of each kind: else every commit would
 /// count on a witness.
-fn witnesses(setup: &Setup<'_>, members: u16, quorum: u16) -> Result<ProcessSet, String> {
+fn witnesses(setup: &Setup, members: u16, quorum: u16) -> Result<ProcessSet, String> {
     let Some(given) = setup.text("witness").filter(|text| *text != "none") else {
         return Ok(ProcessSet::new());
     };
@@ -269,7 +262,7 @@ fn witnesses(setup: &Setup<'_>, members: u16, quorum: u16) -> Result<ProcessSet,
 
 /// The number of beats that a voter waits for a leader at least: more than a lease lasts, if there
 /// is one.
-fn patience<F: Form>(setup: &Setup<'_>, lease: bool) -> Result<u32, String> {
+fn patience<F: Form>(setup: &Setup, lease: bool) -> Result<u32, String> {
     let patience = setup.number("patience", 3, 1, 1 << 10)?;
     if lease && F::CHECK_QUORUM && patience < 2 {
         return Err(
@@ -285,7 +278,7 @@ fn patience<F: Form>(setup: &Setup<'_>, lease: bool) -> Result<u32, String> {
 ///
 /// # Errors
 /// A sentence that says what does not fit and what would.
-fn configured<F: Form>(setup: &Setup<'_>) -> Result<Config, String> {
+pub fn configure<F: Form>(setup: &Setup) -> Result<Config, String> {
     setup.only_or(PARAMETERS, NUMBERS)?;
     let delay = setup.delay_ticks;
     let unsafe_ = setup.word(&UNSAFE)? == "yes";
@@ -328,80 +321,46 @@ fn configured<F: Form>(setup: &Setup<'_>) -> Result<Config, String> {
     })
 }
 
-/// The forms that are not the protocol itself.
-macro_rules! forms {
-    ($($form:ty),*) => {
-        $(
-            impl Formed for $form {
-                type Protocol = Raft;
-
-                fn settle(setup: &Setup<'_>) -> Result<Config, String> {
-                    configured::<Self>(setup)
-                }
-            }
-        )*
+/// One after the other, a delay apart; reads between the commands.
+pub(crate) fn requests(
+    setup: &Setup,
+    config: &Config,
+    inputs: &[Option<Value>],
+) -> Vec<Request<Call>> {
+    let asked = |(at, input): (usize, &Option<Value>)| {
+        input.filter(|_| !config.is_witness(Process(at as u16)))
     };
+    let inputs: &Vec<Option<Value>> = &inputs.iter().enumerate().map(asked).collect();
+    let mut all = writes(config.each, setup, inputs);
+    let half = setup.delay_ticks / 2;
+    for time in 0..u64::from(config.reads) {
+        let at_ticks = time * setup.delay_ticks + half;
+        let reads = Request::at_once(inputs.iter().map(|input| input.map(|_| Call::Read)));
+        all.extend(reads.into_iter().map(|request| Request { at_ticks, ..request }));
+    }
+    for time in 0..u64::from(config.calls) {
+        let transfer = (u64::from(config.leader.0) + 1 + time) % u64::from(setup.group.n);
+        let at_ticks = (u64::from(config.each) + 3 + time) * setup.delay_ticks;
+        all.push(Request { at_ticks, process: Process(transfer as u16), input: Call::Lead });
+    }
+    all.extend(config.script.iter().map(script::Step::request));
+    all
 }
 
-forms!(NoPreVote, Plain, SingleServer);
-
-impl Hosted for Raft {
-    fn configure(setup: &Setup<'_>) -> Result<Config, String> {
-        configured::<Self>(setup)
+/// Where only the first leader proposes: an election, a message with its command, and
+/// what it says of that in the end.
+pub(crate) fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
+    let proposes = |at: usize| inputs.get(at).is_some_and(Option::is_some);
+    let alone = (0..group.size()).all(|at| proposes(at) == (at == config.leader.index()));
+    let plain = config.each == 1 && config.reads + config.calls == 0 && config.batch == 1;
+    let plain = plain && config.script.is_empty() && !config.sessions;
+    let plain = plain && config.witnesses.is_empty();
+    if !alone || !plain {
+        return None;
     }
-
-    /// One after the other, a delay apart; reads between the commands.
-    fn requests(
-        setup: &Setup<'_>,
-        config: &Config,
-        inputs: &[Option<Value>],
-    ) -> Vec<Request<Call>> {
-        let asked = |(at, input): (usize, &Option<Value>)| {
-            input.filter(|_| !config.is_witness(Process(at as u16)))
-        };
-        let inputs: &Vec<Option<Value>> = &inputs.iter().enumerate().map(asked).collect();
-        let mut all = writes(config.each, setup, inputs);
-        let half = setup.delay_ticks / 2;
-        for time in 0..u64::from(config.reads) {
-            let at_ticks = time * setup.delay_ticks + half;
-            let reads = Request::at_once(inputs.iter().map(|input| input.map(|_| Call::Read)));
-            all.extend(reads.into_iter().map(|request| Request { at_ticks, ..request }));
-        }
-        for time in 0..u64::from(config.calls) {
-            let transfer = (u64::from(config.leader.0) + 1 + time) % u64::from(setup.group.n);
-            let at_ticks = (u64::from(config.each) + 3 + time) * setup.delay_ticks;
-            all.push(Request { at_ticks, process: Process(transfer as u16), input: Call::Lead });
-        }
-        all.extend(config.script.iter().map(script::Step::request));
-        all
-    }
-
-    /// Each try is left alone with a chance of more than a half: after thirty, somebody was. Where
-    /// all is quiet the first comes eight times as late.
-    fn calm_ticks(_: Group, config: &Config) -> u64 {
-        let beats = 38 * u64::from(config.patience + config.spread);
-        beats * config.beat_ticks
-    }
-
-    /// Where only the first leader proposes: an election, a message with its command, and
-    /// what it says of that in the end.
-    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        let proposes = |at: usize| inputs.get(at).is_some_and(Option::is_some);
-        let alone = (0..group.size()).all(|at| proposes(at) == (at == config.leader.index()));
-        let plain = config.each == 1 && config.reads + config.calls == 0 && config.batch == 1;
-        let plain = plain && config.script.is_empty() && !config.sessions;
-        let plain = plain && config.witnesses.is_empty();
-        if !alone || !plain {
-            return None;
-        }
-        let round = 2 * (u64::from(group.n) - 1);
-        let rounds = 3 + u64::from(config.pre_vote);
-        // Asked and answered: who would vote, who votes, the entry, that it is committed; and
-        // that nothing follows.
-        Some(Cost { rounds: 2 * rounds - 1, messages: rounds * round + round / 2 })
-    }
-
-    fn show_request(input: &Call, name: &dyn Fn(Value) -> String) -> String {
-        input.show(name)
-    }
+    let round = 2 * (u64::from(group.n) - 1);
+    let rounds = 3 + u64::from(config.pre_vote);
+    // Asked and answered: who would vote, who votes, the entry, that it is committed; and
+    // that nothing follows.
+    Some(Cost { rounds: 2 * rounds - 1, messages: rounds * round + round / 2 })
 }

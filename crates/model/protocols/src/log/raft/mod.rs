@@ -31,7 +31,13 @@
 //! | ChangeMembers, ChangeResult | any, leader | leader, any | members come or go |
 //! | FindLeader, Removed | any | members | a process without a vote hears no leader |
 
-use quorate_kernel::{Context, Domain, Process, Protocol, Renamed, Value, inspect, mutants, rules};
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use quorate_kernel::{
+    Context, Cost, Data, Description, Domain, Group, Process, Protocol, Renamed, Request, Setup,
+    Value, mutants, rules,
+};
 use quorate_problems::{Call, Payload, ReplicatedLog};
 
 mod change;
@@ -65,6 +71,7 @@ pub use crate::log::pace::Pace;
 pub use election::Election;
 pub use forms::{Form, NoPreVote, Plain, SingleServer};
 pub use leader::{LeaderState, Progress};
+pub use listed::{configure, describe};
 pub use reads::Reads;
 
 rules! {
@@ -251,7 +258,7 @@ pub enum Timer {
 impl Renamed for Timer {}
 
 /// What part the process plays.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 #[expect(
     clippy::large_enum_variant,
     reason = "there is one, and a leader looks at it all the time"
@@ -265,16 +272,8 @@ pub enum Role<C: Payload = Value> {
     Leader(LeaderState<C>),
 }
 
-inspect!(
-    enum Role<C: Payload> {
-        Follower,
-        Candidate(election),
-        Leader(lead),
-    }
-);
-
 /// A server, and a client, in one.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Raft<C: Payload = Value> {
     role: Role<C>,
     /// The term, which is on disk too.
@@ -303,11 +302,6 @@ pub struct Raft<C: Payload = Value> {
     reads: Reads,
     changes: OpenChanges,
 }
-
-inspect!(Raft<C: Payload> {
-    role, term, leader, contact, sticks, beats, commit, length, done, value, sessions, replied,
-    active, reads, changes
-});
 
 type Cx<'a, C> = Context<'a, Raft<C>>;
 
@@ -430,6 +424,29 @@ impl<C: Payload> Protocol for Raft<C> {
             Timer::Gather => self.flush(cx),
             Timer::Stick => self.sticks = false,
         }
+    }
+
+    fn describe() -> Description {
+        describe::<Raft>()
+    }
+
+    fn configure(setup: &Setup) -> Result<Self::Config, String> {
+        configure::<Raft>(setup)
+    }
+
+    fn requests(setup: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call<C>>> {
+        Request::cast(listed::requests(setup, config, inputs))
+    }
+
+    /// Each try is left alone with a chance of more than a half: after thirty, somebody was. Where
+    /// all is quiet the first comes eight times as late.
+    fn calm_ticks(_: Group, config: &Config) -> u64 {
+        let beats = 38 * u64::from(config.patience + config.spread);
+        beats * config.beat_ticks
+    }
+
+    fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        listed::cost(group, config, inputs)
     }
 }
 

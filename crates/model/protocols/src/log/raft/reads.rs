@@ -2,7 +2,7 @@
 
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Process, inspect};
+use quorate_kernel::{Data, Process};
 use quorate_problems::{Applied, Payload};
 
 use super::{
@@ -12,7 +12,8 @@ use super::{
 
 /// The own reads. One attempt is for all that are open when it is made; whatever answers an
 /// earlier one comes too late.
-#[derive(Clone, PartialEq, Eq, Hash, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Debug))]
 pub struct Reads {
     /// How many were asked for in this life, and how many of them are answered.
     asked: u64,
@@ -23,8 +24,6 @@ pub struct Reads {
     /// Through which index must be applied what it reads, once the leader has said so.
     index: Option<u64>,
 }
-
-inspect!(Reads { asked, answered, attempt, covers, index });
 
 impl Debug for Reads {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -53,7 +52,7 @@ impl Reads {
 }
 
 /// A read that waits at the leader until it knows that it still leads.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(super) struct Waiting {
     client: Process,
     attempt: RequestId,
@@ -62,8 +61,6 @@ pub(super) struct Waiting {
     /// The round that must be answered.
     round: u64,
 }
-
-inspect!(Waiting { client, attempt, index, round });
 
 impl<C: Payload> Raft<C> {
     pub(super) fn read(&mut self, cx: &mut Cx<'_, C>) {

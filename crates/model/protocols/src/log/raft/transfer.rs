@@ -1,12 +1,12 @@
 //! Leadership is handed over (thesis, 3.10).
 
-use quorate_kernel::{Process, ProcessSet, inspect};
+use quorate_kernel::{Data, Process, ProcessSet};
 use quorate_problems::Payload;
 
 use super::{CALL, CALLED, Cx, KEEPS_LEASE, Message, Raft, Role};
 
 /// A process to which leadership is to be handed over.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub(super) struct Transfer {
     /// Which.
     pub(super) process: Process,
@@ -15,8 +15,6 @@ pub(super) struct Transfer {
     /// For how many beats commands have waited for that.
     beats: u32,
 }
-
-inspect!(Transfer { process, told, beats });
 
 impl<C: Payload> Raft<C> {
     pub(super) fn ask_to_lead(&mut self, cx: &mut Cx<'_, C>) {

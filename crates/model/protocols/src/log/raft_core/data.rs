@@ -6,7 +6,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Domain, Process, ProcessSet, Renamed, Stable, Value, inspect};
+use quorate_kernel::{Data, Domain, Process, ProcessSet, Renamed, Stable, Value};
 use quorate_problems::{Applied, Line, LogPosition, Membership};
 
 use crate::log::raft::Step;
@@ -36,7 +36,7 @@ pub struct Config {
 }
 
 /// What an entry of the log says.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Item {
     /// Nothing.
     Noop,
@@ -46,24 +46,15 @@ pub enum Item {
     Members(ProcessSet),
 }
 
-inspect!(
-    enum Item {
-        Noop,
-        Command(client, number, value),
-        Members(members),
-    }
-);
-
 /// An entry of the log, with the term of the leader that made it.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Data)]
+#[data(except(Debug))]
 pub struct Entry {
     /// The term.
     pub term: u32,
     /// What it says.
     pub item: Item,
 }
-
-inspect!(Entry { term, item });
 
 impl Debug for Entry {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -124,15 +115,13 @@ impl Entry {
 }
 
 /// A place in the log: an index, from 1, and the term of its entry; 0 and 0 before the first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Copy, Default, Data)]
 pub struct Place {
     /// The term comes first: the log with the greater last place is more up to date (5.4.1).
     pub term: u32,
     /// The index.
     pub index: u64,
 }
-
-inspect!(Place { term, index });
 
 impl From<Place> for LogPosition {
     fn from(place: Place) -> Self {
@@ -141,7 +130,7 @@ impl From<Place> for LogPosition {
 }
 
 /// What survives a crash.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Durable {
     /// The current term.
     pub term: u32,
@@ -154,8 +143,6 @@ pub struct Durable {
     /// True once the first leader has led.
     pub led: bool,
 }
-
-inspect!(Durable { term, vote, log, own, led });
 
 impl Durable {
     /// The place of an index; `None` if the log does not reach so far.
@@ -195,7 +182,7 @@ impl Durable {
 }
 
 /// A change of what survives a crash.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Record {
     /// A term, and the vote in it.
     Term(u32, Option<Process>),
@@ -206,15 +193,6 @@ pub enum Record {
     /// The first leader has led.
     Led,
 }
-
-inspect!(
-    enum Record {
-        Term(term, vote),
-        Log(after, entries),
-        Own(value),
-        Led,
-    }
-);
 
 impl Stable for Durable {
     type Record = Record;
@@ -233,7 +211,8 @@ impl Stable for Durable {
 }
 
 /// What is sent; the first number is the sender's term.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// A candidate asks for a vote, and says where its log ends.
     RequestVote(u32, Place),
@@ -252,19 +231,6 @@ pub enum Message {
     /// A command for the leader, with its number among those of the sender.
     Forward(u16, Value),
 }
-
-inspect!(
-    enum Message {
-        RequestVote(term, last),
-        Vote(term),
-        Append(term, before, entries, commit),
-        Accepted(term, through),
-        Rejected(term, through),
-        Confirm(term, read),
-        Confirmed(term, read),
-        Forward(number, value),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {

@@ -19,14 +19,17 @@ use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use crate::log::raft::{Step, changes};
+use crate::log::{SAFE, safe};
+use alloc::string::String;
 use quorate_kernel::{
-    Context, Domain, Process, ProcessSet, Protocol, Value, inspect, mutants, rules,
+    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Links, Parameter, Process,
+    ProcessSet, Protocol, Request, Search, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::{Applied, Call, Change, ReplicatedLog};
 
 mod data;
 mod leader;
-mod listed;
 
 pub use data::{Config, Durable, Entry, Item, Message, Place, Record, Timer};
 
@@ -96,7 +99,7 @@ mutants! {
 }
 
 /// What a process does in its term.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Role {
     /// It follows, or waits for a leader.
     Follower,
@@ -106,16 +109,8 @@ pub enum Role {
     Leader(Leadership),
 }
 
-inspect!(
-    enum Role {
-        Follower,
-        Candidate(votes),
-        Leader(leadership),
-    }
-);
-
 /// What a leader knows of the others.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Leadership {
     /// Through which index each other process has the leader's log.
     pub confirmed: BTreeMap<Process, u64>,
@@ -125,10 +120,8 @@ pub struct Leadership {
     pub wish: Option<Change>,
 }
 
-inspect!(Leadership { confirmed, reads, wish });
-
 /// One process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct RaftCore {
     role: Role,
     /// The term, for pictures.
@@ -139,8 +132,6 @@ pub struct RaftCore {
     /// The number of reads that it was asked for.
     reads: u16,
 }
-
-inspect!(RaftCore { role, term, commit, applied, reads });
 
 type Cx<'a> = Context<'a, RaftCore>;
 
@@ -443,6 +434,100 @@ impl Protocol for RaftCore {
             Timer::Apply => self.apply(cx),
         }
     }
+
+    fn describe() -> Description {
+        Description {
+            form_of: Some("raft"),
+            aliases: &["raft-figure-2"],
+            title: "the rules of Raft that its safety rests on, small enough to search every run",
+            source: "Ongaro, Ousterhout 2014, figure 2; Ongaro 2014 (thesis), 4 and 6.4",
+            notes: "A run begins with p0 as the leader of term 1. With --set members=N the first N \
+                processes are the members; change= says which changes are asked for, as in raft, \
+                and each=TIMES how often each process proposes its value. A process that does not \
+                lead ignores reads and changes. The mutants are errors that were published: \
+                `quorate errata` tells their stories.",
+            timing: Timing::Partial,
+            links: Links::Lossy,
+            restarts: true,
+            faults: Faults::Crash,
+            default_search: Some(Search::LEADER),
+            bound: Bound::HALF,
+            rounds: "2 delays a command",
+            messages: "2(n-1) a command; 2(n-1) a heartbeat and an election",
+            special: Some("leader"),
+            parameters: &[READS, FORWARDING, QUORUMS],
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("raft-core")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.only_or(&[READS, FORWARDING, QUORUMS], &["members", "change", "changes", "each"])?;
+        let n = u64::from(setup.group.n);
+        let members = setup.number("members", n, 1, n)? as u16;
+        Ok(Config {
+            domain: setup.domain,
+            leader: setup.special,
+            members: (0..members).map(Process).chain([setup.special]).collect(),
+            each: setup.word(&QUORUMS)? == "each",
+            forward: setup.word(&FORWARDING)? == "yes",
+            times: setup.number("each", 1, 0, 1 << 10)?,
+            reads: setup.word(&READS)? == "yes",
+            changes: changes(setup, members, setup.delay_ticks)?,
+            beat_ticks: 2 * setup.delay_ticks + 1,
+        })
+    }
+
+    /// The first comes a delay after the start: a search may then put it anywhere.
+    fn requests(setup: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
+        let asked = |call: &dyn Fn(Value) -> Call, delays: u64| {
+            let all = Request::at_once(inputs.iter().map(|input| input.map(call)));
+            let later = move |request| Request { at_ticks: delays * setup.delay_ticks, ..request };
+            all.into_iter().map(later).collect::<Vec<_>>()
+        };
+        let mut all: Vec<_> =
+            (1..=config.times).flat_map(|time| asked(&Call::Write, time)).collect();
+        if config.reads {
+            all.extend(asked(&|_| Call::Read, config.times + 1));
+        }
+        all.extend(config.changes.iter().map(Step::request));
+        all
+    }
+
+    /// Each election is left alone with a chance of more than a half: of sixteen, one was.
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        16 * (4 + 2 * u64::from(group.n)) * config.beat_ticks
+    }
 }
 
-impl quorate_kernel::Deceit for RaftCore {}
+const READS: Parameter = Parameter {
+    key: "reads",
+    words: &["no", "yes"],
+    text: "yes: every process that proposes is asked for a read too, and answers it if it leads",
+};
+
+const FORWARDING: Parameter = Parameter {
+    key: "forward",
+    words: &["yes", "no"],
+    text: "no: a command waits until its own process leads, which leaves fewer states to search",
+};
+
+const QUORUMS: Parameter = Parameter {
+    key: "quorums",
+    words: &["last", "each"],
+    text: "last: the last configuration in the log counts, and one member at a time comes or goes; \
+        each: every configuration from the last committed one on needs a majority, and any number \
+        may come and go",
+};
+
+fn claims() -> Vec<Claim> {
+    let applied = Claim::new("termination", Faults::Crash, Bound::HALF)
+        .timed(Timing::Partial)
+        .over(Links::Lossy)
+        .with_restarts()
+        .unless(&[("change", ""), ("forward", "no")])
+        .breaks(&[(2, 1), (4, 2)]);
+    safe(SAFE).into_iter().chain([applied]).collect()
+}

@@ -5,12 +5,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Debug;
 
-use quorate_kernel::{Renamed, Stable, Value, inspect};
+use quorate_kernel::{Data, Renamed, Stable, Value};
 
 use crate::log::entry::{Entry, values};
 
 /// What survives a crash: nothing of the log.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Durable {
     /// The number of times that the process has booted: it tells its recoveries apart.
     pub boots: u32,
@@ -20,10 +20,8 @@ pub struct Durable {
     pub own: Vec<Value>,
 }
 
-inspect!(Durable { boots, view, own });
-
 /// A change of what survives a crash.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Record {
     /// The process boots.
     Boot,
@@ -32,14 +30,6 @@ pub enum Record {
     /// A command of its client.
     Own(Value),
 }
-
-inspect!(
-    enum Record {
-        Boot,
-        View(view),
-        Own(value),
-    }
-);
 
 impl Stable for Durable {
     type Record = Record;
@@ -54,7 +44,8 @@ impl Stable for Durable {
 }
 
 /// What is sent; the first number is a view, except where it says otherwise.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// A command for the primary, with its number among those of the sender.
     Request(u16, Value),
@@ -81,24 +72,8 @@ pub enum Message {
     NewState(u32, u64, Vec<Entry>, u64),
 }
 
-inspect!(
-    enum Message {
-        Request(number, value),
-        Prepare(view, index, entry, commit),
-        PrepareOk(view, through),
-        Commit(view, commit),
-        StartViewChange(view),
-        DoViewChange(view, report),
-        StartView(view, log, commit),
-        Recovery(boots),
-        RecoveryResponse(boots, view, state),
-        GetState(view, after),
-        NewState(view, after, entries, commit),
-    }
-);
-
 /// What a process tells the primary of a new view.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Report {
     /// The last view in which it was normal.
     pub normal: u32,
@@ -107,8 +82,6 @@ pub struct Report {
     /// Through which index it knows all to be committed.
     pub commit: u64,
 }
-
-inspect!(Report { normal, log, commit });
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {

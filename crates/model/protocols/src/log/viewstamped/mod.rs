@@ -30,17 +30,19 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Domain, Process, ProcessSet, Protocol, Value, inspect, mutants, rules,
+    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Links, Process, ProcessSet,
+    Protocol, Request, Search, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::{Applied, Call, ReplicatedLog};
 
 use super::Config;
 use super::entry::{self, Entry, applied, place};
 use crate::ballot::majority;
+use crate::log::{SAFE, later_writes, safe};
 use crate::views::leader;
+use alloc::string::String;
 
 mod data;
-mod listed;
 mod views;
 
 pub use data::{Durable, Message, Record, Report, Timer};
@@ -80,7 +82,7 @@ mutants! {
 }
 
 /// What a replica does in its view.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Status {
     /// It takes part. As the primary it knows through which index each other one has the log.
     Normal(BTreeMap<Process, u64>),
@@ -90,20 +92,12 @@ pub enum Status {
     Recovering(u32, BTreeMap<Process, Answer>),
 }
 
-inspect!(
-    enum Status {
-        Normal(confirmed),
-        Changing(others, reports),
-        Recovering(boots, answers),
-    }
-);
-
 /// The answer to a recovery: a view, and of its primary the log and through which index it is
 /// committed.
 pub type Answer = (u32, Option<(Vec<Entry>, u64)>);
 
 /// One replica, with its client.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Viewstamped {
     status: Status,
     /// The view that it is in, or changes to; while it recovers, the one that was stored.
@@ -114,8 +108,6 @@ pub struct Viewstamped {
     /// Through which index all is committed, and applied.
     commit: u64,
 }
-
-inspect!(Viewstamped { status, view, normal, log, commit });
 
 type Cx<'a> = Context<'a, Viewstamped>;
 
@@ -428,6 +420,55 @@ impl Protocol for Viewstamped {
             Timer::Patience => self.change(self.view.saturating_add(1), cx),
         }
     }
+
+    fn describe() -> Description {
+        Description {
+            aliases: &["view-stamped-replication", "viewstamped", "vr"],
+            title: "the primary of a view orders commands, and a replica that crashed asks the \
+                others",
+            source: "Liskov, Cowling 2012; repaired: Michael et al. 2017, Vanlightly 2022",
+            notes: "It is older than Paxos (Oki, Liskov 1988), and has the same idea: who leads \
+                next asks a majority. The next primary is known beforehand, so that nobody stands \
+                for election, and the whole log is told and not single slots. Entries are not on \
+                disks: a process that crashed comes back with an empty log and needs answers of a \
+                majority of the others. If too many crash at once, all stops for ever, but nothing \
+                is wrong. The number of the view is stored here; the paper does without, and loses \
+                commands. --set each=TIMES says how often each process proposes its value.",
+            timing: Timing::Partial,
+            links: Links::Lossy,
+            restarts: true,
+            faults: Faults::Crash,
+            default_search: Some(Search::LEADER),
+            bound: Bound::HALF,
+            rounds: "2 delays a command",
+            messages: "2(n-1) a command, n-1 a heartbeat, n(n-1) and more a new view",
+            special: Some("primary"),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("viewstamped-replication")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        Config::new(setup)
+    }
+
+    fn requests(setup: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
+        later_writes(config.times, setup, inputs)
+    }
+
+    /// Of f+2 primaries in a row one is up and has all its time; then each heartbeat brings a
+    /// command of each process.
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        (4 * (u64::from(group.f) + 5) + 2 * config.times) * 2 * config.beat_ticks
+    }
 }
 
-impl quorate_kernel::Deceit for Viewstamped {}
+fn claims() -> Vec<Claim> {
+    let applied = Claim::new("termination", Faults::Crash, Bound::HALF)
+        .timed(Timing::Partial)
+        .over(Links::Lossy)
+        .breaks(&[(2, 1), (4, 2)]);
+    safe(SAFE).into_iter().chain([applied]).collect()
+}

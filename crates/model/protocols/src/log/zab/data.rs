@@ -4,12 +4,12 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Renamed, Stable, Value, inspect};
+use quorate_kernel::{Data, Renamed, Stable, Value};
 
 use crate::log::entry::{Entry, values};
 
 /// The state that survives a crash.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct Durable {
     /// The latest epoch that it has promised to take part in.
     pub promised: u32,
@@ -21,10 +21,8 @@ pub struct Durable {
     pub own: Vec<Value>,
 }
 
-inspect!(Durable { promised, epoch, log, own });
-
 /// A change of what survives a crash.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Record {
     /// A promise to take part in no earlier epoch.
     Promise(u32),
@@ -33,14 +31,6 @@ pub enum Record {
     /// A command of its client.
     Own(Value),
 }
-
-inspect!(
-    enum Record {
-        Promise(epoch),
-        Log(epoch, after, entries),
-        Own(value),
-    }
-);
 
 impl Stable for Durable {
     type Record = Record;
@@ -59,7 +49,8 @@ impl Stable for Durable {
 }
 
 /// A message; the first number is an epoch, except in a request.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message {
     /// The sender wants to lead this epoch.
     NewEpoch(u32),
@@ -76,18 +67,6 @@ pub enum Message {
     /// A command for the leader, with its number among those of the sender.
     Request(u16, Value),
 }
-
-inspect!(
-    enum Message {
-        NewEpoch(epoch),
-        AckEpoch(epoch, of, log),
-        NewLeader(epoch, log, commit),
-        Propose(epoch, index, entry, commit),
-        Ack(epoch, through),
-        Commit(epoch, commit),
-        Request(number, value),
-    }
-);
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {

@@ -15,15 +15,19 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Context, Domain, Process, Protocol, Value, inspect, mutants, rules};
+use quorate_kernel::{
+    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Links, Process, Protocol,
+    Request, Search, Setup, Timing, Value, mutants, rules,
+};
 use quorate_problems::{Applied, Call, LogPosition, ReplicatedLog};
 
 use super::Config;
 use super::entry::{Entry, applied, missing, place};
 use crate::ballot::majority;
+use crate::log::{SAFE, later_writes, safe};
+use alloc::string::String;
 
 mod data;
-mod listed;
 
 pub use data::{Durable, Message, Record, Timer};
 
@@ -51,7 +55,7 @@ mutants! {
 }
 
 /// The role of a process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub enum Role {
     /// It follows, or waits for a leader.
     Follower,
@@ -61,16 +65,8 @@ pub enum Role {
     Leader(BTreeMap<Process, u64>),
 }
 
-inspect!(
-    enum Role {
-        Follower,
-        Candidate(logs),
-        Leader(confirmed),
-    }
-);
-
 /// One process, with its client.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct Zab {
     role: Role,
     /// The epoch that it has promised.
@@ -78,8 +74,6 @@ pub struct Zab {
     /// Through which index all is committed, and applied.
     commit: u64,
 }
-
-inspect!(Zab { role, epoch, commit });
 
 type Cx<'a> = Context<'a, Zab>;
 
@@ -382,6 +376,53 @@ impl Protocol for Zab {
             Timer::Heartbeat => self.beat(cx),
         }
     }
+
+    fn describe() -> Description {
+        Description {
+            aliases: &["zookeeper-atomic-broadcast", "zookeeper"],
+            title: "a new leader first takes over the latest history, and brings it to a majority",
+            source: "Junqueira, Reed, Serafini 2011",
+            notes: "It is the broadcast of ZooKeeper. A process keeps two epochs: the one that it \
+                has promised, and the one that its log is of. In Raft the last entry says how late \
+                a log is; here it is the number of the epoch whose history was taken over, and so \
+                a new leader can commit old entries at once. A run begins with p0 as the leader of \
+                epoch 1. --set each=TIMES says how often each process proposes its value.",
+            timing: Timing::Partial,
+            links: Links::Lossy,
+            restarts: true,
+            faults: Faults::Crash,
+            default_search: Some(Search::LEADER),
+            bound: Bound::HALF,
+            rounds: "2 delays a command",
+            messages: "2(n-1) a command, n-1 a heartbeat, 4(n-1) a new epoch",
+            special: Some("leader"),
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ..Description::new("zab")
+        }
+    }
+
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        Config::new(setup)
+    }
+
+    fn requests(setup: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
+        later_writes(config.times, setup, inputs)
+    }
+
+    /// Each attempt to lead is left alone with a chance of more than a half: of sixteen, one was.
+    /// Then each heartbeat brings a command of each process.
+    fn calm_ticks(group: Group, config: &Config) -> u64 {
+        (16 * (4 + 2 * u64::from(group.n)) + 2 * config.times) * config.beat_ticks
+    }
 }
 
-impl quorate_kernel::Deceit for Zab {}
+fn claims() -> Vec<Claim> {
+    let applied = Claim::new("termination", Faults::Crash, Bound::HALF)
+        .timed(Timing::Partial)
+        .over(Links::Lossy)
+        .with_restarts()
+        .breaks(&[(2, 1), (4, 2)]);
+    safe(SAFE).into_iter().chain([applied]).collect()
+}

@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-use quorate_kernel::{Deceit, Domain, Group, Process, Protocol, Turncoat, Value, Vocabulary};
+use quorate_kernel::{Domain, Group, Process, Protocol, Turncoat, Value, Vocabulary};
 
 use super::choice::{self, Choice, Scale};
 use super::{Evidence, Form, Message, Pbft, Report, leader};
@@ -40,44 +40,42 @@ impl<F: Form> Pbft<F> {
     }
 }
 
-impl<F: Form> Deceit for Pbft<F> {
-    /// In place of a message, one of the same kind; out of turn, any vote that the receiver counts,
-    /// and as the first leader any proposal.
-    fn lies<'a>(
-        liar: Turncoat<'a, Self>,
-        _: Process,
-        honest: Option<&Message>,
-    ) -> Vocabulary<'a, Message> {
-        let Turncoat { me, group, state, .. } = liar;
-        let domain = liar.config.domain;
-        let each = |say: &dyn Fn(Value) -> Message| domain.values().map(say).collect();
-        let words: Vec<Message> = match honest {
-            Some(Message::PrePrepare(view, _)) => {
-                let values = state.proposals(me, *view, group, domain).into_iter();
-                values.map(|value| Message::PrePrepare(*view, value)).collect()
-            }
-            Some(Message::Prepare(view, _)) => each(&|value| Message::Prepare(*view, value)),
-            Some(Message::Commit(view, _)) => each(&|value| Message::Commit(*view, value)),
-            Some(Message::ViewChange(view, _)) => {
-                let reports = state.reports(*view, domain).into_iter();
-                reports.map(|report| Message::ViewChange(*view, report)).collect()
-            }
-            Some(Message::Decided(_) | Message::Garbled) => honest.into_iter().cloned().collect(),
-            None => {
-                let view = state.view;
-                let leads = view == 1 && leader(view, liar.config.first, group) == me;
-                let kinds: &[fn(u32, Value) -> Message] = match leads {
-                    true => &[Message::PrePrepare, Message::Prepare, Message::Commit],
-                    false => &[Message::Prepare, Message::Commit],
-                };
-                let votes = kinds.iter().flat_map(|say| domain.values().map(|v| say(view, v)));
-                let next = view.saturating_add(1);
-                let leaves =
-                    (next <= liar.last).then_some(Message::ViewChange(next, Report::default()));
-                let counted = |word: &Message| !state.is_past(me, word);
-                votes.chain(leaves).filter(counted).collect()
-            }
-        };
-        Vocabulary::one_of(words)
-    }
+/// In place of a message, one of the same kind; out of turn, any vote that the receiver counts,
+/// and as the first leader any proposal.
+pub(crate) fn lies<'a, F: Form>(
+    liar: Turncoat<'a, Pbft<F>>,
+    _: Process,
+    honest: Option<&Message>,
+) -> Vocabulary<'a, Message> {
+    let Turncoat { me, group, state, .. } = liar;
+    let domain = liar.config.domain;
+    let each = |say: &dyn Fn(Value) -> Message| domain.values().map(say).collect();
+    let words: Vec<Message> = match honest {
+        Some(Message::PrePrepare(view, _)) => {
+            let values = state.proposals(me, *view, group, domain).into_iter();
+            values.map(|value| Message::PrePrepare(*view, value)).collect()
+        }
+        Some(Message::Prepare(view, _)) => each(&|value| Message::Prepare(*view, value)),
+        Some(Message::Commit(view, _)) => each(&|value| Message::Commit(*view, value)),
+        Some(Message::ViewChange(view, _)) => {
+            let reports = state.reports(*view, domain).into_iter();
+            reports.map(|report| Message::ViewChange(*view, report)).collect()
+        }
+        Some(Message::Decided(_) | Message::Garbled) => honest.into_iter().cloned().collect(),
+        None => {
+            let view = state.view;
+            let leads = view == 1 && leader(view, liar.config.first, group) == me;
+            let kinds: &[fn(u32, Value) -> Message] = match leads {
+                true => &[Message::PrePrepare, Message::Prepare, Message::Commit],
+                false => &[Message::Prepare, Message::Commit],
+            };
+            let votes = kinds.iter().flat_map(|say| domain.values().map(|v| say(view, v)));
+            let next = view.saturating_add(1);
+            let leaves =
+                (next <= liar.last).then_some(Message::ViewChange(next, Report::default()));
+            let counted = |word: &Message| !state.is_past(me, word);
+            votes.chain(leaves).filter(counted).collect()
+        }
+    };
+    Vocabulary::one_of(words)
 }

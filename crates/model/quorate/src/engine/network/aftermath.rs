@@ -56,7 +56,7 @@ impl NetworkRunner<'_> {
         let value = experiment.names.of(Value(experiment.domain.size - 1));
         let mut more = experiment.clone();
         more.inputs = Some(experiment.run_inputs());
-        more.said.push(("ask", format!("{who}@{at_ms}ms={value}")));
+        more.question.ask.push(format!("{who}@{at_ms}ms={value}"));
         if let Some(timed) = &mut more.timed {
             timed.asked.push((at_ms * TICKS_PER_MS, who, value.clone()));
         }

@@ -103,7 +103,7 @@ impl<L: Stormy> World<L> {
         let pulse = Pulse { beat: BEAT, election: ELECTION };
         let config = match open {
             true => L::configure_open("", (group, FOUNDERS), pulse, &settings)?,
-            false => L::configure("", group, pulse, &settings)?,
+            false => L::configure_store("", group, pulse, &settings)?,
         };
         let each = 1 + chance.choose(3);
         let homes = group.processes().flat_map(|p| (0..each).map(move |_| p));

@@ -10,7 +10,7 @@ use std::collections::HashSet;
 
 use quorate_checker::network::{Beginning, Inquiry, Scope};
 use quorate_kernel::{
-    Context, Deceit, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Value, inspect,
+    Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Value,
 };
 use quorate_problems::Consensus;
 
@@ -42,12 +42,10 @@ pub(crate) const PUBLISHED: &[Published] = &[
     ("aba_asyn_byz", Game::Echoes, (5_843_977, 85_612_896, 45), 0),
 ];
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(crate) struct Board {
     cells: Vec<u8>,
 }
-
-inspect!(Board { cells });
 
 /// An action, by number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -197,8 +195,6 @@ impl Board {
         }
     }
 }
-
-impl Deceit for Board {}
 
 /// The inquiry for a model.
 pub(crate) fn inquiry(game: &Game) -> Inquiry<'_, Board> {

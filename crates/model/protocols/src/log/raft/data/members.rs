@@ -6,7 +6,7 @@ use core::cmp::Ordering;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{
-    Bits, Coded, Domain, Garbled, Process, Reader, Renamed, Renaming, Writer, inspect,
+    Bits, Coded, Data, Domain, Garbled, Process, Reader, Renamed, Renaming, Writer,
 };
 use quorate_problems::{Aim, Change, Membership};
 
@@ -14,7 +14,7 @@ use super::ids::RequestId;
 
 /// What part a member plays. While the members change, those of before and those of after are two
 /// halves, each with a majority of its own.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub enum Part {
     /// It votes, before and after.
     Voter,
@@ -27,16 +27,6 @@ pub enum Part {
     /// It is told everything, and does not vote.
     Learner,
 }
-
-inspect!(
-    enum Part {
-        Voter,
-        Incoming,
-        Outgoing,
-        Demoted,
-        Learner,
-    }
-);
 
 /// The voters of before a change, or those of after it.
 #[derive(Clone, Copy)]
@@ -310,15 +300,14 @@ impl Members {
 }
 
 /// The members that count, and the index of the entry that says so; 0 for those of the beginning.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Debug))]
 pub struct ActiveConfig {
     /// The index.
     pub index: u64,
     /// The members.
     pub members: Arc<Members>,
 }
-
-inspect!(ActiveConfig { index, members });
 
 impl Debug for ActiveConfig {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 
-use quorate_kernel::{Process, Value, inspect};
+use quorate_kernel::{Data, Process, Value};
 use quorate_problems::{Change, Payload, Refusal};
 
 use super::ids::{ReplyTo, RequestId};
@@ -14,7 +14,7 @@ use crate::log::raft::{ActiveConfig, Entry, LogId, Reply, Snapshot};
 
 /// The entries that a candidate's log may lack, sent with a vote. An answer to PreVote has the
 /// configuration only.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct MissingLog<C: Payload = Value> {
     /// The last entry of the voter's log.
     pub last: LogId,
@@ -28,10 +28,8 @@ pub struct MissingLog<C: Payload = Value> {
     pub entries: Arc<[Entry<C>]>,
 }
 
-inspect!(MissingLog<C: Payload> { last, active, snapshot, first, entries });
-
 /// AppendEntries: entries to append, or a heartbeat if there are none.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct AppendEntries<C: Payload = Value> {
     /// The leader's term.
     pub term: u32,
@@ -47,10 +45,8 @@ pub struct AppendEntries<C: Payload = Value> {
     pub pace: Pace,
 }
 
-inspect!(AppendEntries<C: Payload> { term, reply_to, prev, entries, commit, pace });
-
 /// RequestVote, or PreVote.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, Data)]
 pub struct VoteRequest {
     /// The term of the election.
     pub term: u32,
@@ -64,10 +60,9 @@ pub struct VoteRequest {
     pub commit: u64,
 }
 
-inspect!(VoteRequest { term, pre, called, last, commit });
-
 /// A message between two servers.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Data)]
+#[data(except(Message))]
 pub enum Message<C: Payload = Value> {
     /// RequestVote, or PreVote before an election.
     RequestVote(VoteRequest),
@@ -144,27 +139,6 @@ pub enum Message<C: Payload = Value> {
     /// The receiver was removed, or has no vote any more; with the last entry of the sender's log.
     Removed(LogId),
 }
-
-inspect!(
-    enum Message<C: Payload> {
-        RequestVote(request),
-        Vote { term, pre, granted, missing },
-        AppendEntries(append),
-        AppendAccepted { term, reply_to, through, applied },
-        AppendRejected { term, reply_to, at, conflict },
-        InstallSnapshot { term, reply_to, snapshot },
-        Forward { first, session, payloads },
-        Reply(reply),
-        ReadIndex(attempt),
-        ReadIndexReply(attempt, index),
-        TransferLeadership(term),
-        TimeoutNow(term),
-        ChangeMembers(term, attempt, change),
-        ChangeResult(term, attempt, refused),
-        FindLeader(last),
-        Removed(last),
-    }
-);
 
 fn show<C: Payload>(append: &AppendEntries<C>, name: &dyn Fn(Value) -> String) -> String {
     let AppendEntries { term, prev, entries, commit, pace, .. } = append;

@@ -3,20 +3,19 @@
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Process, inspect};
+use quorate_kernel::{Data, Process};
 use quorate_problems::{Change, Refusal};
 
 use super::ids::RequestId;
 
 /// Changes of the members that one asked for in this life and that have no result, one at a time.
-#[derive(Clone, PartialEq, Eq, Hash, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Debug))]
 pub struct OpenChanges {
     pub(in crate::log::raft) open: Vec<Change>,
     /// The number of changes with a result.
     pub(in crate::log::raft) settled: u64,
 }
-
-inspect!(OpenChanges { open, settled });
 
 impl Debug for OpenChanges {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -32,7 +31,7 @@ impl OpenChanges {
 }
 
 /// A change that a leader works on, until it is in the log.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub(in crate::log::raft) struct PendingChange {
     pub(in crate::log::raft) client: Process,
     pub(in crate::log::raft) attempt: RequestId,
@@ -46,14 +45,10 @@ pub(in crate::log::raft) struct PendingChange {
     pub(in crate::log::raft) total: u32,
 }
 
-inspect!(PendingChange { client, attempt, change, target, counts, beats, total });
-
 /// A change that a leader has refused in its term.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub(in crate::log::raft) struct RefusedChange {
     pub(in crate::log::raft) client: Process,
     pub(in crate::log::raft) attempt: RequestId,
     pub(in crate::log::raft) why: Refusal,
 }
-
-inspect!(RefusedChange { client, attempt, why });

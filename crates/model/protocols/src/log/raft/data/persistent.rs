@@ -4,7 +4,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Process, Stable, Value, inspect};
+use quorate_kernel::{Data, Process, Stable, Value};
 use quorate_problems::Payload;
 
 use super::members::{ActiveConfig, Members};
@@ -13,15 +13,14 @@ use crate::log::raft::Sessions;
 
 /// A place in a log: the term of what stands there, and its index, from 1. The order is that of
 /// logs by how up to date they are, if these are their last places.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Copy, Default, Data)]
+#[data(except(Debug))]
 pub struct LogId {
     /// The term; 0 before the first entry.
     pub term: u32,
     /// The index; 0 before the first entry.
     pub index: u64,
 }
-
-inspect!(LogId { term, index });
 
 impl Debug for LogId {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -30,7 +29,8 @@ impl Debug for LogId {
 }
 
 /// What stands at one index of a log.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Debug))]
 pub struct Entry<C: Payload = Value> {
     /// The term of the leader that made it.
     pub term: u32,
@@ -39,8 +39,6 @@ pub struct Entry<C: Payload = Value> {
     /// The members from here on, if that changes; then there is no batch.
     pub members: Option<Arc<Members>>,
 }
-
-inspect!(Entry<C: Payload> { term, batch, members });
 
 /// The term, and the content behind a colon: `2` is an empty entry of term 2, and `2:x` has the
 /// command x.
@@ -71,7 +69,8 @@ impl<C: Payload> Entry<C> {
 }
 
 /// The state that a log has made.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Debug))]
 pub struct Snapshot<C: Payload = Value> {
     /// The last place of the log that is in it.
     pub last: LogId,
@@ -87,8 +86,6 @@ pub struct Snapshot<C: Payload = Value> {
     pub active: Option<ActiveConfig>,
 }
 
-inspect!(Snapshot<C: Payload> { last, length, done, value, sessions, active });
-
 impl<C: Payload> Debug for Snapshot<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.last.index {
@@ -99,7 +96,7 @@ impl<C: Payload> Debug for Snapshot<C> {
 }
 
 /// What survives: term, vote, log, state, and the own commands that may not be applied.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Default, Data)]
 pub struct PersistentState<C: Payload = Value> {
     /// The latest term seen.
     pub term: u32,
@@ -123,12 +120,9 @@ pub struct PersistentState<C: Payload = Value> {
     pub joins: u64,
 }
 
-inspect!(PersistentState<C: Payload> {
-    term, voted_for, log, snapshot, number, own, lives, session, lacks, joins
-});
-
 /// A change of what survives. What must not be torn apart by a crash is one record.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, Data)]
+#[data(except(Debug))]
 pub enum Record<C: Payload = Value> {
     /// It entered a term, or voted in it.
     Term(u32, Option<Process>),
@@ -145,17 +139,6 @@ pub enum Record<C: Payload = Value> {
     /// through an index before it counts.
     Join(u32, u64, u64),
 }
-
-inspect!(
-    enum Record<C: Payload> {
-        Term(term, voted_for),
-        Entries(term, first, entries),
-        Own(payload),
-        Snapshot(term, snapshot, own),
-        Reads,
-        Join(term, session, through),
-    }
-);
 
 impl<C: Payload> Debug for Record<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {

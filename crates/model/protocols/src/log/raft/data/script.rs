@@ -4,11 +4,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::Process;
+use quorate_kernel::{Process, Request, Setup};
 use quorate_problems::{Aim, Call, Change, Payload};
-
-use crate::listing::Request;
-use crate::setup::Setup;
 
 /// A change to ask for.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -31,7 +28,7 @@ impl Step {
 
 /// Reads `change=`: what the parameter says, and when the first is asked for if it says nothing.
 pub(in crate::log) fn read(
-    setup: &Setup<'_>,
+    setup: &Setup,
     members: u16,
     first_ticks: u64,
 ) -> Result<Vec<Step>, String> {
@@ -73,7 +70,7 @@ struct Written {
 }
 
 impl Written {
-    fn read(text: &str, setup: &Setup<'_>) -> Result<Self, String> {
+    fn read(text: &str, setup: &Setup) -> Result<Self, String> {
         let wrong = || {
             format!(
                 "change cannot have {text:?}: a change is one or more of +P (P is to vote), ~P (to \
@@ -139,7 +136,7 @@ mod tests {
     fn steps(text: &str) -> Result<Vec<Step>, String> {
         let settings = [("change".into(), text.into())];
         let setup = Setup::of(Group { n: 5, f: 1 }, Domain::BINARY);
-        read(&Setup { settings: &settings, ..setup }, 3, 30_000)
+        read(&Setup { settings: settings.to_vec(), ..setup }, 3, 30_000)
     }
 
     #[test]

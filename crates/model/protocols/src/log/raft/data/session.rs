@@ -3,10 +3,11 @@
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::{Process, inspect};
+use quorate_kernel::{Data, Process};
 
 /// The result of the last executed commands of a client, which follow each other.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Copy, Default, Data)]
+#[data(except(Debug))]
 pub struct Reply {
     /// The number of the first.
     pub(in crate::log::raft) first: u32,
@@ -15,8 +16,6 @@ pub struct Reply {
     /// The slot of the first.
     pub(in crate::log::raft) slot: u64,
 }
-
-inspect!(Reply { first, last, slot });
 
 impl Debug for Reply {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -32,7 +31,8 @@ impl Reply {
 }
 
 /// The session of one process as a client.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Copy, Default, Data)]
+#[data(except(Debug))]
 pub struct Session {
     /// Its name: the index of the entry that began it; 0 before the first.
     pub(in crate::log::raft) id: u64,
@@ -41,8 +41,6 @@ pub struct Session {
     /// The result of its last commands.
     pub(in crate::log::raft) reply: Reply,
 }
-
-inspect!(Session { id, used, reply });
 
 impl Debug for Session {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -60,12 +58,11 @@ impl Session {
 
 /// The sessions of all processes; of one whose session has ended, what it was called, so that an
 /// old wish for a new one is known for what it is.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, Default, Data)]
+#[data(except(Debug))]
 pub struct Sessions {
     pub(in crate::log::raft) all: Vec<Session>,
 }
-
-inspect!(Sessions { all });
 
 impl Debug for Sessions {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,0 +1,304 @@
+//! `#[derive(Data)]`: all that an engine needs of a state, a message or a record.
+//!
+//! Use it through `quorate::prelude` or `quorate_kernel`. It is documented at the trait `Data`.
+
+use proc_macro2::{TokenStream, TokenTree};
+use quote::{ToTokens, format_ident, quote};
+use syn::{DeriveInput, Error, Fields, Ident, Member, Type, parse_macro_input};
+
+/// The traits that `#[data(except(..))]` can name.
+const TRAITS: [&str; 9] =
+    ["Eq", "Ord", "Hash", "Debug", "Bits", "Fields", "Renamed", "Coded", "Message"];
+
+/// Derives equality, order, hash, display, renaming, bits and encoding: see the trait `Data`.
+#[proc_macro_derive(Data, attributes(data))]
+pub fn in_kernel(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
+    let derived = derive(&parse_macro_input!(input), &quote!(::quorate_kernel));
+    derived.unwrap_or_else(Error::into_compile_error).into()
+}
+
+/// Derives equality, order, hash, display, renaming, bits and encoding: see the trait `Data`.
+///
+/// This form names the traits through the crate `quorate`, the only one that its users depend on.
+#[proc_macro_derive(DataInQuorate, attributes(data))]
+pub fn in_quorate(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
+    let derived = derive(&parse_macro_input!(input), &quote!(::quorate::kernel));
+    derived.unwrap_or_else(Error::into_compile_error).into()
+}
+
+/// A variant of an enum, or a struct as its only variant.
+struct Variant<'a> {
+    name: String,
+    path: TokenStream,
+    fields: &'a Fields,
+}
+
+impl Variant<'_> {
+    /// The variables that [`Variant::pattern`] binds.
+    fn variables(&self, prefix: &str) -> Vec<Ident> {
+        (0..self.fields.len()).map(|at| format_ident!("__{prefix}{at}")).collect()
+    }
+
+    /// A pattern that binds each field to a variable.
+    fn pattern(&self, prefix: &str) -> TokenStream {
+        let (path, members, variables) =
+            (&self.path, self.fields.members(), self.variables(prefix));
+        quote!(#path { #(#members: #variables),* })
+    }
+
+    /// The name of each field, as a reader sees it.
+    fn field_names(&self) -> Vec<String> {
+        let name = |member| match member {
+            Member::Named(name) => name.to_string().trim_start_matches("r#").into(),
+            Member::Unnamed(place) => place.index.to_string(),
+        };
+        self.fields.members().map(name).collect()
+    }
+}
+
+/// A type for which the traits are derived.
+struct Derived<'a> {
+    input: &'a DeriveInput,
+    variants: Vec<Variant<'a>>,
+    kernel: &'a TokenStream,
+}
+
+fn derive(input: &DeriveInput, kernel: &TokenStream) -> syn::Result<TokenStream> {
+    let variants = match &input.data {
+        syn::Data::Struct(data) => {
+            vec![Variant {
+                name: input.ident.to_string(),
+                path: quote!(Self),
+                fields: &data.fields,
+            }]
+        }
+        syn::Data::Enum(data) if !data.variants.is_empty() => (data.variants.iter())
+            .map(|syn::Variant { ident, fields, .. }| Variant {
+                name: ident.to_string(),
+                path: quote!(Self::#ident),
+                fields,
+            })
+            .collect(),
+        _ => return Err(Error::new_spanned(&input.ident, "Data needs a struct, or a variant")),
+    };
+    let (it, except) = (Derived { input, variants, kernel }, exceptions(input)?);
+    let all = [
+        it.eq(),
+        it.ord(),
+        it.hash(),
+        it.debug(),
+        it.bits(),
+        it.fields(),
+        it.renamed(),
+        it.coded(),
+        it.message(),
+    ];
+    let wanted = TRAITS.iter().zip(all).filter(|(name, _)| !except.contains(name));
+    Ok(wanted.map(|(_, code)| code).collect())
+}
+
+/// The traits that `#[data(except(..))]` names.
+fn exceptions(input: &DeriveInput) -> syn::Result<Vec<&'static str>> {
+    let mut all = Vec::new();
+    for attribute in input.attrs.iter().filter(|one| one.path().is_ident("data")) {
+        attribute.parse_nested_meta(|list| {
+            if !list.path.is_ident("except") {
+                return Err(list.error("write #[data(except(Debug, Message))]"));
+            }
+            list.parse_nested_meta(|one| {
+                let known = TRAITS.iter().find(|name| one.path.is_ident(name));
+                all.push(*known.ok_or_else(|| one.error(format!("take {}", TRAITS.join(", "))))?);
+                Ok(())
+            })
+        })?;
+    }
+    Ok(all)
+}
+
+/// True if some identifier among the tokens is wanted.
+fn mentions(tokens: TokenStream, is_wanted: &dyn Fn(&Ident) -> bool) -> bool {
+    tokens.into_iter().any(|token| match token {
+        TokenTree::Ident(name) => is_wanted(&name),
+        TokenTree::Group(group) => mentions(group.stream(), is_wanted),
+        _ => false,
+    })
+}
+
+impl Derived<'_> {
+    /// Bounds that ask a trait of each field whose type depends on a parameter.
+    fn bounds(&self, name: &TokenStream) -> TokenStream {
+        let parameters = || self.input.generics.type_params();
+        let is_parameter = |name: &Ident| parameters().any(|one| one.ident == *name);
+        let types = self.variants.iter().flat_map(|one| one.fields).map(|field| &field.ty);
+        let types = types.filter(|ty| mentions(ty.to_token_stream(), &is_parameter));
+        quote!(#(#types: #name,)*)
+    }
+
+    /// An impl of a trait that the fields have too.
+    fn implement(&self, name: &TokenStream, body: &TokenStream) -> TokenStream {
+        self.implement_where(name, &self.bounds(name), body)
+    }
+
+    fn implement_where(
+        &self,
+        name: &TokenStream,
+        bounds: &TokenStream,
+        body: &TokenStream,
+    ) -> TokenStream {
+        let (parameters, arguments, clause) = self.input.generics.split_for_impl();
+        let (ty, own) = (&self.input.ident, clause.iter().flat_map(|clause| &clause.predicates));
+        quote! {
+            #[automatically_derived]
+            #[allow(private_bounds)]
+            impl #parameters #name for #ty #arguments where #(#own,)* #bounds { #body }
+        }
+    }
+
+    /// A `match self`. An arm is made from a variant, its number and the variables of its fields.
+    fn each(&self, arm: impl Fn(&Variant<'_>, u64, &[Ident]) -> TokenStream) -> TokenStream {
+        let patterns = self.variants.iter().map(|one| one.pattern("a"));
+        let arms = self.variants.iter().zip(0..).map(|(one, at)| arm(one, at, &one.variables("a")));
+        quote!(match self { #(#patterns => { #arms })* })
+    }
+
+    /// A `match (self, other)`, with an arm for each variant and one for different variants.
+    fn pairs(
+        &self,
+        same: impl Fn(&[Ident], &[Ident]) -> TokenStream,
+        different: &TokenStream,
+    ) -> TokenStream {
+        let arms = self.variants.iter().map(|one| {
+            let (a, b) = (one.pattern("a"), one.pattern("b"));
+            let body = same(&one.variables("a"), &one.variables("b"));
+            quote!((#a, #b) => #body,)
+        });
+        let rest = (self.variants.len() > 1).then(|| quote!(_ => #different));
+        quote!(match (self, other) { #(#arms)* #rest })
+    }
+
+    fn is_enum(&self) -> bool {
+        matches!(self.input.data, syn::Data::Enum(_))
+    }
+
+    fn eq(&self) -> TokenStream {
+        let body = self.pairs(|a, b| quote!(true #(&& *#a == *#b)*), &quote!(false));
+        let body = quote!(#[inline] fn eq(&self, other: &Self) -> bool { #body });
+        let partial = self.implement(&quote!(::core::cmp::PartialEq), &body);
+        [partial, self.implement(&quote!(::core::cmp::Eq), &quote!())].into_iter().collect()
+    }
+
+    fn ord(&self) -> TokenStream {
+        let (ord, ordering) = (quote!(::core::cmp::Ord), quote!(::core::cmp::Ordering));
+        let (paths, numbers) = (self.variants.iter().map(|one| &one.path), 0..self.variants.len());
+        let different = quote!({
+            let number = |one: &Self| match one { #(#paths { .. } => #numbers,)* };
+            #ord::cmp(&number(self), &number(other))
+        });
+        let same = |a: &[_], b: &[_]| quote!(#ordering::Equal #(.then_with(|| #ord::cmp(#a, #b)))*);
+        let body = self.pairs(same, &different);
+        let total = quote!(#[inline] fn cmp(&self, other: &Self) -> #ordering { #body });
+        let partial = quote! {
+            #[inline]
+            fn partial_cmp(&self, other: &Self) -> ::core::option::Option<#ordering> {
+                ::core::option::Option::Some(#ord::cmp(self, other))
+            }
+        };
+        let bounds = self.bounds(&ord);
+        let partial = self.implement_where(&quote!(::core::cmp::PartialOrd), &bounds, &partial);
+        [partial, self.implement(&ord, &total)].into_iter().collect()
+    }
+
+    fn hash(&self) -> TokenStream {
+        let hash = quote!(::core::hash::Hash);
+        let variant = quote!(#hash::hash(&::core::mem::discriminant(self), state););
+        let variant = self.is_enum().then_some(variant);
+        let body = self.each(|_, _, fields| quote!(#(#hash::hash(#fields, state);)*));
+        let body = quote! {
+            #[inline]
+            fn hash<__H: ::core::hash::Hasher>(&self, state: &mut __H) { #variant #body }
+        };
+        self.implement(&hash, &body)
+    }
+
+    fn debug(&self) -> TokenStream {
+        let body = self.each(|variant, _, fields| {
+            let (name, names) = (&variant.name, variant.field_names());
+            match variant.fields {
+                Fields::Unnamed(_) => quote!(out.debug_tuple(#name)#(.field(#fields))*.finish()),
+                _ => quote!(out.debug_struct(#name)#(.field(#names, #fields))*.finish()),
+            }
+        });
+        let fmt = quote!(::core::fmt);
+        let body = quote!(fn fmt(&self, out: &mut #fmt::Formatter<'_>) -> #fmt::Result { #body });
+        self.implement(&quote!(#fmt::Debug), &body)
+    }
+
+    fn bits(&self) -> TokenStream {
+        let kernel = self.kernel;
+        let width = self.each(|_, _, fields| quote!(0 #(+ #kernel::Bits::bits(#fields, domain))*));
+        let flip = self.each(|_, _, fields| {
+            quote!(#(
+                let width = #kernel::Bits::bits(#fields, domain);
+                if bit < width {
+                    return #kernel::Bits::flip(#fields, bit, domain);
+                }
+                let bit = bit - width;
+            )*)
+        });
+        let body = quote! {
+            fn bits(&self, domain: #kernel::Domain) -> u32 { #width }
+            fn flip(&mut self, bit: u32, domain: #kernel::Domain) { #flip }
+        };
+        self.implement(&quote!(#kernel::Bits), &body)
+    }
+
+    fn fields(&self) -> TokenStream {
+        let (kernel, debug) = (self.kernel, quote!(::core::fmt::Debug));
+        let is_shown = |ty: &Type| !mentions(ty.to_token_stream(), &|name| name == "PhantomData");
+        let body = self.each(|variant, _, fields| {
+            let all = variant.fields.iter().zip(variant.field_names()).zip(fields);
+            let shown = all.filter(|((field, _), _)| is_shown(&field.ty));
+            shown.map(|((_, name), field)| quote!(each(#name, #field);)).collect()
+        });
+        let body = if self.is_enum() { quote!(each("state", self)) } else { body };
+        let body = quote! {
+            fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn #debug)) { #body }
+        };
+        self.implement_where(&quote!(#kernel::Fields), &self.bounds(&debug), &body)
+    }
+
+    fn renamed(&self) -> TokenStream {
+        let kernel = self.kernel;
+        let body = self.each(|_, _, fields| quote!(#(#kernel::Renamed::rename(#fields, by);)*));
+        let body = quote!(fn rename(&mut self, by: &#kernel::Renaming) { #body });
+        self.implement(&quote!(#kernel::Renamed), &body)
+    }
+
+    fn coded(&self) -> TokenStream {
+        let (kernel, result) = (self.kernel, quote!(::core::result::Result));
+        let encode = self.each(|_, at, fields| {
+            let variant = self.is_enum().then(|| quote!(to.number(#at);));
+            quote!(#variant #(#kernel::Coded::encode(#fields, to);)*)
+        });
+        let variant = if self.is_enum() { quote!(from.number()?) } else { quote!(0) };
+        let arms = self.variants.iter().zip(0_u64..).map(|(Variant { path, fields, .. }, at)| {
+            let members = fields.members();
+            quote!(#at => #result::Ok(#path { #(#members: #kernel::Coded::decode(from)?),* }),)
+        });
+        let body = quote! {
+            fn encode(&self, to: &mut #kernel::Writer<'_>) { #encode }
+            fn decode(from: &mut #kernel::Reader<'_>) -> #result<Self, #kernel::Garbled> {
+                match #variant { #(#arms)* _ => #result::Err(#kernel::Garbled) }
+            }
+        };
+        self.implement(&quote!(#kernel::Coded), &body)
+    }
+
+    fn message(&self) -> TokenStream {
+        let kernel = self.kernel;
+        let bounds =
+            quote!(Self: #kernel::Data + ::core::cmp::Ord + #kernel::Bits + #kernel::Coded);
+        let bounds = self.input.generics.params.first().map(|_| bounds).unwrap_or_default();
+        self.implement_where(&quote!(#kernel::Message), &bounds, &quote!())
+    }
+}
