@@ -93,7 +93,7 @@ fn paxos_commit_of_one_resource_keeps_its_counts() {
     assert_eq!(counts(&search(&paxos_commit::inquiry(1), 1)), (1_461, 9_936, 15));
 }
 
-/// `peers/promela/paxos.pml`, written a second time for SPIN, which counts the same.
+/// `benches/promela/paxos.pml`, written a second time for SPIN, which counts the same.
 #[test]
 fn paxos_has_the_counts_that_spin_finds() {
     for (proposers, counted) in [(1, (177, 689, 12)), (2, (31_329, 161_032, 23))] {

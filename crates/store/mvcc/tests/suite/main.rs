@@ -38,7 +38,7 @@ fn it_answers_as_etcd_does() {
     assert!(replay(RECORDED) > 500);
 }
 
-/// A longer recording, as `peers/etcd/record.py` makes it.
+/// A longer recording, as `benches/etcd/record.py` makes it.
 #[test]
 #[ignore = "needs QUORATE_ETCD_RECORDED"]
 fn it_answers_as_etcd_does_for_long() {

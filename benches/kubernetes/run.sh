@@ -1,0 +1,23 @@
+#!/bin/sh
+# Kubernetes' apiserver and controller manager on a group of Quorate: see docs/kubernetes.md.
+#
+#   benches/kubernetes/run.sh [PROGRAM]
+#
+# Kubernetes is installed from conda-forge into the target folder, once, unless KUBERNETES_BIN names
+# a folder that has its programs. It also needs Python and openssl; and etcd, to move data both ways.
+set -eu
+here=$(cd "$(dirname "$0")" && pwd)
+version=1.34.3
+if [ -z "${KUBERNETES_BIN:-}" ]; then
+    prefix=$(realpath -m "${CARGO_TARGET_DIR:-$here/../../target}/kubernetes-$version")
+    if [ ! -x "$prefix/bin/kubectl" ] || [ ! -x "$prefix/bin/kube-apiserver" ]; then
+        if ! command -v micromamba >/dev/null; then
+            echo "== skipped: Kubernetes: there is no micromamba to install it"
+            exit 0
+        fi
+        micromamba create -q -y -p "$prefix" -c conda-forge \
+            "kubernetes-server=$version" "kubernetes-client=$version"
+    fi
+    export KUBERNETES_BIN="$prefix/bin"
+fi
+exec python3 "$here/test.py" "${1:-$here/../../target/release/quorate-store}"
