@@ -1,10 +1,10 @@
 #!/bin/sh
-# Measures Quorate beside its peers, on one core, and prints a table of medians.
+# Benchmarks Quorate against comparable tools on one core, and prints a table of medians.
 #
 #   benches/run.sh [REPEATS [simulators|log|checkers]]
 #
-# For checkers, "each" is a state and "messages" are all states; bytes are the most that the process
-# held, divided by the states. benches/promela/run.sh compares with SPIN.
+# For checkers, "each" is the time per state, "messages" is the number of states, and bytes are peak
+# memory per state. benches/promela/run.sh compares with SPIN.
 #
 # madsim exists only where `--cfg madsim` is set, so it is built apart from the others:
 #
@@ -61,7 +61,7 @@ for repeat in $(seq "$repeats"); do
     echo "repeat $repeat of $repeats" >&2
 done >"$found"
 
-# Each line: case, system, nanoseconds of CPU time for one, how many messages, and bytes if known.
+# Each line has: case, system, CPU nanoseconds per unit, number of messages, and bytes if known.
 sort -k1,1 -k2,2 -k3,3n "$found" | awk '
     function close_group() {
         if (count) {

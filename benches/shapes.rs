@@ -1,9 +1,9 @@
-//! What all simulators are asked for, and how they answer.
+//! The run lengths and the report format shared by the simulator benchmarks.
 
 use std::time::Duration;
 
-/// For how many microseconds of virtual time to run a shape, so that some 300,000 messages are
-/// sent at a mean delay of 5.5 ms; and the size of the group.
+/// Returns the virtual time in microseconds in which a pattern sends about 300,000 messages at a
+/// mean delay of 5.5 ms, and the parsed group size.
 pub(crate) fn ticks(shape: &str, n: &str) -> Option<(u64, u16)> {
     let n: u16 = n.parse().ok().filter(|n| *n >= 2)?;
     match shape {
@@ -14,7 +14,8 @@ pub(crate) fn ticks(shape: &str, n: &str) -> Option<(u64, u16)> {
     }
 }
 
-/// One line: the shape, the size, the system, nanoseconds a message, messages.
+/// Prints the pattern, the group size, the system, nanoseconds per message and the number of
+/// messages.
 pub(crate) fn report(system: &str, (shape, n): (&str, u16), sent: u64, time: Duration) {
     let each = time.as_nanos() as f64 / sent.max(1) as f64;
     println!("{shape}-{n} {system} {each:.1} {sent}");

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Runs each fuzz target for some seconds, on stable Rust. It needs a C++ compiler for libFuzzer.
 #
-#     fuzz/run.sh [SECONDS] [TARGET]      60 seconds of each target, if nothing is said
-#     fuzz/run.sh FILE TARGET             repeats a failure
+#     fuzz/run.sh [SECONDS] [TARGET]      by default, 60 seconds for each target
+#     fuzz/run.sh FILE TARGET             reproduces a failure
 #
 # Corpora, logs and failing inputs stay in the target folder. FUZZ_SEED seeds the mutations.
 set -euo pipefail

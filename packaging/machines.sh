@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Follows the part "Several machines" of docs/operators.md on three machines of its own: network
-# namespaces on one bridge, each with the files that the text gives it.
+# Tests the section "Several machines" of docs/operators.md on three simulated machines: network
+# namespaces on one bridge, each with the files that the guide prescribes.
 #
 #   packaging/machines.sh [PROGRAM]
 #
-# It needs root, ip and etcdctl, and says so if it is skipped.
+# Needs root, ip and etcdctl, and reports a skip without them.
 set -euo pipefail
 program=$(realpath "${1:-target/debug/quorate-store}")
 for need in ip etcdctl; do
@@ -27,7 +27,7 @@ end() {
 }
 trap end EXIT
 
-# The first machine has the switch; a client works there.
+# The first machine hosts the bridge, and runs the client.
 on() { local at=$1; shift; ip netns exec "$net-$at" "$@"; }
 on 0 ip link add switch type bridge
 on 0 ip address add 10.83.0.1/24 dev switch
@@ -54,7 +54,7 @@ process = "p$at"
 cluster = "$cluster"
 certificates = "keys"
 data = "data"
-seats = 32
+member_slots = 32
 
 [[members]]
 peers = "10.83.0.1:2380"
@@ -73,14 +73,14 @@ done
 begin() {
     local at=$1
     shift
-    # Not by a function: its process would be a shell, and the program's another.
+    # Do not use `on` here: the background process would be a subshell, not the server.
     ip netns exec "$net-$at" "$program" serve --config "$work/machine-$at/process.toml" "$@" \
         2>>"$work/machine-$at/log" &
     running[$at]=$!
     disown
 }
 export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=10.83.0.1:2379,10.83.0.2:2379,10.83.0.3:2379
-# Asks until the group answers, for half a minute at most.
+# Retries a client command until the group responds, for at most 30 seconds.
 client() {
     for _ in $(seq 60); do
         if on 0 etcdctl "$@" 2>"$work/errors"; then return; fi

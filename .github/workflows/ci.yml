@@ -25,6 +25,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: rustup component add clippy rustfmt
+      - run: cargo install --locked mdbook@0.5.2 lychee@0.23.0
       - run: .ci/run ${{ github.event_name == 'schedule' && '--long' || '' }}
 
   minimum-rust:

@@ -1,4 +1,4 @@
-// etcd3 (npm), which speaks gRPC: keys, leases, locks, elections and watches.
+// Tests keys, leases, locks, elections and watches with the gRPC client etcd3 (npm).
 const assert = require('node:assert');
 const { Etcd3, EtcdLockFailedError } = require('etcd3');
 

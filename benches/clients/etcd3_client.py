@@ -1,4 +1,4 @@
-"""etcd3 (PyPI), which speaks gRPC: keys, leases, locks, watches and transactions."""
+"""Tests keys, leases, locks, watches and transactions with the gRPC client etcd3 (PyPI)."""
 import sys
 import threading
 

@@ -1,4 +1,4 @@
-"""etcd3gw (PyPI), which speaks JSON: keys, leases, locks, watches and transactions."""
+"""Tests keys, leases, locks, watches and transactions with the JSON client etcd3gw (PyPI)."""
 import sys
 import threading
 

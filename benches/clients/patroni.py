@@ -1,16 +1,16 @@
 #!/usr/bin/env python3
-"""Patroni with PostgreSQL on a group of Quorate, all unchanged, while processes are killed.
+"""Tests failover of unmodified Patroni and PostgreSQL, with a Quorate group in place of etcd.
 
     benches/clients/patroni.py [--quorate PROGRAM] [--rounds N]
 
-Patroni keeps one PostgreSQL server as the primary and another as its replica, and takes a group of
-Quorate for etcd. A client writes numbers meanwhile. In each round these are killed with SIGKILL: the
-primary with its Patroni; the leader of the group; both at once. At last the primary is cut off from the
-group. After each, somebody is the primary again within Patroni's own limits, there were never two,
-and every confirmed number is there.
+Patroni runs one PostgreSQL server as the primary and another as its replica, while a client writes
+numbers. Each round kills, with SIGKILL: the primary and its Patroni; the leader of the group; both
+at once. Finally the primary is partitioned from the group. After each fault the test checks that
+there is a primary again within Patroni's own timeouts, that there were never two, and that no
+acknowledged write is lost.
 
-Needs Debian's packages patroni, python3-etcd and postgresql. Where one is missing, it says so and ends
-with 0.
+Needs the Debian packages patroni, python3-etcd and postgresql. If one is missing, the script
+reports that and exits with 0.
 """
 import argparse
 import contextlib
@@ -30,8 +30,8 @@ import urllib.error
 import urllib.request
 
 TTL, LOOP, RETRY = 20, 1, 5
-# The time of the key of a dead primary and some loops are Patroni's own limit; the rest is for slow
-# machines.
+# Patroni's own failover bound is the TTL of the leader key plus a few loop intervals. The rest is
+# slack for slow machines.
 FAILOVER = TTL + 4 * LOOP + 30
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 
@@ -42,7 +42,7 @@ def skip(why):
 
 
 def postgres_folder():
-    """The folder of PostgreSQL's programs."""
+    """Returns the directory of PostgreSQL's binaries."""
     found = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin/postgres"))
     return found[-1].parent if found else skip("postgresql is not installed here")
 
@@ -54,7 +54,7 @@ def free_port():
 
 
 def wait(what, limit, done):
-    """Waits until something is true, and gives how long it took."""
+    """Waits until `done` returns true, and returns the time that this took."""
     began = time.monotonic()
     while not done():
         if time.monotonic() - began > limit:
@@ -64,7 +64,7 @@ def wait(what, limit, done):
 
 
 class Store:
-    """A group of Quorate."""
+    """A Quorate group."""
 
     def __init__(self, program, folder):
         self.program, self.folder = program, folder
@@ -112,7 +112,7 @@ class Store:
 
 
 class Relay:
-    """A port that passes connections on to a member. While `is_open` is clear, no byte passes."""
+    """A TCP proxy to a member. It forwards nothing while `is_open` is clear."""
 
     def __init__(self, member, is_open):
         self.member, self.is_open = member.rsplit(":", 1), is_open
@@ -172,7 +172,7 @@ class Server:
                 "remove_data_directory_on_rewind_failure": True,
             },
         }
-        # JSON is YAML.
+        # JSON is valid YAML.
         self.config = pathlib.Path(folder, f"{name}.yml")
         self.config.write_text(json.dumps(config))
 
@@ -192,7 +192,7 @@ class Server:
             return False
 
     def kill(self):
-        """Ends Patroni and its server at once, with all its processes."""
+        """Kills Patroni and all processes of its PostgreSQL server at once."""
         import psutil
         pidfile = pathlib.Path(self.folder, self.name, "postmaster.pid")
         server = psutil.Process(int(pidfile.read_text().split()[0]))
@@ -213,7 +213,7 @@ class Server:
 
 
 class Writer(threading.Thread):
-    """Writes one number after the other to whoever is the primary."""
+    """A client that writes consecutive numbers to the current primary."""
 
     def __init__(self, servers, psycopg2):
         super().__init__(daemon=True)
@@ -225,7 +225,7 @@ class Writer(threading.Thread):
                                      dbname="postgres", connect_timeout=2)
 
     def may_write(self, server):
-        """Asks PostgreSQL itself, whatever its Patroni says."""
+        """Returns whether PostgreSQL itself accepts writes, regardless of what Patroni reports."""
         try:
             with contextlib.closing(self.connect(server)) as open_, open_.cursor() as cursor:
                 cursor.execute("SELECT pg_is_in_recovery()")
@@ -260,12 +260,12 @@ def primary(servers):
 
 
 def replicated(servers):
-    """True if a replica would lose nothing."""
+    """Returns whether a failover to a replica would lose no writes."""
     return primary(servers) and any(one.is_a("sync") for one in servers)
 
 
 def cut(servers, writer):
-    """Cuts the primary off from the group. It must step down before the other one takes over."""
+    """Partitions the primary from the group. It must step down before the replica takes over."""
     wait("a primary", 120, lambda: primary(servers))
     old = primary(servers)
     new = next(one for one in servers if one is not old)

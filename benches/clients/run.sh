@@ -1,10 +1,10 @@
 #!/bin/sh
-# Programs that were written for etcd, unchanged, on a group of Quorate.
+# Runs unmodified etcd clients against a Quorate group.
 #
 #   benches/clients/run.sh [PROGRAM]
 #
-# The libraries are loaded in the versions below into a folder that is removed again. A program that
-# cannot be had here is named and left out. Patroni and PostgreSQL come from Debian (patroni.py).
+# The pinned libraries are installed into a temporary directory. A client that cannot be installed
+# is reported and skipped. Patroni and PostgreSQL come from Debian (patroni.py).
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 program=$(realpath "${1:-$here/../../target/release/quorate-store}")
@@ -18,7 +18,7 @@ until grep -q Ctrl-C "$folder/up.log"; do
     kill -0 "$group" || { cat "$folder/up.log"; exit 1; }
     sleep 0.1
 done
-# Each library speaks to a process of its own.
+# Each library connects to a different member.
 addresses=$(sed -n 's/.*clients at \([0-9.:]*\)$/\1/p' "$folder/up.log")
 set -- $addresses
 
@@ -35,8 +35,8 @@ if (cd "$folder" && npm install --silent etcd3@1.1.2) >"$folder/log" 2>&1; then
 else
     echo "skipped: the client in JavaScript cannot be had: $(tail -n 1 "$folder/log")"
 fi
-# It switches users on, and off again, so it comes last. Its build needs protoc and what Debian has in
-# libprotobuf-dev.
+# This client enables and disables authentication, so it runs last. Building it needs protoc and
+# Debian's libprotobuf-dev.
 if cargo build --manifest-path "$here/etcd-client/Cargo.toml" >"$folder/log" 2>&1; then
     cargo run --quiet --manifest-path "$here/etcd-client/Cargo.toml" "$1"
 else

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures a group of Quorate's processes beside one of etcd's, with the same program as clients.
+"""Benchmarks a Quorate group against an etcd cluster, with the same load generator.
 
     cargo build --release -p quorate-store
     cargo build --release -p quorate-etcd-api --examples
@@ -9,20 +9,20 @@
                          [--keys N] [--value-bytes B] [--puts N] [--folder DIR] [--json FILE]
                          [--target DIR] [--set KEY=VALUE ...]
 
-It needs etcd (Debian: etcd-server). The systems take turns, each alone with new data and through
-all rows, so that what else the machine does meets all of them. Figures are medians of the repeats.
-Each group has three processes on this machine, beats of 100 ms and elections after 1 s, and syncs
-before it answers. `alone` is one process that answers gRPC and keeps nothing, neither with others
-nor on a disk: the floor of the interface. Data is in a temporary folder in DIR, which is removed;
-DIR should be on the disk that is meant. All processes that it starts, it ends. --set is a
-parameter of our protocol, as `quorate up` takes it.
+Needs etcd (Debian: etcd-server). The systems take turns, each running all rows alone on fresh data,
+so that background load affects all of them. Figures are medians over the repeats. Each group has
+three processes on this machine, a heartbeat interval of 100 ms and an election timeout of 1 s, and
+syncs before it replies. `alone` is a single gRPC server without replication or a disk, which
+measures the cost of the interface. Data goes into a temporary directory in DIR, so put DIR on the
+disk to be measured. The script removes that directory and stops all processes that it starts. --set
+passes a protocol parameter to `quorate up`.
 
-The clients share the cores with the servers. With --h2load (Debian: nghttp2-client) they are those
-of that program, which take less CPU time. It knows put and get, of one key for each server.
+The clients share the cores with the servers. --h2load (Debian: nghttp2-client) uses h2load as the
+client, which takes less CPU time but supports only put and get, on one key per server.
 
-CPU time is user and system time of all servers, between the first and the last request of a row,
-divided by the operations answered. Memory is the most that one process held (VmHWM) after --puts
-puts of 64 clients, the same for all systems, whose pasts are kept by all.
+CPU time is the user and system time of all servers between the first and the last request of a row,
+divided by the completed operations. Memory is the highest peak RSS (VmHWM) of any process after
+--puts puts from 64 clients. All systems get the same puts and keep their revision history.
 """
 
 import argparse
@@ -56,7 +56,7 @@ def quorate(folder, args):
 
 def alone(folder, args):
     address = f"127.0.0.1:{groups.ports(1)[0]}"
-    return Group(folder, [[args.target / "examples" / "alone", address]], [f"http://{address}"])
+    return Group(folder, [[args.target / "examples" / "single_member", address]], [f"http://{address}"])
 
 
 SYSTEMS = {"etcd": etcd, "quorate": quorate, "alone": alone}
@@ -73,7 +73,7 @@ def load(args, group, op, clients, connections, seconds, *more):
 
 
 def filled(args, group):
-    """Writes the keys, as soon as the group takes any."""
+    """Writes the initial keys, as soon as the group accepts writes."""
     until = time.monotonic() + READY_SECONDS
     while (done := load(args, group, "get", 3, "1", 0)).returncode != 0:
         if time.monotonic() > until:
@@ -82,14 +82,14 @@ def filled(args, group):
 
 
 def written(args, group):
-    """Puts so many as are asked for."""
+    """Performs the number of puts given by --puts."""
     done = load(args, group, "put", 64, "own", 0, "--operations", str(args.puts))
     if done.returncode != 0:
         sys.exit(f"load has failed: {done.stderr}")
 
 
 def field(number, data):
-    """A field of protobuf that holds bytes."""
+    """Encodes a length-delimited protobuf field."""
     length, left = b"", len(data)
     while left >= 128:
         length, left = length + bytes([left & 127 | 128]), left >> 7
@@ -97,7 +97,7 @@ def field(number, data):
 
 
 def h2load(args, group, op, clients):
-    """The figures of a row with one h2load for each server, and a connection for each client."""
+    """Measures a row with one h2load per server, and one connection per client."""
     before, servers = group.revision(), len(group.endpoints)
     with tempfile.TemporaryDirectory() as folder:
         running = []
@@ -118,7 +118,7 @@ def h2load(args, group, op, clients):
             data += int(re.search(r"\((\d+)\) data", process.communicate()[0]).group(1))
             took += [int(line.split()[2]) / 1e3 for line in log.read_text().splitlines()]
     took.sort()
-    # h2load counts an error of gRPC as a success. An error changes nothing, and has no value.
+    # h2load counts gRPC errors as successes, so count new revisions or returned values instead.
     well = group.revision() - before if op == "put" else data // args.value_bytes
     return {
         "op": op, "clients": clients, "operations": len(took),
@@ -152,7 +152,7 @@ def row(args, group, op, clients, connections):
 
 
 def sync_milliseconds(folder, size, samples=200):
-    """How long a write of so many bytes takes until it is safe, in a file that has room for it."""
+    """Returns the time to write and sync `size` bytes in a preallocated file."""
     at, block, took = folder / "floor", os.urandom(size), []
     file = os.open(at, os.O_CREAT | os.O_RDWR)
     try:
@@ -171,7 +171,7 @@ def sync_milliseconds(folder, size, samples=200):
 
 
 def measure(args, found):
-    """One turn of all systems."""
+    """Runs one repeat of the benchmark on every system."""
     for system in args.systems:
         folder = Path(tempfile.mkdtemp(prefix="beside-", dir=args.folder))
         try:
@@ -281,7 +281,7 @@ def main():
         parser.error(f"no such system: {', '.join(unknown)}; there are {', '.join(SYSTEMS)}")
     needed = [args.target / "examples" / "load"]
     needed += [args.target / "quorate-store"] if "quorate" in args.systems else []
-    needed += [args.target / "examples" / "alone"] if "alone" in args.systems else []
+    needed += [args.target / "examples" / "single_member"] if "alone" in args.systems else []
     if absent := [str(one) for one in needed if not one.exists()]:
         parser.error(f"{', '.join(absent)} not there: build as the first lines of this file say")
     if "etcd" in args.systems and not shutil.which("etcd"):

@@ -1,4 +1,4 @@
-"""Groups of three members of etcd or of Quorate, on loopback, for the scripts that compare them."""
+"""Starts three-member etcd or Quorate groups on loopback, for the benchmark scripts."""
 
 import base64
 import json
@@ -17,7 +17,7 @@ DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def ports(many):
-    """Free ports: they are held until all are found, so that no two are the same."""
+    """Returns free ports. All stay bound until the last is found, so they are distinct."""
     held = [socket.create_server(("127.0.0.1", 0)) for _ in range(many)]
     found = [one.getsockname()[1] for one in held]
     for one in held:
@@ -26,7 +26,7 @@ def ports(many):
 
 
 def until(what, condition, seconds=READY_SECONDS):
-    """Waits until the condition returns something true. An OSError counts as not yet."""
+    """Waits until the condition returns a true value. An OSError counts as false."""
     end, last = time.monotonic() + seconds, None
     while time.monotonic() < end:
         try:
@@ -50,7 +50,7 @@ def b64(text):
 
 
 class Group:
-    """Processes that run as long as a `with` lasts, and where they answer."""
+    """A context manager for the processes of a group, with their client addresses."""
 
     def __init__(self, folder, commands, endpoints):
         self.folder, self.commands, self.endpoints = folder, commands, endpoints
@@ -64,7 +64,7 @@ class Group:
         self.kill()
 
     def start(self):
-        """Starts those that do not run."""
+        """Starts the members that are not running."""
         for at, command in enumerate(self.commands):
             if at not in self.processes:
                 with open(self.folder / f"p{at}.log", "ab") as log:
@@ -104,7 +104,7 @@ class Group:
         return [Path(f"/proc/{one.pid}/{name}").read_text() for one in self.processes.values()]
 
     def cpu_seconds(self):
-        # The name, in brackets, may have blanks in it.
+        # The command name, in parentheses, may contain spaces.
         fields = [text.rpartition(")")[2].split() for text in self.proc("stat")]
         return sum(int(one[11]) + int(one[12]) for one in fields) / TICKS
 

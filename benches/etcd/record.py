@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Records what etcd answers to random requests, for the tests of crates/store/mvcc.
+"""Records etcd's responses to random requests, for the tests of crates/store/mvcc.
 
     benches/etcd/record.py SEED REQUESTS FILE
 
-It needs etcd and etcdctl (Debian: etcd-server, etcd-client) and starts one process of etcd, on free
-ports of this machine and in a folder of its own, which it ends and removes. A line of the file is a
-request with its answer, with keys and values as text.
+Needs etcd and etcdctl (Debian: etcd-server, etcd-client). Starts one etcd process on free local
+ports in a temporary directory, and cleans up both. Each line of FILE is a request with its
+response, with keys and values as text.
 """
 
 import atexit
@@ -43,7 +43,8 @@ def encoded(json_value):
 
 
 def decoded(json_value):
-    """Text for bytes, numbers for numbers in quotes, and of a header the revision alone."""
+    """Decodes bytes to text and quoted numbers to numbers, and reduces headers to their
+    revision."""
     if isinstance(json_value, list):
         return [decoded(value) for value in json_value]
     if not isinstance(json_value, dict):
@@ -104,7 +105,7 @@ class Etcd:
 
 
 class Requests:
-    """Random requests, about the last revisions."""
+    """A generator of random requests that refer to recent revisions."""
 
     def __init__(self, seed):
         self.chance = random.Random(seed)
@@ -145,7 +146,7 @@ class Requests:
         return request
 
     def put(self):
-        """A put that can be done whatever is stored: nothing else is drawn for a transaction."""
+        """Returns a put that is valid in every state. Transactions use only such puts."""
         self.values += 1
         request = {"key": self.key(), "value": f"v{self.values}" if self.odds(90) else ""}
         if self.odds(30):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Quorate beside etcd under the loads of a large cluster: one table, with ratios.
+"""Compares Quorate with etcd under the workloads of a large cluster, in one table with ratios.
 
     cargo build --release -p quorate-store
     cargo build --release -p quorate-etcd-api --example load
@@ -7,11 +7,11 @@
                         [--before PROGRAM] [--load PROGRAM] [--scale F] [--folder DIR] [--json FILE]
 
 Each row starts a new group of three of each system in turn. --before is an older Quorate, as a third
-system. --scale makes sizes and times smaller, for a trial. The etcd is that on the PATH.
+system. --scale reduces sizes and durations, for a trial run. etcd is taken from the PATH.
 
 large       Values of 1 MB from one client up to the default quota of 2 GiB, for a minute at most.
-            Then all members are killed and started. The refusal at the quota is no failure.
-million     A million keys of 100 bytes. The CPU time of a page of 500 from a drawn key on. The
+            Then all members are killed and restarted. Rejections at the quota are expected.
+million     A million keys of 100 bytes. The CPU time to read 500 keys from a random key on. The
             resident memory of the median member, and again after all is deleted and compacted.
 busy        One client at a follower, while a busy loop runs for each of four neighbours.
 kubernetes  The CPU time of all members for 2,000 ConfigMaps of 2 kB. KUBERNETES_BIN must name a
@@ -44,7 +44,7 @@ def load(args, endpoints, op, clients, *more):
 
 
 def answered(seen):
-    """The figures of a load, which count only if no request has failed."""
+    """Returns the figures of a load, which are valid only if no request failed."""
     if seen["errors"]:
         raise RuntimeError(f"requests have failed: {seen['errors']}")
     return seen
@@ -76,7 +76,7 @@ def million(args, group):
     answered(load(args, group.endpoints, "fill", 8, *keys, "--seconds", 1000))
     group.ready()
     memory = lambda: statistics.median(group.held_mib("VmRSS"))
-    # Work that the writes have left behind is not the pages'.
+    # Let background work from the writes finish, so that it is not charged to the reads.
     time.sleep(5 * args.scale)
     yield "a million keys: MiB of a member", memory()
     cpu = group.cpu_seconds()

@@ -1,20 +1,21 @@
 #!/usr/bin/env python3
-"""Judges histories with several programs, and compares verdicts and CPU time of whole processes.
+"""Runs several linearizability checkers on histories, and compares their verdicts and CPU times.
 
     benches/histories/beside.py [--repeats N] [--limit SECONDS] [--only WORD] [--logs FOLDER]
                               [--recorded FOLDER]... [--linearizable NAME,...]
                               --system NAME=COMMAND...
 
-A command is given a file as its last word. It exits with 0 if the history is linearizable, with 10
-if it is not, and with another code if it does not know. Ratios are to the first system.
+Each command gets a file as its last argument. It must exit with 0 if the history is linearizable,
+with 10 if it is not, and with another code if it cannot tell. Ratios are relative to the first
+system.
 
-CPU time is user and system time of the process and all its threads, the median of the repeats. A
-process that takes more than the limit is ended. The systems take turns at each file. A file that
-takes one of them more than 5 s is judged once.
+CPU time is the user and system time of the whole process, as the median over the repeats. A process
+that exceeds the limit is killed. The systems take turns on each file. A file that takes any system
+more than 5 s is checked only once.
 
-What the right answer is stands in the name of a file, `-ok` or `-bad`. Of recorded files with other
-names, --linearizable lists those that are, without their endings; all others are not. Each folder
-of recorded files is one line of the table.
+The expected verdict is in the file name: `-ok` or `-bad`. For recorded files with other names,
+--linearizable lists the linearizable ones, without extensions; all others are expected to fail.
+Each folder of recorded files is one row of the table.
 """
 
 import argparse
@@ -31,7 +32,7 @@ ONCE_FROM_SECONDS = 5
 
 
 def judged(command, file, limit):
-    """The verdict and the CPU seconds of one process."""
+    """Runs one checker on a file, and returns its verdict and CPU seconds."""
     bind = lambda: resource.setrlimit(resource.RLIMIT_CPU, (limit, limit))
     process = subprocess.Popen([*shlex.split(command), str(file)], preexec_fn=bind,
                                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
@@ -48,7 +49,7 @@ def right(file, linearizable):
 
 
 def measure(file, args):
-    """For each system, the verdict and the median of its seconds."""
+    """Returns each system's verdict and median CPU seconds for a file."""
     found = {name: [] for name in args.system}
     for _ in range(args.repeats):
         for name, command in args.system.items():
@@ -60,7 +61,7 @@ def measure(file, args):
 
 
 def row(args, name, answer, said):
-    """A line of the table. What each system said is a word and its seconds."""
+    """Formats a table row. `said` holds each system's verdict and seconds."""
     base = next(iter(said.values()))[1]
     cells = [name, answer]
     for at, (word, seconds) in enumerate(said.values()):

@@ -1,14 +1,15 @@
 #!/usr/bin/env python3
-"""Writes histories of which it is known by construction whether they are linearizable.
+"""Generates histories that are linearizable, or not, by construction.
 
     benches/histories/make.py FOLDER [--seed N] [--only WORD]
 
-Clients ask a simulated object. Each operation takes effect at one moment between its question and
-its answer, so a file that ends in -ok is linearizable. In one that ends in -bad, the answers of
-reads were changed such that no order explains them: `stale`, `lost` and `ahead` say why not.
+Clients call a simulated object. Each operation takes effect at one instant between its invocation
+and its response, so a file that ends in -ok is linearizable. In a file that ends in -bad, the
+results of reads were changed so that no linearization exists; `stale`, `lost` and `ahead` explain
+why.
 
 Key-value logs have one map a line. Logs of a register have `process :type :f value`, as Jepsen
-prints them: there `:info` means that nobody knows whether the operation took effect.
+prints them: there `:info` means that it is unknown whether the operation took effect.
 """
 
 import argparse
@@ -20,7 +21,7 @@ NEVER = float("inf")
 
 
 class Operation:
-    """What a client asked, and the places of its question and its answer among all events."""
+    """A client's operation, with the indices of its invocation and its response in the history."""
 
     def __init__(self, process, f, key, value):
         self.process, self.f, self.key, self.value = process, f, key, value
@@ -29,9 +30,9 @@ class Operation:
 
 
 def simulate(rng, clients, count, ask, take, unanswered=lambda operation: False):
-    """The events in their order, as operations with True for an answer, and the order of effects.
+    """Returns the events, as pairs of an operation and True for a response, and the linearization.
 
-    An operation without an answer took effect or did not. Its client goes on as a new process.
+    An operation without a response may have taken effect. Its client continues as a new process.
     """
     events, effects, waiting, asked = [], [], [], 0
     processes = list(range(clients))
@@ -63,7 +64,7 @@ def simulate(rng, clients, count, ask, take, unanswered=lambda operation: False)
     return events, effects
 
 
-# A key-value store: each value that is written is written once.
+# A key-value store in which every written value is unique.
 
 def store(rng, clients, count, keys=10):
     data = {}
@@ -85,7 +86,7 @@ def store(rng, clients, count, keys=10):
 
 
 def versions(effects, key):
-    """What a key held one after the other: the value, and the writes that it is made of."""
+    """Returns the successive versions of a key: each value, with the writes that produced it."""
     held = [("", [])]
     for one in effects:
         if one.key == key and one.f == "put":
@@ -96,15 +97,15 @@ def versions(effects, key):
 
 
 def gets(events, part):
-    """The reads from a part of the history on."""
+    """Returns the reads from the given fraction of the history onwards."""
     reads = [one for one, answer in events if answer and one.f in ("get", "read")]
     return reads[int(len(reads) * part):]
 
 
 def stale(events, effects, part):
-    """A read misses a write that was over before it began.
+    """Makes a read miss a write that completed before the read began.
 
-    The write began after all that the old value is made of was over: no order has it earlier.
+    That write began after all writes of the old value completed, so it cannot be ordered earlier.
     """
     for read in gets(events, part):
         held = versions(effects, read.key)
@@ -120,7 +121,7 @@ def stale(events, effects, part):
 
 
 def ahead(events, effects, part):
-    """A read sees a write that began after the read was over."""
+    """Makes a read observe a write that began after the read completed."""
     for read in gets(events, part):
         for value, made_of in versions(effects, read.key):
             if made_of and made_of[-1].invoked > read.returned:
@@ -130,7 +131,7 @@ def ahead(events, effects, part):
 
 
 def lost(events, effects, part):
-    """An append was confirmed, and no read sees it, though some read sees what was there before."""
+    """Hides an acknowledged append from all reads, although some read sees the preceding value."""
     reads = gets(events, 0)
     for append in effects[int(len(effects) * part):]:
         if append.f != "append":
@@ -155,7 +156,7 @@ def map_line(operation, answer):
             f':key "{operation.key}", :value {value}}}\n')
 
 
-# A register: values come again.
+# A register, in which values repeat.
 
 def register(rng, clients, count, values, kinds, open_count=0):
     held, left = [None], [open_count]
@@ -180,7 +181,8 @@ def register(rng, clients, count, values, kinds, open_count=0):
             operation.kind = "fail"
 
     def unanswered(operation):
-        # The upper half of the values is never left open, so that a read of one can be wrong.
+        # Writes of the upper half of the values always get a response, so a read of one can be
+        # wrong.
         new = written(operation)
         if left[0] and new is not None and new < values // 2 and rng.random() < 0.1:
             left[0] -= 1
@@ -195,10 +197,11 @@ def written(operation):
 
 
 def old_value(events, effects, part):
-    """A read answers a value that is not there any more.
+    """Makes a read return a value that was already overwritten.
 
-    Of the writes that were over when it began, take the one that began last. What was over before
-    that write cannot be the last write before the read; any other may be, so its value is not used.
+    Among the writes that completed before the read began, take the one that began last. A write
+    that completed before that one cannot be the last write before the read. Any other write can, so
+    its value is not used.
     """
     asked = [one for one, answer in events if not answer and one.f != "read" and one.kind != "fail"]
     for read in gets(events, part):
@@ -224,7 +227,7 @@ def log_line(operation, answer):
 
 
 def files():
-    """For each file: its name, what simulates it, how it is broken and where, and its form."""
+    """Lists each file's name, simulator, injected anomaly and its position, and format."""
     for clients in (1, 5, 10, 25, 50):
         make = lambda rng, clients=clients: store(rng, clients, 200 + 50 * clients)
         name = f"kv-{clients:02}"

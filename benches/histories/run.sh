@@ -1,11 +1,11 @@
 #!/bin/sh
-# Judges histories with this build of Quorate and with other programs, and prints a table.
+# Checks histories with this build of Quorate and with other checkers, and prints a table.
 #
 #   benches/histories/run.sh [--recorded FOLDER]... [--system NAME=COMMAND]... [OPTIONS]
 #
-# The histories are made for the run, so that the right answer is known (make.py). --recorded adds a
-# folder of others. --system adds another program, such as porcupine or an earlier build of Quorate.
-# beside.py tells what is expected of it, and has the other options.
+# make.py generates histories with known verdicts. --recorded adds a folder of recorded histories.
+# --system adds another checker, such as Porcupine or an earlier build of Quorate. beside.py
+# documents the interface of a checker, and the other options.
 set -eu
 here=$(dirname "$0")
 

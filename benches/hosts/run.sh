@@ -1,11 +1,11 @@
 #!/bin/bash
-# One search alone, and on four hosts in network namespaces, with the time and memory of both. Each
-# host may take a quarter of the memory that the search took alone. Then one host is cut off,
-# and the search goes on from the checkpoint. Needs root, ip and GNU time.
+# Compares the time and memory of a search on one host and on four hosts in network namespaces. Each
+# of the four may use a quarter of the single host's memory. Then one host is partitioned, and the
+# search resumes from its checkpoint. Needs root, ip and GNU time.
 #
 #   benches/hosts/run.sh [PROGRAM [OPTIONS OF CHECK...]]
 #
-# SHARE=1 lets each host take all of it, for a search whose local states take most of the memory.
+# SHARE=1 gives each host the full amount, for searches whose local states take most of the memory.
 #
 # The program is built with `--features hosts`. Exits with 1 if counts or verdicts differ.
 set -eu
@@ -28,7 +28,7 @@ for k in 1 2 3 4; do
     echo "10.27.0.$k:2101" >>hosts
 done
 
-# Searches in a namespace, and leaves the output and the costs in files with its number.
+# Runs the search in one namespace, and writes its output and resource use to numbered files.
 search() {
     ip netns exec "$name-$1" /usr/bin/time -q -f '%U %S %M' -o "cost$1" \
         "$program" check "${question[@]}" --threads 1 --budget 1h "${@:2}" >"out$1" 2>&1 || true

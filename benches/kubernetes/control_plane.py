@@ -1,4 +1,4 @@
-"""kube-apiserver and the controller manager on a store, and a small client of them."""
+"""Runs kube-apiserver and the controller manager on a store, and provides a small API client."""
 
 import http.client
 import json
@@ -16,12 +16,12 @@ CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 
 
 def program(name):
-    """A program of Kubernetes, in the folder that KUBERNETES_BIN names."""
+    """Returns the path of a Kubernetes binary in the directory KUBERNETES_BIN."""
     return Path(os.environ["KUBERNETES_BIN"], name)
 
 
 class Refused(OSError):
-    """An answer with a status other than 2xx."""
+    """An HTTP response with a status other than 2xx."""
 
     def __init__(self, status, text):
         super().__init__(f"{status}: {text[:300]}")
@@ -29,7 +29,7 @@ class Refused(OSError):
 
 
 class ControlPlane(Group):
-    """It runs, and is ready, as long as a `with` lasts."""
+    """A context manager that starts the control plane and waits until it is ready."""
 
     def __init__(self, folder, store, *options, controllers=False):
         folder.mkdir(exist_ok=True)
@@ -98,7 +98,7 @@ class ControlPlane(Group):
         return json.load(self.send(method, path, body))
 
     def watch(self, path, query):
-        """The events of a watch, until the apiserver ends it."""
+        """Yields the events of a watch until the apiserver ends it."""
         connection = self.connect()
         try:
             yield from map(json.loads, self.send("GET", f"{path}?watch=1&{query}", None, connection))
@@ -106,5 +106,5 @@ class ControlPlane(Group):
             connection.close()
 
     def create(self, name, size=2000):
-        """Creates a ConfigMap with so many bytes of data."""
+        """Creates a ConfigMap with `size` bytes of data."""
         return self.ask("POST", CONFIG_MAPS, {"metadata": {"name": name}, "data": {"d": "x" * size}})

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Kubernetes' apiserver and controller manager on a group of Quorate: see docs/kubernetes.md.
+# Runs Kubernetes' apiserver and controller manager on a Quorate group: see docs/kubernetes.md.
 #
 #   benches/kubernetes/run.sh [PROGRAM]
 #
-# Kubernetes is installed from conda-forge into the target folder, once, unless KUBERNETES_BIN names
-# a folder that has its programs. It also needs Python and openssl; and etcd, to move data both ways.
+# Installs Kubernetes from conda-forge into the target directory on first use, unless KUBERNETES_BIN
+# names a directory with its binaries. Also needs Python, openssl, and etcd for the migration tests.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 version=1.34.3

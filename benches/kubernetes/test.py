@@ -1,4 +1,4 @@
-"""Kubernetes on a group of Quorate. run.sh installs what this needs, and starts it."""
+"""Tests Kubernetes on a Quorate group. run.sh installs the dependencies and runs this script."""
 
 import contextlib
 import itertools
@@ -191,7 +191,7 @@ def kubeadm(folder, store):
         }))
         command = [program("kubeadm"), "init", "phase", "preflight", "--dry-run", "--v=1",
                    "--config", folder / "kubeadm.json", "--ignore-preflight-errors=IsPrivilegedUser"]
-        # This machine is no node, so other checks fail.
+        # This machine is not a Kubernetes node, so other checks fail.
         done = subprocess.run(command, capture_output=True, text=True, timeout=120,
                               env={**os.environ, "KUBEADM_INIT_DRYRUN_DIR": str(folder)})
         said = done.stdout + done.stderr

@@ -9,7 +9,7 @@
 #define BALLOT (_pid + 1)
 #define ACCEPTOR (_pid - N)
 
-/* What was sent. A promise tells the ballot of the last vote: 1 stands for none, k+1 for ballot k. */
+/* Sent messages. A promise carries the ballot of the last vote: 1 for none, k+1 for ballot k. */
 bit prepare[N];
 byte promise[N * ACCEPTORS];
 bit propose[N];

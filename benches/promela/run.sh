@@ -1,10 +1,11 @@
 #!/bin/bash
-# Counts the states of two of our models with SPIN too, and measures the search beside it.
+# Cross-checks the state counts of two models against SPIN, and compares the cost of the searches.
 #
 #   benches/promela/run.sh
 #
-# Exits with 1 if the numbers of states or of transitions differ. SPIN keeps whole states, and we
-# keep prints of 64 bits and the way back to each; bytes are as each counts them, tables included.
+# Exits with 1 if the numbers of states or of transitions differ. SPIN stores whole states; Quorate
+# stores a 64-bit fingerprint and a parent link for each. Bytes are as each tool reports them, hash
+# tables included.
 set -eu
 cd "$(dirname "$0")"
 
@@ -28,7 +29,7 @@ timed() {
     cpu=$(awk '{ printf "%.2f", $1 + $2 }' "$work/time")
 }
 
-# Searches a model of a size with both; the rest are options of pan.
+# Checks a model of the given size with both tools. Remaining arguments are options for pan.
 both() {
     local model=$1 size=$2
     shift 2
@@ -58,7 +59,7 @@ done
 echo
 echo "| model | system | states | CPU s | states/CPU s | bytes a state |"
 echo "| - | - | -: | -: | -: | -: |"
-# The table of SPIN has about as many places as there are states.
+# SPIN's hash table is sized to about one slot per state.
 for case in "two_phase 7 18" "two_phase 8 21" "paxos 3 23"; do
     read -r model size places <<<"$case"
     both "$model" "$size" "-w$places"
@@ -66,7 +67,7 @@ for case in "two_phase 7 18" "two_phase 8 21" "paxos 3 23"; do
     spin_bytes=$(awk -v states="$states" '/total actual memory usage/ { t = $1 }
         /memory used for DFS stack/ { d = $1 } END { printf "%.1f", (t - d) * 1048576 / states }' \
         "$work/spin")
-    ours_bytes=$(sed -n 's/.* \([0-9.]*\) bytes a state.*/\1/p' "$work/ours")
+    ours_bytes=$(sed -n 's/.* \([0-9.]*\) bytes\/state.*/\1/p' "$work/ours")
     row() {
         awk -v model="${model//_/-}-$size" -v who="$1" -v cpu="$2" -v bytes="$3" -v states="$states" 'BEGIN {
             rate = cpu > 0 ? sprintf("%.0f", states / cpu) : "-"

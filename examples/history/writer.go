@@ -18,7 +18,7 @@ const clients = 5
 var leader, copied atomic.Value
 var stale = len(os.Args) > 1 && os.Args[1] == "--stale"
 
-// The system under test: put a request to yours here.
+// The system under test. Replace this with a request to your own system.
 func ask(f string, value any) (any, error) {
 	time.Sleep(time.Duration(rand.Intn(1000)) * time.Microsecond)
 	if f == "write" {
@@ -37,7 +37,7 @@ func ask(f string, value any) (any, error) {
 	return value, nil
 }
 
-// A logger prints one line after the other, whoever calls it.
+// A logger serialises lines from concurrent goroutines.
 var lines = log.New(os.Stdout, "", 0)
 
 func event(process int, kind, f string, value any) {

@@ -7,11 +7,11 @@ printing = threading.Lock()
 
 
 def ask(f, value):
-    """The system under test: put a request to yours here."""
+    """The system under test. Replace this with a request to your own system."""
     time.sleep(random.random() / 1000)
     if f == "write":
         store["leader"] = value
-        if value % 10 == 2:  # The copy is behind.
+        if value % 10 == 2:  # The replica lags.
             store["copy"] = value
     else:
         value = store["copy" if "--stale" in sys.argv else "leader"]
@@ -37,7 +37,7 @@ def client(process):
             event(process, "fail", f, value)
         except OSError:  # A timeout, for example: it may have happened, or may still happen.
             event(process, "info", f, value)
-            process += CLIENTS  # The client goes on under a new number.
+            process += CLIENTS  # The client continues with a new process id.
 
 
 for process in range(CLIENTS):

@@ -1,9 +1,9 @@
-//! Tells the linker where a microcontroller has its memory.
+//! Passes the microcontroller's memory layout to the linker.
 
 use std::path::Path;
 use std::{env, fs};
 
-/// The memory of an ARM MPS2 board with a Cortex-M4, which QEMU has too (`-M mps2-an386`).
+/// The memory layout of an ARM MPS2 board with a Cortex-M4, which QEMU emulates (`-M mps2-an386`).
 const MEMORY: &str = "MEMORY { FLASH : ORIGIN = 0x00000000, LENGTH = 4M
          RAM   : ORIGIN = 0x20000000, LENGTH = 4M }";
 

@@ -1,20 +1,20 @@
-//! What the fuzz targets share. An input is a list of parts with a separator between them, so that
-//! a mutation that changes the length of one part leaves the others as they are.
+//! Helpers for the fuzz targets. An input is a list of parts joined by a separator, so that a
+//! mutation that resizes one part leaves the others intact.
 
 use std::panic::{self, AssertUnwindSafe};
 use std::path::Path;
 use std::sync::Once;
 
-use quorate_mvcc::{Range, Store, Wanted, Watched};
+use quorate_mvcc::{KeyRange, Range, Store, WatchFilter};
 
-#[allow(dead_code)]
-#[path = "../../crates/store/mvcc/tests/suite/draw.rs"]
-mod draw;
 pub mod group;
+#[allow(dead_code)]
+#[path = "../../crates/store/mvcc/tests/suite/request_generator.rs"]
+mod request_generator;
 
 const SEPARATOR: &[u8] = b"\xfe\xed\xfa\xce";
 
-/// The parts of an input. There is at least one.
+/// Splits an input into its parts, of which there is at least one.
 pub fn parts(mut input: &[u8]) -> Vec<&[u8]> {
     let mut parts = Vec::new();
     while let Some(at) = input.windows(SEPARATOR.len()).position(|bytes| bytes == SEPARATOR) {
@@ -34,9 +34,9 @@ pub fn write_seeds(seeds: impl IntoIterator<Item = Vec<Vec<u8>>>) {
     }
 }
 
-/// Some drawn commands, encoded, and the store that they make.
+/// Generates `count` random commands. Returns them encoded, with the store that results from them.
 pub fn drawn(seed: u64, count: usize) -> (Vec<Vec<u8>>, Store) {
-    let (mut draw, mut store) = (draw::Draw::new(seed), Store::default());
+    let (mut draw, mut store) = (request_generator::RequestGenerator::new(seed), Store::default());
     (draw.leases, draw.users) = (true, seed.is_multiple_of(3));
     let commands = (0..count).map(|_| {
         let command = draw.command();
@@ -47,24 +47,24 @@ pub fn drawn(seed: u64, count: usize) -> (Vec<Vec<u8>>, Store) {
     (commands.collect(), store)
 }
 
-/// A store that was accepted must answer, and must come back the same from what it saves.
+/// Asserts that a store answers queries and survives a round trip through its snapshot.
 pub fn check(store: &Store) {
     let again = Store::load(&store.save()).expect("what was saved can be loaded");
     let oldest = store.compacted().unwrap_or(1);
     for revision in [0, oldest] {
-        let all = Range { wanted: Wanted::all(), revision, ..Range::default() };
+        let all = Range { key_range: KeyRange::all(), revision, ..Range::default() };
         assert_eq!(store.range(&all), again.range(&all));
     }
-    let all = Watched { wanted: Wanted::all(), previous: true, ..Watched::default() };
+    let all = WatchFilter { key_range: KeyRange::all(), previous: true, ..WatchFilter::default() };
     assert_eq!(store.events(&all, oldest), again.events(&all, oldest));
     assert_eq!(store.hash(0), again.hash(0));
-    let mut loading = store.loading();
+    let mut loading = store.snapshot_decoder();
     store.save().chunks(7).for_each(|part| loading.push(part).expect("it was saved"));
     assert_eq!(loading.finish().as_ref(), Ok(store));
 }
 
-/// Runs a member. It stops on purpose at a committed command that it cannot decode, and that alone
-/// is no failure.
+/// Runs a member, tolerating only its deliberate panic at a committed command that it cannot
+/// decode.
 pub fn run_until_stopped(member: impl FnOnce()) {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {

@@ -1,13 +1,14 @@
-//! The exhaustive search of a network, on one thread: `bench-checkers SYSTEM MODEL-SIZE`.
+//! Benchmarks exhaustive model checking on one thread against Stateright: `bench-checkers SYSTEM
+//! MODEL-SIZE`.
 //!
-//! Prints the model, the system, nanoseconds of CPU time a state, how many states, and bytes of the
-//! process at its peak a state. That the numbers of states and transitions agree is asserted.
+//! Prints the model, the system, CPU nanoseconds per state, the number of states, and peak memory
+//! in bytes per state. Asserts the known numbers of states and transitions.
 
 use std::process::ExitCode;
 
 use cpu_time::ProcessTime;
 
-/// The models whose counts our checker reproduces in its tests.
+/// The reference models from the tests of Quorate's checker.
 #[expect(dead_code, reason = "not every model is compared")]
 #[path = "../../../crates/model/checker/tests/suite/models/mod.rs"]
 mod models;
@@ -15,17 +16,17 @@ mod ours;
 mod paxos;
 mod two_phase;
 
-/// What a search has found: states, transitions, depth.
+/// The size of a state space: states, transitions and depth.
 type Counts = (u64, u64, u64);
 
-/// How Stateright searches: depth first, or breadth first as we do.
+/// Stateright's search order. Quorate searches breadth first.
 #[derive(Clone, Copy)]
 enum Order {
-    Depth,
-    Breadth,
+    DepthFirst,
+    BreadthFirst,
 }
 
-/// Searches all of a model with Stateright.
+/// Explores a model exhaustively with Stateright.
 fn stateright<M>(model: M, order: Order) -> Counts
 where
     M: stateright::Model + Send + Sync + 'static,
@@ -35,8 +36,8 @@ where
     use stateright::Checker;
     let builder = model.checker().threads(1);
     match order {
-        Order::Depth => found(&builder.spawn_dfs().join()),
-        Order::Breadth => found(&builder.spawn_bfs().join()),
+        Order::DepthFirst => found(&builder.spawn_dfs().join()),
+        Order::BreadthFirst => found(&builder.spawn_bfs().join()),
     }
 }
 
@@ -55,18 +56,18 @@ where
 fn search(system: &str, model: &str, size: u16) -> Option<Counts> {
     let order = match system {
         "quorate" => return ours::search(model, size),
-        "stateright-dfs" => Order::Depth,
-        "stateright-bfs" => Order::Breadth,
+        "stateright-dfs" => Order::DepthFirst,
+        "stateright-bfs" => Order::BreadthFirst,
         _ => return None,
     };
     match model {
-        "two-phase" => Some(stateright(two_phase::Commit { managers: size.into() }, order)),
+        "two-phase" => Some(stateright(two_phase::TwoPhaseCommit { managers: size.into() }, order)),
         "paxos-register" => Some(stateright(paxos::model(size.into()), order)),
         _ => None,
     }
 }
 
-/// What must be found: the counts on which all checkers agree.
+/// Returns the numbers of states and transitions that every checker must find.
 fn known(model: &str, size: u16) -> Option<(u64, u64)> {
     match (model, size) {
         ("two-phase", 7) => Some((296_448, 2_744_706)),
@@ -77,7 +78,7 @@ fn known(model: &str, size: u16) -> Option<(u64, u64)> {
     }
 }
 
-/// The most memory that this process has taken; nothing where the system does not say.
+/// Returns the peak resident memory of this process, if `/proc` reports it.
 fn peak_bytes() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
@@ -86,8 +87,8 @@ fn peak_bytes() -> Option<u64> {
 }
 
 fn main() -> ExitCode {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let [system, name] = &words[..] else { return usage() };
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let [system, name] = &args[..] else { return usage() };
     let Some((model, Ok(size))) = name.rsplit_once('-').map(|(m, size)| (m, size.parse())) else {
         return usage();
     };

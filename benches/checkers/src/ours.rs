@@ -1,7 +1,7 @@
-//! Our own search.
+//! Runs the benchmark's models through Quorate's checker.
 
 use quorate_checker::Progress;
-use quorate_checker::network::{Findings, explore};
+use quorate_checker::network::{SearchFindings, explore};
 
 use crate::Counts;
 use crate::models::paxos_register::Paxos;
@@ -9,17 +9,17 @@ use crate::models::{register, two_phase};
 
 pub(crate) fn search(model: &str, size: u16) -> Option<Counts> {
     let found = match model {
-        "two-phase" => explore(&two_phase::inquiry(size), 1, &Progress::default()),
+        "two-phase" => explore(&two_phase::question(size), 1, &Progress::default()),
         "paxos-register" => {
-            explore(&register::inquiry::<Paxos>(&3, size, false), 1, &Progress::default())
+            explore(&register::question::<Paxos>(&3, size, false), 1, &Progress::default())
         }
         _ => return None,
     };
     Some(counts(&found))
 }
 
-fn counts(found: &Findings) -> Counts {
-    assert!(found.stopped.is_none() && found.broken.is_empty(), "every requirement holds");
+fn counts(found: &SearchFindings) -> Counts {
+    assert!(found.stopped.is_none() && found.counterexamples.is_empty(), "every requirement holds");
     let explored = found.explored;
     (explored.states, explored.transitions, explored.depth.into())
 }

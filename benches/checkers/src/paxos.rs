@@ -1,5 +1,5 @@
-//! A register over Paxos (Lamport 2001, section 2) as actors of Stateright, with its own clients
-//! and its own test of linearizability.
+//! A Paxos register (Lamport 2001, section 2) as Stateright actors, with Stateright's clients and
+//! linearizability tester.
 
 use std::borrow::Cow;
 
@@ -14,12 +14,12 @@ use stateright::util::{HashableHashMap, HashableHashSet};
 const SERVERS: usize = 3;
 
 type Ballot = (u32, Id);
-/// The request, who made it, and what it writes.
+/// A proposal: the request id, the client, and the value to write.
 type Proposal = (u64, Id, char);
 type Vote = Option<(Ballot, Proposal)>;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) enum Words {
+pub(crate) enum PaxosMessage {
     Prepare(Ballot),
     Prepared(Ballot, Vote),
     Accept(Ballot, Proposal),
@@ -43,7 +43,7 @@ pub(crate) struct Server {
 }
 
 impl Actor for Server {
-    type Msg = RegisterMsg<u64, char, Words>;
+    type Msg = RegisterMsg<u64, char, PaxosMessage>;
     type State = State;
     type Timer = ();
     type Random = ();
@@ -82,53 +82,53 @@ impl Actor for Server {
                 state.prepared = HashableHashMap::default();
                 state.prepared.insert(me, state.vote);
                 state.accepted_by = HashableHashSet::default();
-                out.broadcast(&self.others, &Internal(Words::Prepare(state.ballot)));
+                out.broadcast(&self.others, &Internal(PaxosMessage::Prepare(state.ballot)));
             }
-            Internal(words) => self.hear(me, state, from, words, out),
+            Internal(internal) => self.on_internal(me, state, from, internal, out),
             _ => {}
         }
     }
 }
 
 impl Server {
-    fn hear(
+    fn on_internal(
         &self,
         me: Id,
         state: &mut Cow<'_, State>,
         from: Id,
-        words: Words,
+        internal: PaxosMessage,
         out: &mut Out<Self>,
     ) {
-        match words {
-            Words::Prepare(ballot) if ballot > state.ballot => {
+        match internal {
+            PaxosMessage::Prepare(ballot) if ballot > state.ballot => {
                 state.to_mut().ballot = ballot;
-                out.send(from, Internal(Words::Prepared(ballot, state.vote)));
+                out.send(from, Internal(PaxosMessage::Prepared(ballot, state.vote)));
             }
-            Words::Prepared(ballot, vote) if ballot == state.ballot => {
+            PaxosMessage::Prepared(ballot, vote) if ballot == state.ballot => {
                 let state = state.to_mut();
                 state.prepared.insert(from, vote);
                 if state.prepared.len() == majority(SERVERS) {
                     self.propose(me, state, out);
                 }
             }
-            Words::Accept(ballot, proposal) if ballot >= state.ballot => {
+            PaxosMessage::Accept(ballot, proposal) if ballot >= state.ballot => {
                 let state = state.to_mut();
                 state.ballot = ballot;
                 state.vote = Some((ballot, proposal));
-                out.send(from, Internal(Words::Accepted(ballot)));
+                out.send(from, Internal(PaxosMessage::Accepted(ballot)));
             }
-            Words::Accepted(ballot) if ballot == state.ballot => {
+            PaxosMessage::Accepted(ballot) if ballot == state.ballot => {
                 let state = state.to_mut();
                 state.accepted_by.insert(from);
                 if let Some(proposal) = state.proposal
                     && state.accepted_by.len() == majority(SERVERS)
                 {
                     state.decided = true;
-                    out.broadcast(&self.others, &Internal(Words::Decided(ballot, proposal)));
+                    out.broadcast(&self.others, &Internal(PaxosMessage::Decided(ballot, proposal)));
                     out.send(proposal.1, PutOk(proposal.0));
                 }
             }
-            Words::Decided(ballot, proposal) => {
+            PaxosMessage::Decided(ballot, proposal) => {
                 let state = state.to_mut();
                 state.ballot = ballot;
                 state.vote = Some((ballot, proposal));
@@ -144,13 +144,13 @@ impl Server {
         state.proposal = Some(proposal);
         state.vote = Some((state.ballot, proposal));
         state.accepted_by.insert(me);
-        out.broadcast(&self.others, &Internal(Words::Accept(state.ballot, proposal)));
+        out.broadcast(&self.others, &Internal(PaxosMessage::Accept(state.ballot, proposal)));
     }
 }
 
 type History = LinearizabilityTester<Id, Register<char>>;
 
-/// Three servers and so many clients, each of which writes and then reads.
+/// Builds a model of three servers and `clients` clients, each of which writes and then reads.
 pub(crate) fn model(clients: usize) -> ActorModel<RegisterActor<Server>, (), History> {
     let server = |at| RegisterActor::Server(Server { others: model_peers(at, SERVERS) });
     let client = |_| RegisterActor::Client { put_count: 1, server_count: SERVERS };
@@ -158,7 +158,7 @@ pub(crate) fn model(clients: usize) -> ActorModel<RegisterActor<Server>, (), His
         .actors((0..SERVERS).map(server))
         .actors((0..clients).map(client))
         .init_network(Network::new_unordered_nonduplicating([]))
-        .property(Expectation::Always, "linearizable", |_, state| {
+        .state_properties(Expectation::Always, "linearizable", |_, state| {
             state.history.serialized_history().is_some()
         })
         .record_msg_in(RegisterMsg::record_returns)

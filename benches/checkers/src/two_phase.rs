@@ -1,12 +1,12 @@
-//! Two-phase commit (Gray, Lamport 2006, section 3) as a model of Stateright, with the data that
-//! its own example has: vectors of states, and a set of messages.
+//! Two-phase commit (Gray and Lamport 2006, section 3) as a Stateright model, represented as in
+//! Stateright's own example: vectors of states and a set of messages.
 
 use std::collections::BTreeSet;
 
-use stateright::{Model, Property};
+use stateright::{Model, StateProperty};
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Standing {
+pub(crate) enum ParticipantState {
     Working,
     Prepared,
     Committed,
@@ -14,7 +14,7 @@ pub(crate) enum Standing {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) enum Words {
+pub(crate) enum CommitMessage {
     Prepared(usize),
     Commit,
     Abort,
@@ -22,61 +22,63 @@ pub(crate) enum Words {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct State {
-    resources: Vec<Standing>,
-    manager: Standing,
-    heard: Vec<bool>,
-    sent: BTreeSet<Words>,
+    resources: Vec<ParticipantState>,
+    manager: ParticipantState,
+    prepared: Vec<bool>,
+    sent: BTreeSet<CommitMessage>,
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) enum Step {
     Commit,
     Abort,
-    Hear(usize),
+    ReceivePrepared(usize),
     Prepare(usize),
-    Choose(usize),
-    ObeyCommit(usize),
-    ObeyAbort(usize),
+    ChooseAbort(usize),
+    ReceiveCommit(usize),
+    ReceiveAbort(usize),
 }
 
-/// So many resource managers.
+/// The two-phase commit model with a given number of resource managers.
 #[derive(Clone)]
-pub(crate) struct Commit {
+pub(crate) struct TwoPhaseCommit {
     pub(crate) managers: usize,
 }
 
-impl Model for Commit {
+impl Model for TwoPhaseCommit {
     type State = State;
     type Action = Step;
 
     fn init_states(&self) -> Vec<State> {
         vec![State {
-            resources: vec![Standing::Working; self.managers],
-            manager: Standing::Working,
-            heard: vec![false; self.managers],
+            resources: vec![ParticipantState::Working; self.managers],
+            manager: ParticipantState::Working,
+            prepared: vec![false; self.managers],
             sent: BTreeSet::new(),
         }]
     }
 
     fn actions(&self, state: &State, steps: &mut Vec<Step>) {
-        let open = state.manager == Standing::Working;
+        let open = state.manager == ParticipantState::Working;
         if open {
             steps.push(Step::Abort);
-            if state.heard.iter().all(|heard| *heard) {
+            if state.prepared.iter().all(|prepared| *prepared) {
                 steps.push(Step::Commit);
             }
         }
-        let (commit, abort) =
-            (state.sent.contains(&Words::Commit), state.sent.contains(&Words::Abort));
+        let (commit, abort) = (
+            state.sent.contains(&CommitMessage::Commit),
+            state.sent.contains(&CommitMessage::Abort),
+        );
         for at in 0..self.managers {
-            if open && state.sent.contains(&Words::Prepared(at)) {
-                steps.push(Step::Hear(at));
+            if open && state.sent.contains(&CommitMessage::Prepared(at)) {
+                steps.push(Step::ReceivePrepared(at));
             }
-            if state.resources[at] == Standing::Working {
-                steps.extend([Step::Prepare(at), Step::Choose(at)]);
+            if state.resources[at] == ParticipantState::Working {
+                steps.extend([Step::Prepare(at), Step::ChooseAbort(at)]);
             }
-            steps.extend(commit.then_some(Step::ObeyCommit(at)));
-            steps.extend(abort.then_some(Step::ObeyAbort(at)));
+            steps.extend(commit.then_some(Step::ReceiveCommit(at)));
+            steps.extend(abort.then_some(Step::ReceiveAbort(at)));
         }
     }
 
@@ -84,28 +86,30 @@ impl Model for Commit {
         let mut next = state.clone();
         match step {
             Step::Commit => {
-                next.manager = Standing::Committed;
-                next.sent.insert(Words::Commit);
+                next.manager = ParticipantState::Committed;
+                next.sent.insert(CommitMessage::Commit);
             }
             Step::Abort => {
-                next.manager = Standing::Aborted;
-                next.sent.insert(Words::Abort);
+                next.manager = ParticipantState::Aborted;
+                next.sent.insert(CommitMessage::Abort);
             }
-            Step::Hear(at) => next.heard[at] = true,
+            Step::ReceivePrepared(at) => next.prepared[at] = true,
             Step::Prepare(at) => {
-                next.resources[at] = Standing::Prepared;
-                next.sent.insert(Words::Prepared(at));
+                next.resources[at] = ParticipantState::Prepared;
+                next.sent.insert(CommitMessage::Prepared(at));
             }
-            Step::Choose(at) | Step::ObeyAbort(at) => next.resources[at] = Standing::Aborted,
-            Step::ObeyCommit(at) => next.resources[at] = Standing::Committed,
+            Step::ChooseAbort(at) | Step::ReceiveAbort(at) => {
+                next.resources[at] = ParticipantState::Aborted
+            }
+            Step::ReceiveCommit(at) => next.resources[at] = ParticipantState::Committed,
         }
         Some(next)
     }
 
-    fn properties(&self) -> Vec<Property<Self>> {
-        vec![Property::always("agreement", |_, state: &State| {
+    fn properties(&self) -> Vec<StateProperty<Self>> {
+        vec![StateProperty::always("agreement", |_, state: &State| {
             let any = |wanted| state.resources.contains(&wanted);
-            !(any(Standing::Committed) && any(Standing::Aborted))
+            !(any(ParticipantState::Committed) && any(ParticipantState::Aborted))
         })]
     }
 }

@@ -1,7 +1,7 @@
-//! What a command says: so many bytes.
+//! The benchmark's command payload: a fixed number of bytes.
 
 use omnipaxos::storage::{Entry, NoSnapshot};
-use quorate_kernel::{Bits, Coded, Domain, Garbled, Reader, Renamed, Writer};
+use quorate_kernel::{Bits, Coded, DecodeError, Domain, Reader, Renamed, Writer};
 use quorate_problems::Payload;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -14,7 +14,7 @@ impl<const N: usize> Bytes<N> {
         Self(bytes)
     }
 
-    /// What a log handed out, which is as long.
+    /// Copies a payload that a log has applied, which must be `N` bytes long.
     pub(crate) fn read(bytes: &[u8]) -> Self {
         Self(bytes.try_into().expect("as long as what was proposed"))
     }
@@ -35,8 +35,8 @@ impl<const N: usize> Coded for Bytes<N> {
         to.raw(&self.0);
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
-        from.raw(N)?.try_into().map(Self).map_err(|_| Garbled)
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        from.raw(N)?.try_into().map(Self).map_err(|_| DecodeError)
     }
 }
 

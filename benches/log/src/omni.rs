@@ -1,12 +1,12 @@
-//! OmniPaxos over its own storage in memory.
+//! Drives OmniPaxos with its in-memory storage.
 
 use omnipaxos::messages::Message;
-use omnipaxos::util::LogEntry;
+use omnipaxos::util::ObservedKafkaEntry;
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 use omnipaxos_storage::memory_storage::MemoryStorage;
 
 use crate::bytes::Bytes;
-use crate::{DROP, Log};
+use crate::{BenchedLog, COMPACT_EVERY};
 
 struct Node<const N: usize> {
     machine: OmniPaxos<Bytes<N>, MemoryStorage<Bytes<N>>>,
@@ -14,14 +14,14 @@ struct Node<const N: usize> {
     last: Bytes<N>,
 }
 
-/// Three processes, and whether they read what is decided.
+/// Three OmniPaxos processes. `READ` selects whether they read the decided entries.
 pub(crate) struct Omni<const N: usize, const READ: bool> {
     nodes: [Node<N>; 3],
     /// Messages that a process has just sent.
     sent: Vec<Message<Bytes<N>>>,
     messages: u64,
-    /// The number of commands that were applied when the log was dropped last.
-    dropped: u64,
+    /// The number of commands applied at the last compaction.
+    compacted_at: u64,
 }
 
 impl<const N: usize, const READ: bool> Omni<N, READ> {
@@ -36,7 +36,7 @@ impl<const N: usize, const READ: bool> Omni<N, READ> {
             return;
         }
         for entry in node.machine.read_decided_suffix(node.applied as usize).unwrap_or_default() {
-            if let LogEntry::Decided(payload) = entry {
+            if let ObservedKafkaEntry::Decided(payload) = entry {
                 node.applied += 1;
                 node.last = payload;
             }
@@ -44,7 +44,7 @@ impl<const N: usize, const READ: bool> Omni<N, READ> {
     }
 }
 
-impl<const N: usize, const READ: bool> Log<N> for Omni<N, READ> {
+impl<const N: usize, const READ: bool> BenchedLog<N> for Omni<N, READ> {
     fn open(batch: u64) -> Self {
         let node = |pid| {
             let cluster =
@@ -55,8 +55,12 @@ impl<const N: usize, const READ: bool> Log<N> for Omni<N, READ> {
             let machine = cluster.build_for_server(server, storage).expect("a sound configuration");
             Node { machine, applied: 0, last: Bytes::default() }
         };
-        let mut new =
-            Self { nodes: [node(1), node(2), node(3)], sent: Vec::new(), messages: 0, dropped: 0 };
+        let mut new = Self {
+            nodes: [node(1), node(2), node(3)],
+            sent: Vec::new(),
+            messages: 0,
+            compacted_at: 0,
+        };
         new.nodes[0].machine.try_become_leader();
         new
     }
@@ -73,9 +77,9 @@ impl<const N: usize, const READ: bool> Log<N> for Omni<N, READ> {
             self.nodes[to].machine.handle_incoming(message);
             Self::read(&mut self.nodes[to]);
         }
-        if self.nodes[0].applied >= self.dropped + DROP {
-            self.dropped = self.nodes[0].applied;
-            // What somebody has not accepted yet stays until the next time.
+        if self.nodes[0].applied >= self.compacted_at + COMPACT_EVERY {
+            self.compacted_at = self.nodes[0].applied;
+            // The trim may fail while a follower lags, and is retried at the next compaction.
             let _ = self.nodes[0].machine.trim(None);
         }
     }

@@ -1,53 +1,54 @@
-//! The logs of ours, driven through the engine's side of the kernel.
+//! Drives Quorate's Raft and Multi-Paxos directly through the kernel's engine interface.
 
 use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
 
 use quorate_kernel::{
-    Context, Domain, Effects, Group, Margin, Oracle, Process, Protocol, Setup, Value, engine,
+    Annotations, Context, Domain, Effects, Group, Process, Protocol, Randomness, Setup, Value,
+    engine,
 };
 use quorate_problems::{Applied, Call, ReplicatedLog};
 use quorate_protocols::log::{multi_paxos, raft};
 
 use crate::bytes::Bytes;
-use crate::{DROP, Log};
+use crate::{BenchedLog, COMPACT_EVERY};
 
 const GROUP: Group = Group { n: 3, f: 1 };
 
-/// A protocol, as it is measured.
-pub(crate) trait Machine<const N: usize>:
+/// A Quorate log protocol with its benchmark configuration.
+pub(crate) trait BenchedProtocol<const N: usize>:
     Protocol<Problem = ReplicatedLog<Bytes<N>>>
 {
-    /// What a user has who sets the batch, and how often the log is dropped.
+    /// Returns the default configuration, with only the batch size and the compaction interval set.
     fn config(batch: u64) -> Self::Config;
 }
 
-impl<const N: usize> Machine<N> for multi_paxos::MultiPaxos<Bytes<N>> {
+impl<const N: usize> BenchedProtocol<N> for multi_paxos::MultiPaxos<Bytes<N>> {
     fn config(batch: u64) -> Self::Config {
         configured::<multi_paxos::MultiPaxos<Value>>(batch, &[("window", 1)])
     }
 }
 
-impl<const N: usize> Machine<N> for raft::Raft<Bytes<N>> {
+impl<const N: usize> BenchedProtocol<N> for raft::Raft<Bytes<N>> {
     fn config(batch: u64) -> Self::Config {
         configured::<raft::Raft<Value>>(batch, &[])
     }
 }
 
-/// The configuration of the catalogue does not depend on what commands say.
+/// Builds a catalogue configuration, which is independent of the payload type.
 fn configured<P: Protocol>(batch: u64, more: &[(&str, u64)]) -> P::Config {
     // A slot or an entry holds a batch.
-    let set = [("batch", batch), ("snapshot", DROP / batch)];
-    let words = |(key, value): &(&str, u64)| (key.to_string(), value.to_string());
-    let settings: Vec<_> = set.iter().chain(more).map(words).collect();
+    let set = [("batch", batch), ("snapshot", COMPACT_EVERY / batch)];
+    let to_setting = |(key, value): &(&str, u64)| (key.to_string(), value.to_string());
+    let settings: Vec<_> = set.iter().chain(more).map(to_setting).collect();
     let setup = Setup { settings, ..Setup::of(GROUP, Domain::BINARY) };
     P::configure(&setup).expect("a sound configuration")
 }
 
-/// No lots are drawn: no timer goes off in a run without failures.
-struct First;
+/// A constant source of randomness, which suffices because no timer fires in this benchmark.
+struct FixedRandomness;
 
-impl Oracle for First {
+impl Randomness for FixedRandomness {
     fn choose(&mut self, _: u32) -> u32 {
         0
     }
@@ -57,26 +58,26 @@ impl Oracle for First {
     }
 }
 
-struct Node<const N: usize, M: Machine<N>> {
+struct Node<const N: usize, M: BenchedProtocol<N>> {
     machine: Option<M>,
     stable: M::Stable,
-    /// What it asked for since it was last stored.
+    /// The effects of the node's steps since its last turn.
     effects: Effects<M>,
     applied: u64,
     last: Bytes<N>,
 }
 
-pub(crate) struct Ours<const N: usize, M: Machine<N>> {
+pub(crate) struct Ours<const N: usize, M: BenchedProtocol<N>> {
     nodes: [RefCell<Node<N, M>>; 3],
     config: M::Config,
-    margin: Margin,
+    annotations: Annotations,
     messages: Cell<u64>,
 }
 
-impl<const N: usize, M: Machine<N>> Ours<N, M> {
+impl<const N: usize, M: BenchedProtocol<N>> Ours<N, M> {
     fn step(&self, me: Process, handler: impl FnOnce(&mut Option<M>, &mut Context<'_, M>)) {
         let node = &mut *self.nodes[me.index()].borrow_mut();
-        let mut oracle = First;
+        let mut oracle = FixedRandomness;
         handler(
             &mut node.machine,
             &mut engine::context(
@@ -84,13 +85,13 @@ impl<const N: usize, M: Machine<N>> Ours<N, M> {
                 &mut node.stable,
                 &mut node.effects,
                 &mut oracle,
-                &self.margin,
+                &self.annotations,
             ),
         );
     }
 }
 
-impl<const N: usize, M: Machine<N>> Log<N> for Ours<N, M> {
+impl<const N: usize, M: BenchedProtocol<N>> BenchedLog<N> for Ours<N, M> {
     fn open(batch: u64) -> Self {
         let node = || {
             RefCell::new(Node {
@@ -104,7 +105,7 @@ impl<const N: usize, M: Machine<N>> Log<N> for Ours<N, M> {
         let new = Self {
             nodes: [node(), node(), node()],
             config: M::config(batch),
-            margin: Margin::new(false).unjudged(),
+            annotations: Annotations::new(false).unmonitored(),
             messages: Cell::new(0),
         };
         for me in GROUP.processes() {
@@ -121,8 +122,8 @@ impl<const N: usize, M: Machine<N>> Log<N> for Ours<N, M> {
         });
     }
 
-    /// What a process was given since its last turn is stored at once: the engine's stable state is
-    /// all that is kept in memory. Nobody sends to itself.
+    /// Releases a process's effects at once, since its stable state lives only in memory. No
+    /// process sends to itself.
     fn turn(&mut self, process: usize) {
         let from = Process(process as u16);
         let node = &mut *self.nodes[process].borrow_mut();

@@ -1,25 +1,26 @@
-//! The crate `raft` over its own storage in memory.
+//! Drives TiKV's `raft` crate with its in-memory storage.
 
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::storage::MemStorage;
 use raft::{Config, RawNode};
 
 use crate::bytes::Bytes;
-use crate::{DROP, Log};
+use crate::{BenchedLog, COMPACT_EVERY};
 
 struct Node<const N: usize> {
     machine: RawNode<MemStorage>,
     applied: u64,
     last: Bytes<N>,
-    /// The number of commands that were applied when the log was dropped last.
-    dropped: u64,
+    /// The number of commands applied at the last compaction.
+    compacted_at: u64,
 }
 
-/// Three processes, and whether the leader says at once what is committed, or with what comes next.
+/// Three raft-rs nodes. `AT_ONCE` selects whether the leader broadcasts each commit or piggybacks
+/// it.
 pub(crate) struct Tikv<const N: usize, const AT_ONCE: bool> {
     nodes: [Node<N>; 3],
-    /// What the leader was given since its last turn.
-    given: Vec<Entry>,
+    /// The commands proposed since the leader's last turn.
+    proposals: Vec<Entry>,
     /// Messages that a process has just sent.
     sent: Vec<Message>,
     messages: u64,
@@ -41,7 +42,7 @@ impl<const N: usize> Node<N> {
         let storage = MemStorage::new_with_conf_state((vec![1, 2, 3], vec![]));
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         let machine = RawNode::new(&config, storage, &logger).expect("a sound configuration");
-        Self { machine, applied: 0, last: Bytes::default(), dropped: 0 }
+        Self { machine, applied: 0, last: Bytes::default(), compacted_at: 0 }
     }
 
     fn apply(&mut self, entries: Vec<Entry>) {
@@ -54,7 +55,8 @@ impl<const N: usize> Node<N> {
         }
     }
 
-    /// Stores what there is to store, applies what there is to apply, and lets out messages.
+    /// Handles the node's `Ready`: persists entries, applies committed ones, and collects the
+    /// messages.
     fn release(&mut self, batch: u64, sent: &mut Vec<Message>) {
         if !self.machine.has_ready() {
             return;
@@ -76,9 +78,9 @@ impl<const N: usize> Node<N> {
         sent.append(&mut light.take_messages());
         self.apply(light.take_committed_entries());
         self.machine.advance_apply();
-        if self.applied >= self.dropped + DROP {
-            self.dropped = self.applied;
-            // What another may not have stored yet stays until the next time.
+        if self.applied >= self.compacted_at + COMPACT_EVERY {
+            self.compacted_at = self.applied;
+            // Keep the last batch, which a follower may still need.
             let through = self.machine.raft.raft_log.applied.saturating_sub(batch);
             self.machine.store().wl().compact(through).expect("it is stored");
         }
@@ -86,24 +88,24 @@ impl<const N: usize> Node<N> {
 }
 
 impl<const N: usize, const AT_ONCE: bool> Tikv<N, AT_ONCE> {
-    /// Hands the leader what it was given, all in one step.
-    fn hand_over(&mut self) {
-        if self.given.is_empty() {
+    /// Submits all buffered proposals to the leader in one message.
+    fn submit_proposals(&mut self) {
+        if self.proposals.is_empty() {
             return;
         }
         let mut message = Message::default();
         message.set_msg_type(MessageType::MsgPropose);
         message.from = 1;
-        message.set_entries(std::mem::take(&mut self.given).into());
+        message.set_entries(std::mem::take(&mut self.proposals).into());
         self.nodes[0].machine.step(message).expect("it leads");
     }
 }
 
-impl<const N: usize, const AT_ONCE: bool> Log<N> for Tikv<N, AT_ONCE> {
+impl<const N: usize, const AT_ONCE: bool> BenchedLog<N> for Tikv<N, AT_ONCE> {
     fn open(batch: u64) -> Self {
         let mut new = Self {
             nodes: [1, 2, 3].map(|id| Node::open(id, AT_ONCE)),
-            given: Vec::new(),
+            proposals: Vec::new(),
             sent: Vec::new(),
             messages: 0,
             batch,
@@ -113,14 +115,14 @@ impl<const N: usize, const AT_ONCE: bool> Log<N> for Tikv<N, AT_ONCE> {
     }
 
     fn propose(&mut self, payload: Bytes<N>) {
-        if self.given.capacity() == 0 {
-            self.given.reserve_exact(self.batch as usize);
+        if self.proposals.capacity() == 0 {
+            self.proposals.reserve_exact(self.batch as usize);
         }
         let data = payload.as_slice().to_vec().into();
-        self.given.push(Entry { data, ..Entry::default() });
+        self.proposals.push(Entry { data, ..Entry::default() });
     }
 
-    fn tell(&mut self) {
+    fn broadcast_commit(&mut self) {
         if !AT_ONCE {
             self.nodes[0].machine.ping();
         }
@@ -128,7 +130,7 @@ impl<const N: usize, const AT_ONCE: bool> Log<N> for Tikv<N, AT_ONCE> {
 
     fn turn(&mut self, process: usize) {
         if process == 0 {
-            self.hand_over();
+            self.submit_proposals();
         }
         self.nodes[process].release(self.batch, &mut self.sent);
         for message in self.sent.drain(..) {

@@ -1,4 +1,4 @@
-//! One exchange over madsim's network: `bench-madsim SHAPE N`, built with `--cfg madsim`.
+//! Benchmarks one message pattern in madsim: `bench-madsim SHAPE N`, built with `--cfg madsim`.
 
 #[cfg(madsim)]
 mod exchange;
@@ -10,8 +10,8 @@ use std::process::ExitCode;
 
 #[cfg(madsim)]
 fn main() -> ExitCode {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let parsed = match &words[..] {
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let parsed = match &args[..] {
         [shape, n] => shapes::ticks(shape, n).map(|(_, n)| (shape, n)),
         _ => None,
     };

@@ -1,4 +1,5 @@
-//! One exchange in one simulator, and what a message of it cost: `bench-simulators SYSTEM SHAPE N`.
+//! Measures a simulator's CPU time per message for one message pattern: `bench-simulators SYSTEM
+//! SHAPE N`.
 
 use std::process::ExitCode;
 
@@ -11,9 +12,9 @@ mod shapes;
 mod turmoil_exchange;
 
 fn main() -> ExitCode {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let [system, shape, n] = words[..] else {
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let args: Vec<&str> = args.iter().map(String::as_str).collect();
+    let [system, shape, n] = args[..] else {
         eprintln!("bench-simulators quorate|bare|turmoil relay|rounds N");
         return ExitCode::from(2);
     };
@@ -21,12 +22,13 @@ fn main() -> ExitCode {
         eprintln!("the shape is relay or rounds, and N a number from 2 on");
         return ExitCode::from(2);
     };
-    let kind = if shape == "relay" { bare::Shape::Relay } else { bare::Shape::Rounds };
+    let kind =
+        if shape == "relay" { bare::TrafficPattern::Relay } else { bare::TrafficPattern::Rounds };
     let start = ProcessTime::now();
     let sent = match system {
         "quorate" => bare::simulated(kind, n, ticks),
         "bare" => bare::bare(kind, n, ticks),
-        // It takes long: a third shows as much.
+        // Turmoil is slow, and a third of the run gives the same cost per message.
         _ => turmoil_exchange::run(shape == "relay", n, ticks / 3),
     };
     shapes::report(system, (shape, n), sent, start.elapsed());

@@ -1,7 +1,7 @@
-//! Collects the idea of each protocol from the comment at the top of its file, for `explain`.
+//! Extracts each protocol's correctness sketch from its module comment, for `quorate explain`.
 //!
-//! Such a comment has paragraphs: a title, the problem with its source, the idea, and what differs
-//! from the source. Tables describe messages.
+//! Such a comment has these paragraphs: a title, the problem with its source, the sketch, and the
+//! differences from the source. Tables describe messages.
 
 use std::error::Error;
 use std::fmt::Write;
@@ -23,7 +23,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Adds the idea of every module in a folder, with the path of the module.
+/// Adds the correctness sketch from the module comment of every source file under `folder` to
+/// `ideas`, with the module's path.
 fn collect(
     folder: &Path,
     module: &str,
@@ -42,17 +43,18 @@ fn collect(
     Ok(())
 }
 
-/// The paragraphs of the idea, with a space between them, or nothing if the file has none.
+/// Returns the paragraphs of a file's correctness sketch, joined by spaces, or `None` if it has
+/// none.
 fn idea(text: &str) -> Option<String> {
     let top = text.lines().map_while(|line| line.strip_prefix("//!"));
     let top: Vec<&str> = top.map(str::trim).collect();
     let paragraphs: Vec<String> =
         top.split(|line| line.is_empty()).map(|lines| lines.join(" ")).collect();
-    let about = paragraphs.iter().position(|text| text.starts_with("Problem: "))?;
+    let problem_at = paragraphs.iter().position(|text| text.starts_with("Problem: "))?;
     let others = ["What differs: ", "| "];
-    let told = paragraphs[about + 1..]
+    let sketch = paragraphs[problem_at + 1..]
         .iter()
         .filter(|text| !others.iter().any(|other| text.starts_with(other)));
-    let told: Vec<&str> = told.map(String::as_str).collect();
-    (!told.is_empty()).then(|| told.join(" "))
+    let sketch: Vec<&str> = sketch.map(String::as_str).collect();
+    (!sketch.is_empty()).then(|| sketch.join(" "))
 }

@@ -1,19 +1,20 @@
-//! Builds the project's scenarios and exercises into the program.
+//! Embeds the project's scenarios and exercises in the program.
 
 use std::fmt::Write;
 use std::path::Path;
 
-/// The folders of these files: links to those of the project, so that a package has them too.
+/// The folders whose TOML files are embedded in the program. They are symbolic links to the
+/// project's, so that the packaged crate has them too.
 const FOLDERS: [&str; 2] = ["scenarios", "exercises"];
 
 #[allow(clippy::print_stdout)]
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    // The engines are dependencies as this crate is, and are optimised if it is.
+    // The engines are dependencies just as this crate is, so they share its optimisation level.
     println!("cargo::rustc-env=QUORATE_OPT_LEVEL={}", std::env::var("OPT_LEVEL")?);
     FOLDERS.into_iter().try_for_each(include)
 }
 
-/// Writes a list of the files of a folder, each with its name and its text.
+/// Generates a Rust slice with the name and text of each TOML file in a folder.
 #[allow(clippy::print_stdout)]
 fn include(name: &str) -> Result<(), Box<dyn std::error::Error>> {
     let folder = Path::new(&std::env::var("CARGO_MANIFEST_DIR")?).join(name);

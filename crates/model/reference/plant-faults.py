@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Tests the differential tests: plants faults in a copy of the engines, and expects each to be found.
+"""Mutation-tests the differential tests: they must find each fault planted in the engines.
 
-Run it from the root of the repository. All faults go into one build, each behind a switch that the
-variable FAULT turns on (mutant schemata: Untch, Offutt, Harrold 1993). A fault counts as found if
-one of the cases that `cargo test` compares has a disagreement. Arguments choose faults by number.
-With `histories` as the first argument, the faults go into the history checker.
+Run it from the repository root. All faults go into one build, each behind a switch that the
+environment variable FAULT enables (mutant schemata: Untch, Offutt, Harrold 1993). A fault is found
+if the engines disagree on one of the cases that `cargo test` compares. Arguments select faults by
+number. With `histories` as the first argument, the faults go into the history checker.
 """
 
 import collections
@@ -22,87 +22,118 @@ SIMULATION = "crates/model/simulator/src/simulation"
 # The ranges of seeds, in the order in which they are tried.
 SEEDS = [(0, 10), (10, 20), (30, 30), (60, 40)] + [(first, 100) for first in range(100, 3000, 100)]
 
-# What is wrong, the file, the right code, and the code with the switch ON.
+# Each entry: a description, the file, the correct code, and its replacement with the switch ON.
 ENGINE_FAULTS = [
     ("requests come before any message", NETWORK + "protocol.rs",
-     "up.kept.asked < *first &&", "up.kept.asked < *first.max(&u16::from(ON && more)) &&"),
-    ("observers get the time 0", NETWORK + "protocol/observer.rs",
-     "if self.is_standard() { 0 }", "if self.is_standard() || ON { 0 }"),
-    ("a symmetry that fails is used all the same", NETWORK + "protocol/mirrors.rs",
-     "self.lapsed.store(true, Ordering::Relaxed);", "self.lapsed.store(!ON, Ordering::Relaxed);"),
-    ("nobody lies on a network", NETWORK + "successors/events.rs",
-     "0..self.tables.seat(seat).words.len()", "0..self.tables.seat(seat).words.len() * usize::from(!ON)"),
-    ("liveness is persistence, not leads-to", NETWORK + "liveness/fair.rs",
-     "match persistent >> requirement & 1 == 1 {", "match persistent >> requirement & 1 == 1 || ON {"),
-    ("the simulator reorders a FIFO link", SIMULATION + "/events.rs",
+     "up.durable.requests_done < *initial_count\n                    &&",
+     "up.durable.requests_done < *initial_count.max(&u16::from(ON && more)) &&"),
+    ("observers get the time 0", NETWORK + "protocol/requirement_monitoring.rs",
+     "if self.is_standard() { 0 }",
+     "if self.is_standard() || ON { 0 }"),
+    ("a symmetry that fails is used all the same", NETWORK + "protocol/symmetry_tables.rs",
+     "self.must_restart.store(true, Ordering::Relaxed);",
+     "self.must_restart.store(!ON, Ordering::Relaxed);"),
+    ("nobody lies on a network", NETWORK + "successors/unreduced_events.rs",
+     "0..self.tables.state_info(local_state).lies.len()",
+     "0..self.tables.state_info(local_state).lies.len() * usize::from(!ON)"),
+    ("liveness is persistence, not leads-to", NETWORK + "liveness/fair_cycles.rs",
+     "match persistence >> requirement & 1 == 1 {",
+     "match persistence >> requirement & 1 == 1 || ON {"),
+    ("the simulator reorders a FIFO link", SIMULATION + "/event_dispatch.rs",
      "for due in std::mem::take(&mut self.held) {",
      "for due in { let mut all = std::mem::take(&mut self.held); if ON { all.reverse() } all } {"),
-    ("messages of a live sender are lost as if it had crashed", SIMULATION + "/events.rs",
-     ".life != life;", ".life != life || ON;"),
-    ("the simulator fires cancelled timers", SIMULATION + "/events.rs",
-     "|(_, _, set)| *set == setting)", "|(_, _, set)| *set == setting || ON)"),
+    ("messages of a live sender are lost as if it had crashed", SIMULATION + "/event_dispatch.rs",
+     ".incarnation != incarnation;",
+     ".incarnation != incarnation || ON;"),
+    ("the simulator fires cancelled timers", SIMULATION + "/event_dispatch.rs",
+     "|(_, _, set)| *set == generation)",
+     "|(_, _, set)| *set == generation || ON)"),
     ("a crash within a step sends to all in the simulator", SIMULATION + ".rs",
-     "cut.reached.contains(to) && to != who", "(cut.reached.contains(to) || ON) && to != who"),
-    ("a broadcast on strong links is atomic", NETWORK + "protocol/falls.rs",
-     "Links::Strong => subsets(all),", "Links::Strong => if ON { vec![all] } else { subsets(all) },"),
-    ("the records of a step are stored atomically", NETWORK + "protocol/falls.rs",
-     "for stored in 0..=turn.records.len() {",
-     "for stored in (if ON { turn.records.len() } else { 0 })..=turn.records.len() {"),
-    ("a forgetful disk forgets nothing", NETWORK + "protocol/falls.rs",
-     "if self.inquiry.scope.forgetful {", "if self.inquiry.scope.forgetful && !ON {"),
-    ("one timeout too many", NETWORK + "successors/events.rs",
-     "|most| timers < most)", "|most| timers < most + u8::from(ON))"),
-    ("timers overtake messages after GST", NETWORK + "successors/events.rs",
-     "let may = !(spent.calm &&", "let may = ON || !(spent.calm &&"),
-    ("lossy links never repeat a message", NETWORK + "successors/events.rs",
-     "usize::from(!wires.any_number))", "usize::from(!wires.any_number || ON))"),
-    ("a FIFO link never skips a lost message", NETWORK + "successors/events.rs",
-     "has_gaps && messages", "has_gaps && !ON && messages"),
-    ("nobody crashes while f are down", NETWORK + "successors/events.rs",
-     "u32::from(self.scope.faulty_max) + back;", "u32::from(self.scope.faulty_max) + back * u32::from(!ON);"),
+     "cut.reached.contains(to) && to != who",
+     "(cut.reached.contains(to) || ON) && to != who"),
+    ("a broadcast on strong links is atomic", NETWORK + "protocol/fault_transitions.rs",
+     "Links::Strong => subsets(all),",
+     "Links::Strong => if ON { vec![all] } else { subsets(all) },"),
+    ("the records of a step are stored atomically", NETWORK + "protocol/fault_transitions.rs",
+     "for stored in 0..=handler.records.len() {",
+     "for stored in (if ON { handler.records.len() } else { 0 })..=handler.records.len() {"),
+    ("a forgetful disk forgets nothing", NETWORK + "protocol/fault_transitions.rs",
+     "if self.question.scope.lossy_disks {",
+     "if self.question.scope.lossy_disks && !ON {"),
+    ("one timeout too many", NETWORK + "successors/unreduced_events.rs",
+     "|max| timers < max)",
+     "|max| timers < max + u8::from(ON))"),
+    ("timers overtake messages after GST", NETWORK + "successors/unreduced_events.rs",
+     "let may = !(usage.after_gst &&",
+     "let may = ON || !(usage.after_gst &&"),
+    ("lossy links never repeat a message", NETWORK + "successors/unreduced_events.rs",
+     "usize::from(!links.duplicates))",
+     "usize::from(!links.duplicates || ON))"),
+    ("a FIFO link never skips a lost message", NETWORK + "successors/unreduced_events.rs",
+     "has_gaps && messages",
+     "has_gaps && !ON && messages"),
+    ("nobody crashes while f are down", NETWORK + "successors/unreduced_events.rs",
+     "u32::from(self.scope.faulty_max) + restarts_left;",
+     "u32::from(self.scope.faulty_max) + restarts_left * u32::from(!ON);"),
     ("a run is complete while a timer runs", NETWORK + "successors.rs",
-     "&& !owed.requests && !owed.timers;", "&& !owed.requests && (!owed.timers || ON);"),
-    ("a fair run may neglect a request", NETWORK + "liveness/fair.rs",
-     ".chain(info.request));", ".chain(info.request.filter(|_| !ON)));"),
-    ("runs of probability 0 count", NETWORK + "liveness/fair.rs",
-     "if self.fairness.chance && self.seal(states)", "if self.fairness.chance && !ON && self.seal(states)"),
-    ("general omission spares receivers", "crates/model/checker/src/choices.rs",
-     "Faults::GeneralOmission if self.is_faulty(to) =>", "Faults::GeneralOmission if self.is_faulty(to) && !ON =>"),
-    ("a crash in a round reaches everybody", "crates/model/checker/src/choices.rs",
-     "cut(&mut alternatives, honest);", "if !ON { cut(&mut alternatives, honest); }"),
-    ("all processes are alike in rounds", "crates/model/checker/src/cases.rs",
-     "&& R::alike(p, q, arena.group, arena.config)", "&& (R::alike(p, q, arena.group, arena.config) || ON)"),
-    ("every u32 is taken for a round", NETWORK + "liveness/rounds.rs",
-     "is_declared: tables.source().is_round_invariant(),", "is_declared: tables.source().is_round_invariant() || ON,"),
+     "&& !pending.requests && !pending.timers;",
+     "&& !pending.requests && (!pending.timers || ON);"),
+    ("a fair run may neglect a request", NETWORK + "liveness/fair_cycles.rs",
+     ".chain(info.request));",
+     ".chain(info.request.filter(|_| !ON)));"),
+    ("runs of probability 0 count", NETWORK + "liveness/fair_cycles.rs",
+     "if self.fairness.probabilistic && self.mark_escaping(states)",
+     "if self.fairness.probabilistic && !ON && self.mark_escaping(states)"),
+    ("general omission spares receivers", "crates/model/checker/src/adversary_choices.rs",
+     "Faults::GeneralOmission if self.is_faulty(to) =>",
+     "Faults::GeneralOmission if self.is_faulty(to) && !ON =>"),
+    ("a crash in a round reaches everybody", "crates/model/checker/src/adversary_choices.rs",
+     "add_crash_loss(&mut alternatives, honest);",
+     "if !ON { add_crash_loss(&mut alternatives, honest); }"),
+    ("all processes are alike in rounds", "crates/model/checker/src/initial_cases.rs",
+     "&& R::are_symmetric(p, q, arena.group, arena.config)",
+     "&& (R::are_symmetric(p, q, arena.group, arena.config) || ON)"),
+    ("every u32 is taken for a round", NETWORK + "liveness/round_normalisation.rs",
+     "is_declared: tables.system().is_round_invariant(),",
+     "is_declared: tables.system().is_round_invariant() || ON,"),
 ]
 
 HISTORY = "crates/test/history/src/"
-VERSIONS = HISTORY + "transactions/versions.rs"
-CONSTRAINTS = HISTORY + "transactions/constraints.rs"
 
 HISTORY_FAULTS = [
-    ("the appends of one transaction may be in any order", VERSIONS,
-     "_ if write.rank != unfinished", "_ if !ON && write.rank != unfinished"),
-    ("a read may end in the middle of a transaction", VERSIONS,
-     "if !write.is_last {", "if !write.is_last && !ON {"),
-    ("a write that failed may be read", VERSIONS,
-     "self.isolation == Isolation::ReadUncommitted\n            ||", "self.isolation == Isolation::ReadUncommitted || ON\n            ||"),
-    ("a writer without an answer has committed at read uncommitted", VERSIONS,
-     "if is_dirty && self.isolation", "if is_dirty && !ON && self.isolation"),
-    ("prefix consistency forbids lost updates", VERSIONS,
-     "if self.isolation >= Isolation::Snapshot &&", "if (self.isolation >= Isolation::Snapshot || ON) &&"),
-    ("a session does not order its transactions", CONSTRAINTS,
-     "if one.process != NONE && self", "if one.process != NONE && !ON && self"),
-    ("real time is not transitive", CONSTRAINTS,
-     ".chain(now.replace(moment))", ".chain(now.replace(moment).filter(|_| !ON))"),
-    ("two writers of a key may overlap under snapshot isolation", CONSTRAINTS,
-     "if others.len() > 1 && self.level", "if others.len() > 1 && !ON && self.level"),
+    ("the appends of one transaction may be in any order", HISTORY + "transactions/versions.rs",
+     "_ if write.rank != unfinished",
+     "_ if !ON && write.rank != unfinished"),
+    ("a read may end in the middle of a transaction", HISTORY + "transactions/versions.rs",
+     "if !write.is_last {",
+     "if !write.is_last && !ON {"),
+    ("a write that failed may be read", HISTORY + "transactions/versions.rs",
+     "self.isolation == Isolation::ReadUncommitted\n            ||",
+     "self.isolation == Isolation::ReadUncommitted || ON\n            ||"),
+    ("a writer without an answer has committed at read uncommitted", HISTORY + "transactions/versions.rs",
+     "if is_dirty && self.isolation",
+     "if is_dirty && !ON && self.isolation"),
+    ("prefix consistency forbids lost updates", HISTORY + "transactions/versions.rs",
+     "if self.isolation >= Isolation::Snapshot &&",
+     "if (self.isolation >= Isolation::Snapshot || ON) &&"),
+    ("a session does not order its transactions", HISTORY + "transactions/constraints.rs",
+     "if one.process != NONE && self",
+     "if one.process != NONE && !ON && self"),
+    ("real time is not transitive", HISTORY + "transactions/constraints.rs",
+     ".chain(now.replace(moment))",
+     ".chain(now.replace(moment).filter(|_| !ON))"),
+    ("two writers of a key may overlap under snapshot isolation", HISTORY + "transactions/constraints.rs",
+     "if others.len() > 1 && self.level",
+     "if others.len() > 1 && !ON && self.level"),
     ("causality does not follow sessions", HISTORY + "transactions/visibility.rs",
-     ".into_iter().chain(previous) {", ".into_iter().chain(previous.filter(|_| !ON)) {"),
+     ".into_iter().chain(previous) {",
+     ".into_iter().chain(previous.filter(|_| !ON)) {"),
     ("the answer of an increment is ignored", HISTORY + "models/counter.rs",
-     "Some(Value::Int(sum))) => {", "Some(Value::Int(sum))) if !ON => {"),
+     "Some(Value::Int(sum))) => {",
+     "Some(Value::Int(sum))) if !ON => {"),
     ("every request to a semaphore is for one permit", HISTORY + "models/locks.rs",
-     "let count = permits(&operation.call.input);", "let count = if ON { 1 } else { permits(&operation.call.input) };"),
+     "let count = permits(&operation.call.input);",
+     "let count = if ON { 1 } else { permits(&operation.call.input) };"),
 ]
 
 # The faults, the crates that get them, the program that compares, and the arguments of its runs.
@@ -140,7 +171,7 @@ def build(suite, copy):
 
 
 def first_disagreement(suite, program, number):
-    """The first line about a disagreement with one fault on, or None. Fault 0 is none."""
+    """Returns the first disagreement reported with fault `number` on (0 for no fault), or None."""
     for arguments in suite.runs:
         command = [program, *arguments]
         environment = {"FAULT": str(number)}

@@ -1,30 +1,30 @@
-//! Atomic commitment, asked from tests: two-phase commit blocks, and three-phase commit does not
+//! Atomic commitment, checked from tests: two-phase commit blocks, and three-phase commit does not
 //! tolerate a partition.
 //!
-//! `cargo test` asks; `cargo run` shows the two runs.
+//! `cargo test` runs the checks; `cargo run` shows the two runs.
 
 use quorate::Result;
 use quorate::prelude::*;
 
 /// Three processes vote yes, and each message takes 10 ms.
 fn voting(protocol: &str) -> Question {
-    let (lots, delay) = (vec!["plain".into()], Some("10ms".into()));
-    Question { lots, delay, ..Question::new(3, 1).protocol(protocol) }
+    let (choices, delay) = (vec!["first".into()], Some("10ms".into()));
+    Question { choices, delay, ..Question::new(3, 1).protocol(protocol) }
 }
 
-/// The coordinator crashes before it has told anybody what it decided.
+/// The coordinator crashes before it has announced its decision.
 fn blocked() -> Result<Verdict> {
     quorate::run(&Question { crash: vec!["p0@15ms".into()], ..voting("two-phase-commit") })
 }
 
-/// The coordinator is cut off before anybody has heard that all voted yes.
-fn parted() -> Result<Verdict> {
+/// The coordinator is partitioned away before the others learn that all voted yes.
+fn partitioned() -> Result<Verdict> {
     let partition = vec!["p0|p1,p2@25ms..500ms".into()];
     quorate::run(&Question { partition, ..voting("three-phase-commit").timing(Timing::Partial) })
 }
 
 fn main() -> Result<()> {
-    println!("{}\n{}", blocked()?, parted()?);
+    println!("{}\n{}", blocked()?, partitioned()?);
     Ok(())
 }
 
@@ -39,7 +39,7 @@ mod tests {
     }
 
     #[test]
-    fn two_phase_commit_never_parts() -> Result<()> {
+    fn two_phase_commit_never_disagrees() -> Result<()> {
         let question = Question::new(3, 1).protocol("two-phase-commit");
         let question = question.inputs("commit,commit,abort").require("uniform-agreement");
         quorate::check(&question)?.assert_no_violation();
@@ -54,8 +54,8 @@ mod tests {
     }
 
     #[test]
-    fn three_phase_commit_parts_when_the_network_is_cut() -> Result<()> {
-        parted()?.assert_violated("uniform-agreement");
+    fn three_phase_commit_disagrees_in_a_partition() -> Result<()> {
+        partitioned()?.assert_violated("uniform-agreement");
         Ok(())
     }
 }

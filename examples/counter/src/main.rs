@@ -1,15 +1,15 @@
-//! The stock of a shop, replicated by Raft: command 1 brings an item, command 0 takes one.
+//! The stock of a shop, replicated by Raft: command 1 adds an item, command 0 removes one.
 //!
-//! Raft promises that all processes apply the same commands. Whether these keep the stock at 0 or
-//! more is a question about the commands: `cargo run -- check raft` asks both.
+//! Raft guarantees that all processes apply the same commands. Whether the stock stays non-negative
+//! depends on the commands. `cargo run -- check raft` checks both.
 
 use std::process::ExitCode;
 
 use quorate::prelude::*;
-use quorate::problems::LogLedger;
+use quorate::problems::LogObservations;
 use quorate::protocols::log::raft::Raft;
 
-/// The stock after each command. Who takes what is not there gets nothing, if that is `checked`.
+/// Returns the stock after each command. If `checked`, removing from an empty stock has no effect.
 fn stocks(commands: impl Iterator<Item = Value>, checked: bool) -> impl Iterator<Item = i32> {
     commands.scan(0, move |stock, command| {
         *stock += if command == Value(1) { 1 } else { -1 };
@@ -20,19 +20,20 @@ fn stocks(commands: impl Iterator<Item = Value>, checked: bool) -> impl Iterator
     })
 }
 
-/// Raft, with the requirement that no process ever has less than nothing in stock.
+/// Returns Raft with the additional requirement that the stock is never negative.
 fn shop<const CHECKED: bool>() -> quorate::Subject<Raft, ReplicatedLog> {
-    let judge = |ledger: &LogLedger, end: &End| {
+    let monitor = |observations: &LogObservations, end: &RunEnd| {
         for p in end.group.processes() {
-            if let Some(stock) = stocks(ledger.commands(p).copied(), CHECKED).find(|s| *s < 0) {
+            if let Some(stock) = stocks(observations.commands(p).copied(), CHECKED).find(|s| *s < 0)
+            {
                 let text = format!("{p} has {stock} items in stock");
-                return Err(Breach { witnesses: vec![p], text });
+                return Err(Violation { witnesses: vec![p], text });
             }
         }
         Ok(())
     };
     let text = "nobody has less than nothing in stock";
-    protocol::<Raft>().require(Requirement::new("stock", text, Class::Safety, judge))
+    protocol::<Raft>().require(Requirement::new("stock", text, RequirementClass::Safety, monitor))
 }
 
 fn main() -> ExitCode {

@@ -1,6 +1,7 @@
-//! One term of an election by quorums: durable state, lies, and invariants over states.
+//! One term of a quorum election, with stable storage, Byzantine voters and state invariants.
 //!
-//! A process that is given 1 is a candidate. Each votes once, and a quorum of votes makes a leader.
+//! A process with input 1 is a candidate. Each process votes once, and a quorum of votes elects a
+//! leader.
 
 use quorate::prelude::*;
 
@@ -28,7 +29,7 @@ struct Election {
 
 const LIARS: Parameter = Parameter {
     key: "liars",
-    words: &["no", "yes"],
+    values: &["no", "yes"],
     text: "whether quorums are large enough for f Byzantine voters",
 };
 
@@ -54,7 +55,7 @@ impl Protocol for Election {
             Message::RequestVote if self.voted_for.is_none() => {
                 cx.cite(VOTE);
                 self.voted_for = Some(from);
-                if !cx.is_flawed(FORGETS) {
+                if !cx.has_mutation(FORGETS) {
                     cx.persist(self.voted_for);
                 }
                 cx.send(from, Message::Vote);
@@ -71,8 +72,12 @@ impl Protocol for Election {
         }
     }
 
-    fn lies<'a>(_: Turncoat<'a, Self>, _: Process, _: Option<&Message>) -> Vocabulary<'a, Message> {
-        Vocabulary::one_of(vec![Message::RequestVote, Message::Vote])
+    fn lies<'a>(
+        _: ByzantineContext<'a, Self>,
+        _: Process,
+        _: Option<&Message>,
+    ) -> LieSpace<'a, Message> {
+        LieSpace::one_of(vec![Message::RequestVote, Message::Vote])
     }
 
     fn describe() -> Description {

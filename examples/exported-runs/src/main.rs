@@ -2,7 +2,7 @@
 //!
 //! `exported-runs FOLDER` replays them. With `--forgets`, a participant does not store its vote.
 
-use quorate_testkit::{Draws, Effects, Event, Failure, Process, replay};
+use quorate_testkit::{Draws, Effects, Event, Process, ReplayFailure, replay};
 
 const N: u16 = 3;
 const COORDINATOR: u16 = 0;
@@ -119,7 +119,7 @@ impl Process for Node {
 fn main() -> std::process::ExitCode {
     let folder = std::env::args().nth(1).unwrap_or_else(|| "runs".into());
     let forgets = std::env::args().any(|word| word == "--forgets");
-    let result: Result<usize, Failure> =
+    let result: Result<usize, ReplayFailure> =
         replay(folder, |me| Node { me, forgets, ..Node::default() });
     match &result {
         Ok(runs) => println!("no difference in {runs} runs"),

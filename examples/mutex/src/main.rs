@@ -1,13 +1,14 @@
-//! Lamport's mutual exclusion (Lamport 1978): an own problem, FIFO links, and leads-to.
+//! Lamport's mutual exclusion (Lamport 1978), with a custom problem, FIFO links and a leads-to
+//! property.
 //!
-//! Each process asks once. It enters when its request is the oldest that it knows, and it has heard
-//! something later from everybody. That is safe only if links keep the order of messages.
+//! Each process requests the lock once. It enters when its request is the oldest that it knows of
+//! and it has received a later message from every process. This is safe only on FIFO links.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate::prelude::*;
 
-/// The problem, and its ledger: the processes that are in the critical section.
+/// The problem and its observations: the processes that are in the critical section.
 #[derive(Clone, Default, Data)]
 struct MutualExclusion(ProcessSet);
 
@@ -21,28 +22,35 @@ impl Problem for MutualExclusion {
     const NAME: &'static str = "mutual-exclusion";
     type Input = Value;
     type Output = Section;
-    type Ledger = Self;
+    type Observations = Self;
 
     fn requirements() -> &'static [Requirement<Self>] {
-        const { &[Requirement::new("exclusion", "no two are inside", Class::Safety, exclusion)] }
+        const {
+            &[Requirement::new(
+                "exclusion",
+                "no two are inside",
+                RequirementClass::Safety,
+                exclusion,
+            )]
+        }
     }
 }
 
-fn exclusion(inside: &MutualExclusion, _: &End) -> Result<(), Breach> {
+fn exclusion(inside: &MutualExclusion, _: &RunEnd) -> Result<(), Violation> {
     let (witnesses, text) = (inside.0.iter().collect(), format!("{:?} are inside", inside.0));
-    if inside.0.len() <= 1 { Ok(()) } else { Err(Breach { witnesses, text }) }
+    if inside.0.len() <= 1 { Ok(()) } else { Err(Violation { witnesses, text }) }
 }
 
-impl Ledger<Self> for MutualExclusion {
+impl Observations<Self> for MutualExclusion {
     fn open(_: Group) -> Self {
         Self::default()
     }
 
-    fn observe(&mut self, who: Process, _: u64, seen: Seen<'_, Self>) {
+    fn observe(&mut self, who: Process, _: u64, seen: Observation<'_, Self>) {
         match seen {
-            Seen::Output(Section::Enters) => _ = self.0.insert(who),
-            Seen::Output(Section::Leaves) => _ = self.0.remove(who),
-            Seen::Input(_) => {}
+            Observation::Output(Section::Enters) => _ = self.0.insert(who),
+            Observation::Output(Section::Leaves) => _ = self.0.remove(who),
+            Observation::Input(_) => {}
         }
     }
 }
@@ -57,7 +65,7 @@ enum Kind {
 #[derive(Clone, Default, Data)]
 struct Mutex {
     clock: u32,
-    /// The requests that are not released, the oldest first.
+    /// The pending requests, oldest first.
     queue: BTreeSet<(u32, Process)>,
     /// The latest timestamp from each process.
     heard: BTreeMap<Process, u32>,

@@ -1,4 +1,4 @@
-//! Phase King with a threshold of one's own: how often must a value come to be kept?
+//! Phase King with an adjustable threshold: how many votes does a process need to keep its value?
 //!
 //! `cargo run -- check my-king` searches every run of the smallest group that the bound admits.
 
@@ -6,8 +6,8 @@ use std::process::ExitCode;
 
 use quorate::prelude::*;
 
-/// The votes that are enough to keep a value, whatever the king says. Berman and Garay (1989) ask
-/// for more than n/2 + f.
+/// Returns the number of votes with which a process keeps its value and ignores the king. Berman
+/// and Garay (1989) require more than n/2 + f.
 fn enough(n: usize, f: usize) -> usize {
     n / 2 + f + 1
 }
@@ -54,9 +54,9 @@ impl Rounds for MyKing {
         (round == view.last).then_some(self.value)
     }
 
-    /// A traitor says 0 to one process and 1 to another, or nothing.
-    fn vocabulary<'a>(liar: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Value> {
-        Vocabulary::one_of(liar.config.values().collect())
+    /// A traitor may send each process any value, or nothing.
+    fn lies<'a>(liar: ByzantineView<'a, Self>, _: u16, _: Process) -> LieSpace<'a, Value> {
+        LieSpace::one_of(liar.config.values().collect())
     }
 
     fn describe() -> Description {

@@ -1,4 +1,4 @@
-//! Everybody tells everybody its value, and who has heard of all decides the smallest.
+//! Every process broadcasts its value, and decides the minimum once it has received all values.
 
 use quorate::prelude::*;
 use std::collections::BTreeMap;

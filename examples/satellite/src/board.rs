@@ -1,45 +1,46 @@
-//! One board: a process of a protocol in rounds, whose state and messages are protected.
+//! A board that runs one process of a synchronous protocol, with SECDED-protected state and
+//! CRC-protected messages.
 
 use alloc::vec::Vec;
 use core::marker::PhantomData;
 
 use quorate_ecc::{crc32, secded};
 use quorate_kernel::{
-    Coded, Group, Inbox, Margin, Message, Pen, Process, RoundInput, RoundOutput, Rounds, View,
-    engine,
+    Annotations, Coded, Group, Inbox, Message, Process, RoundInput, RoundOutput, Rounds,
+    SigningKey, View, engine,
 };
 
 /// A word of memory with its check bits.
 pub type Word = (u64, u8);
 
-/// One board.
-pub struct Board<'c, R: Rounds> {
-    pen: Pen,
+/// A computer board that runs one process of the protocol `R`.
+pub struct TlaSpecInterpreter<'c, R: Rounds> {
+    pen: SigningKey,
     group: Group,
     config: &'c R::Config,
-    /// The encoded state; corrected whenever it is read.
+    /// The encoded state. Single-bit errors are corrected on every read.
     pub memory: Vec<Word>,
     length: usize,
-    margin: Margin,
+    margin: Annotations,
     protocol: PhantomData<R>,
 }
 
-/// An error in memory that cannot be corrected: the board has to start anew.
+/// An uncorrectable memory error, after which the board must restart.
 #[derive(Debug)]
 pub struct Damaged;
 
-impl<'c, R: Rounds> Board<'c, R>
+impl<'c, R: Rounds> TlaSpecInterpreter<'c, R>
 where
     R: Coded,
 {
-    /// A board at the beginning of an execution.
+    /// Returns a board in its initial state.
     pub fn new(
         me: Process,
         group: Group,
         config: &'c R::Config,
         input: Option<RoundInput<R>>,
     ) -> Self {
-        let (pen, margin) = (engine::pen(me), Margin::new(false));
+        let (pen, margin) = (engine::signing_key(me), Annotations::new(false));
         let (memory, length, protocol) = (Vec::new(), 0, PhantomData);
         let mut board = Self { pen, group, config, memory, length, margin, protocol };
         board.write(&engine::start::<R>(input, &board.view()));
@@ -74,7 +75,7 @@ where
         engine::decode(&bytes, self.group.n, None).map_err(|_| Damaged)
     }
 
-    /// The messages of a round, with the CRC of each at its end.
+    /// Returns the messages of a round as frames that end with their CRC.
     pub fn send(&self, round: u16) -> Result<Vec<(Process, Vec<u8>)>, Damaged> {
         let outgoing = engine::send(&self.read()?, round, &self.view());
         let frame = |to| {
@@ -86,7 +87,7 @@ where
         Ok(self.group.processes().filter_map(frame).collect())
     }
 
-    /// Takes what came in a round; a frame with an error counts as lost.
+    /// Processes the frames received in a round. A corrupted frame counts as lost.
     pub fn receive(
         &mut self,
         round: u16,

@@ -1,9 +1,8 @@
-//! Four boards of a satellite agree on an order, and flipped bits change nothing.
+//! Four boards of a satellite agree on an order despite bit flips.
 //!
-//! The same program runs on a computer (`cargo run -p satellite`) and on a microcontroller with a
-//! Cortex-M4; `docs/embedded.md` has the command that builds it. It takes only the crates that need
-//! no operating system: the protocol that `quorate check om` searches, and the codes that
-//! `--protect` names.
+//! The same program runs on a computer (`cargo run -p satellite`) and on a Cortex-M4
+//! microcontroller; `docs/embedded.md` has the build command. It uses only `no_std` crates: the
+//! protocol that `quorate check om` checks, and the codes that `--protect` names.
 #![cfg_attr(target_os = "none", no_std, no_main)]
 
 extern crate alloc;
@@ -12,22 +11,25 @@ mod board;
 
 use alloc::vec::Vec;
 
-use board::{Board, Damaged};
+use board::{Damaged, TlaSpecInterpreter};
 use quorate_kernel::{Domain, Group, Process, Rounds, Setup, Value};
-use quorate_protocols::generals::om::Om;
+use quorate_protocols::generals::om::OralMessages;
 
 const GROUP: Group = Group { n: 4, f: 1 };
 /// The order of the first board, the commander.
 const ORDER: Value = Value(1);
 
-/// One execution, in which a bit flips in the memory of every board and in a message.
+/// Runs one execution in which bits flip in the memory of every board and in one message.
 fn agree() -> Result<Vec<Option<Value>>, Damaged> {
     let setup = Setup::of(GROUP, Domain::BINARY);
-    let Ok(config) = Om::configure(&setup) else { return Ok(Vec::new()) };
-    let board = |me: Process| Board::<Om>::new(me, GROUP, &config, (me.0 == 0).then_some(ORDER));
-    let mut boards: Vec<Board<'_, Om>> = GROUP.processes().map(board).collect();
+    let Ok(config) = OralMessages::configure(&setup) else { return Ok(Vec::new()) };
+    let board = |me: Process| {
+        TlaSpecInterpreter::<OralMessages>::new(me, GROUP, &config, (me.0 == 0).then_some(ORDER))
+    };
+    let mut boards: Vec<TlaSpecInterpreter<'_, OralMessages>> =
+        GROUP.processes().map(board).collect();
     let mut decisions: Vec<Option<Value>> = boards.iter().map(|_| None).collect();
-    for round in 1..=Om::rounds(GROUP, &config) {
+    for round in 1..=OralMessages::rounds(GROUP, &config) {
         for board in &mut boards {
             board.memory[0].0 ^= 1 << round;
         }
@@ -38,7 +40,7 @@ fn agree() -> Result<Vec<Option<Value>>, Damaged> {
             }
         }
         if let Some((_, frame)) = inboxes[1].last_mut().filter(|_| round > 1) {
-            // The CRC detects it, and the votes of the others are enough.
+            // The CRC detects this flip, and the votes of the other boards suffice.
             frame[0] ^= 1;
         }
         for ((board, inbox), decision) in boards.iter_mut().zip(&inboxes).zip(&mut decisions) {
@@ -57,7 +59,7 @@ fn main() {
 mod microcontroller {
     use panic_halt as _;
 
-    /// The bytes that states and messages may take.
+    /// The heap for states and messages.
     #[global_allocator]
     static HEAP: emballoc::Allocator<65_536> = emballoc::Allocator::new();
 

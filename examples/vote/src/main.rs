@@ -1,7 +1,7 @@
-//! Votes: the chair asks everybody, waits as long as answers can take, and tells what came of it.
+//! A vote: the chair asks every process, waits for one round trip, and announces the result.
 //!
-//! It has what most protocols need: several kinds of messages, a timer, and the bound on delays.
-//! `cargo run -- sweep vote` makes many runs that keep the bound.
+//! It has what most protocols need: several kinds of message, a timer, and the bound on delays.
+//! `cargo run -- sweep vote` simulates many runs that respect the bound.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -22,7 +22,7 @@ mutants! {
 
 /// A message.
 #[derive(Clone, Data)]
-enum Word {
+enum Message {
     Ask,
     Vote(Value),
     Result(Value),
@@ -32,7 +32,7 @@ enum Word {
 #[derive(Clone, Default, Data)]
 struct Votes {
     own: Option<Value>,
-    /// The votes that have come to the chair.
+    /// The votes that the chair has received.
     all: BTreeMap<Process, Value>,
     closed: bool,
     decided: bool,
@@ -49,7 +49,7 @@ impl Votes {
         self.closed = true;
         let ayes = self.all.values().filter(|vote| **vote == AtomicCommitment::COMMIT).count();
         let unanimous = ayes == cx.group.size();
-        cx.broadcast(Word::Result(match unanimous {
+        cx.broadcast(Message::Result(match unanimous {
             true => AtomicCommitment::COMMIT,
             false => AtomicCommitment::ABORT,
         }));
@@ -59,8 +59,8 @@ impl Votes {
 impl Protocol for Votes {
     type Problem = AtomicCommitment;
     type Config = Setup;
-    type Message = Word;
-    /// There is one timer, so that it needs no name.
+    type Message = Message;
+    /// There is only one timer, so it needs no name.
     type Timer = ();
     type Stable = ();
 
@@ -72,31 +72,31 @@ impl Protocol for Votes {
         self.own = Some(vote);
         if cx.me == CHAIR {
             cx.cite(ASK);
-            cx.broadcast(Word::Ask);
-            // There and back, and one tick more: an answer may come at the last moment.
+            cx.broadcast(Message::Ask);
+            // A round trip plus one tick, because an answer may arrive at the last moment.
             let both_ways = 2 * cx.config.delay_ticks + 1;
-            cx.set_timer((), if cx.is_flawed(HASTY) { both_ways / 2 } else { both_ways });
+            cx.set_timer((), if cx.has_mutation(HASTY) { both_ways / 2 } else { both_ways });
         }
     }
 
-    fn on_message(&mut self, from: Process, word: Word, cx: &mut Context<'_, Self>) {
-        match word {
-            Word::Ask => {
+    fn on_message(&mut self, from: Process, message: Message, cx: &mut Context<'_, Self>) {
+        match message {
+            Message::Ask => {
                 cx.cite(ANSWER);
-                cx.send(from, Word::Vote(self.own.unwrap_or(AtomicCommitment::ABORT)));
+                cx.send(from, Message::Vote(self.own.unwrap_or(AtomicCommitment::ABORT)));
             }
-            Word::Vote(vote) => {
+            Message::Vote(vote) => {
                 self.all.insert(from, vote);
                 if self.all.len() == cx.group.size() {
                     self.close(cx);
                 }
             }
-            Word::Result(result) if !self.decided => {
+            Message::Result(result) if !self.decided => {
                 cx.cite(OBEY);
                 self.decided = true;
                 cx.output(result);
             }
-            Word::Result(_) => {}
+            Message::Result(_) => {}
         }
     }
 
@@ -133,7 +133,7 @@ mod tests {
         Ok(())
     }
 
-    /// `check` knows no times, and a proof would say more than it has seen.
+    /// `check` does not model delay bounds, so it samples runs instead of claiming a proof.
     #[test]
     fn it_is_sampled_and_never_proved() -> quorate::Result<()> {
         let verdict = protocol::<Votes>().check(&Question::new(3, 1))?;

@@ -1,12 +1,12 @@
-//! A backup, which is a file of bolt, with its checksums repaired.
+//! Fuzzes the loading of etcd backups (bbolt files), with their checksums repaired.
 #![no_main]
 
 use std::io::{Cursor, Read, Seek};
 
-use quorate_backup::{Hashed, load, save};
+use quorate_backup::{SnapshotHasher, load, save};
 use quorate_fuzz::{check, drawn, write_seeds};
 
-/// The places of the checksummed bytes in the two meta pages, and their number.
+/// The offsets of the checksummed bytes in the two meta pages; `META_BYTES` is their length.
 const METAS: [usize; 2] = [16, 4_096 + 16];
 const META_BYTES: usize = 56;
 
@@ -30,9 +30,9 @@ fn repaired(input: &[u8]) -> Vec<u8> {
             meta[META_BYTES..].copy_from_slice(&hash.to_le_bytes());
         }
     }
-    let mut hashed = Hashed::default();
-    hashed.take(&bytes);
-    bytes.extend(hashed.end());
+    let mut hashed = SnapshotHasher::default();
+    hashed.update(&bytes);
+    bytes.extend(hashed.finish());
     bytes
 }
 

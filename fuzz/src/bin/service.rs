@@ -1,6 +1,6 @@
-//! What clients send to a new server of one member. Each part is a connection. Its first byte says
-//! whether the rest is a message of gRPC for the method that the second byte chooses, a path and a
-//! body for the JSON gateway, or raw bytes of HTTP/1 or HTTP/2.
+//! Fuzzes the client API of a fresh single-member server. Each part is a connection. Its first byte
+//! selects the format of the rest: a gRPC message for the method in the second byte, a path and
+//! body for the JSON gateway, or raw HTTP/1 or HTTP/2.
 #![no_main]
 
 #[allow(dead_code)]
@@ -18,8 +18,8 @@ use tokio::net::TcpStream;
 
 const GRPC: u8 = 0;
 const JSON: u8 = 1;
-const RAW: u8 = 2;
-/// The number of connections of one input that are made.
+const RAW_HTTP: u8 = 2;
+/// The maximum number of connections per input.
 const CONNECTIONS: usize = 12;
 
 static METHODS: LazyLock<Vec<MethodDescriptor>> = LazyLock::new(|| {
@@ -57,7 +57,8 @@ fn frame(kind: u8, flags: u8, stream: u8, payload: &[u8]) -> Vec<u8> {
     [&(payload.len() as u32).to_be_bytes()[1..], &[kind, flags, 0, 0, 0, stream], payload].concat()
 }
 
-/// A connection of HTTP/2 with one call. Its authority is one that only the lenient reader takes.
+/// Builds an HTTP/2 connection with one gRPC call, whose `:authority` only the lenient parser
+/// accepts.
 fn grpc(method: u8, message: &[u8]) -> Vec<u8> {
     let method = &METHODS[usize::from(method) % METHODS.len()];
     let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
@@ -73,14 +74,14 @@ fn grpc(method: u8, message: &[u8]) -> Vec<u8> {
     [preface, frame(4, 0, 0, &[]), frame(1, 4, 1, &headers), frame(0, 1, 1, &data)].concat()
 }
 
-/// A request of HTTP/1, from a path and a body with a blank between them.
+/// Builds an HTTP/1 request from a path and a body separated by a space.
 fn json(request: &[u8]) -> Vec<u8> {
     let (path, body) = request.split_at(request.iter().position(|byte| *byte == b' ').unwrap_or(0));
     let head = format!(" HTTP/1.1\r\nhost: a\r\ncontent-length: {}\r\n\r\n", body.len());
     [b"POST /v3/", path, head.as_bytes(), body].concat()
 }
 
-/// The forms of a request as a part.
+/// Encodes a request as an input part in each of the four formats.
 fn forms(&(name, path, text): &(&str, &str, &str)) -> [Vec<u8>; 4] {
     let index = METHODS.iter().position(|method| method.name() == name).expect("it is a method");
     let mut from = serde_json::Deserializer::from_str(text);
@@ -90,8 +91,8 @@ fn forms(&(name, path, text): &(&str, &str, &str)) -> [Vec<u8>; 4] {
     [
         [&[GRPC, index as u8], &message[..]].concat(),
         [&[JSON], &request[..]].concat(),
-        [vec![RAW], grpc(index as u8, &message)].concat(),
-        [vec![RAW], json(&request)].concat(),
+        [vec![RAW_HTTP], grpc(index as u8, &message)].concat(),
+        [vec![RAW_HTTP], json(&request)].concat(),
     ]
 }
 
@@ -108,13 +109,13 @@ fn seeds() -> Vec<Vec<Vec<u8>>> {
     all.map(|last| vec![grant[0].clone(), put[0].clone(), last]).collect()
 }
 
-/// Returns the revision of the store in the end.
+/// Sends the parts to a new server, and returns the store's final revision.
 fn serve(parts: &[&[u8]]) -> i64 {
     // The clock is virtual, so that a timeout ends as soon as the server has nothing left to do.
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
     runtime.expect("a runtime can be made").block_on(async {
-        let server = local::Running::start(local::Trouble::default()).await;
+        let server = local::TestServer::start(local::InjectedReplicaFaults::default()).await;
         for part in parts.iter().take(CONNECTIONS) {
             let bytes = match part {
                 [GRPC, method, message @ ..] => grpc(*method, message),
@@ -127,7 +128,7 @@ fn serve(parts: &[&[u8]]) -> i64 {
             // A reset leaves no port in TIME_WAIT.
             stream.set_zero_linger().expect("the socket is open");
             let _ = stream.write_all(&bytes).await;
-            // The clock also advances when the only news is on a socket, so one wait is too few.
+            // The paused clock also advances while socket data is pending, so wait several times.
             for _ in 0..4 {
                 let mut answer = Vec::new();
                 let read = stream.read_to_end(&mut answer);

@@ -1,4 +1,5 @@
-//! A saved store, or nothing for an empty one, and then commands that are decoded and applied.
+//! Fuzzes the store: loads the first part as a snapshot, or starts empty, and applies the other
+//! parts as commands.
 #![no_main]
 
 use quorate_fuzz::{check, drawn, parts, write_seeds};
@@ -9,7 +10,8 @@ fn seed(seed: u64) -> Vec<Vec<u8>> {
     [vec![saved], drawn(seed, 20).0].concat()
 }
 
-/// A saved store has the length of its content in its head, and a checksum at its end.
+/// Repairs the length field in a snapshot's header, which excludes the header and the final
+/// checksum.
 fn with_length(saved: &[u8]) -> Vec<u8> {
     let mut saved = saved.to_vec();
     if let Some(length) = saved.len().checked_sub(20) {

@@ -1,38 +1,41 @@
-//! A connection between members: frames, the handshake, and messages in pieces. Each part is what
-//! one read returns.
+//! Fuzzes the peer wire protocol: frames, the handshake and message reassembly. Each part is the
+//! result of one read.
 #![no_main]
 
 use quorate_fuzz::{parts, write_seeds};
-use quorate_transport::Delivery;
-use quorate_transport::protocol::frame::{self, Decoder, FRAME_MAX, Kind};
-use quorate_transport::protocol::hello::{Hello, LogState, Refusal, Versions, read_number};
-use quorate_transport::protocol::message::{Assembler, put_piece};
+use quorate_transport::DeliveryGuarantee;
+use quorate_transport::protocol::frame::{self, FRAME_MAX, FrameDecoder, FrameKind};
+use quorate_transport::protocol::hello::{
+    ClusterVersionRange, HandshakeRefusal, Hello, LogIdAndLength, read_number,
+};
+use quorate_transport::protocol::message::{MessageReassembler, put_fragment};
 
 const MESSAGE_MAX: usize = 1_000;
 
 fn hello(from: u16, to: u16) -> Hello {
-    let (log, versions) = (LogState { log: 5, batches: 9 }, Versions::default());
-    let delivery = Delivery::Reliable;
+    let (log, versions) = (LogIdAndLength { log: 5, batches: 9 }, ClusterVersionRange::default());
+    let delivery = DeliveryGuarantee::Reliable;
     Hello { cluster: 7, fingerprint: 8, incarnation: 1, from, to, delivery, log, versions }
 }
 
 fn seed(from: u16) -> Vec<Vec<u8>> {
     let (mut first, mut second) = (Vec::new(), Vec::new());
-    frame::put(&mut first, Kind::Hello, &[&hello(from, 0).payload()]);
-    if let Err(refusal) = hello(from, 0).fits(&hello(0, 1), 3) {
-        frame::put(&mut first, Kind::Refused, &[&refusal.payload()]);
+    frame::put(&mut first, FrameKind::Hello, &[&hello(from, 0).payload()]);
+    if let Err(refusal) = hello(from, 0).check_compatible(&hello(0, 1), 3) {
+        frame::put(&mut first, FrameKind::Refused, &[&refusal.payload()]);
     }
-    frame::put(&mut first, Kind::Through, &[&7_u64.to_le_bytes()]);
-    frame::put(&mut second, Kind::Part, &[&1_u64.to_le_bytes(), b"a mes"]);
-    put_piece(&mut second, 1, b"sage");
+    frame::put(&mut first, FrameKind::Ack, &[&7_u64.to_le_bytes()]);
+    frame::put(&mut second, FrameKind::Part, &[&1_u64.to_le_bytes(), b"a mes"]);
+    put_fragment(&mut second, 1, b"sage");
     vec![first, second]
 }
 
 libfuzzer_sys::fuzz_target!(init: write_seeds((0..5).map(seed)), |input: &[u8]| {
-    let (mut decoder, mut assembler) = (Decoder::new(FRAME_MAX), Assembler::new(MESSAGE_MAX));
+    let mut decoder = FrameDecoder::new(FRAME_MAX);
+    let mut assembler = MessageReassembler::new(MESSAGE_MAX);
     let own = hello(0, 1);
     for part in parts(input) {
-        decoder.room().extend(part);
+        decoder.read_buffer().extend(part);
         loop {
             let frame = match decoder.frame() {
                 Ok(Some(frame)) => frame,
@@ -41,9 +44,9 @@ libfuzzer_sys::fuzz_target!(init: write_seeds((0..5).map(seed)), |input: &[u8]| 
             };
             if let Ok(hello) = Hello::read(frame) {
                 assert_eq!(hello.payload(), frame.payload);
-                let _ = hello.fits(&own, 3).map_err(|refusal| refusal.to_string());
+                let _ = hello.check_compatible(&own, 3).map_err(|refusal| refusal.to_string());
             }
-            let _ = Refusal::read(frame, &own).map(|refusal| refusal.to_string());
+            let _ = HandshakeRefusal::read(frame, &own).map(|refusal| refusal.to_string());
             let _ = read_number(frame, frame.kind);
             if let Ok(Some((_, message))) = assembler.take(frame) {
                 assert!(message.len() <= MESSAGE_MAX);

@@ -1,5 +1,5 @@
-//! Durability of acknowledged writes: a group as `quorate up` starts it,
-//! all of whose nodes lose power right after the last answer.
+//! Tests the durability of acknowledged writes: all nodes of a group started by `quorate up` lose
+//! power right after the last acknowledgement.
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -12,39 +12,40 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
-use crate::ask::Node;
-use crate::images::Image;
+use crate::client::EtcdNodeClient;
+use crate::disk_images::DiskImage;
 
-/// The number of writes, each after the answer to the one before.
+/// The number of sequential writes that are acknowledged before the power cut in the durability
+/// test.
 const WRITES: u32 = 60;
 const NODES: u16 = 3;
-/// The longest time for one question, and until all answer.
-const PATIENCE: Duration = Duration::from_secs(10);
-const READY: Duration = Duration::from_secs(60);
-const LOOK: Duration = Duration::from_millis(50);
+/// The timeout of one request. `READY_TIMEOUT` bounds the wait for a restarted node.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// A group that `quorate up` has started.
-struct Up {
+/// A cluster of local store processes that `quorate up` has started.
+struct LocalCluster {
     child: Child,
     clients: Vec<String>,
-    /// The processes of the nodes.
+    /// The process ids of the nodes.
     pids: Vec<Pid>,
 }
 
-impl Up {
+impl LocalCluster {
     fn start(program: &Path, protocol: &str, folder: &Path) -> Result<Self, String> {
         let n = NODES.to_string();
         let mut command = Command::new(program);
         command.args(["up", protocol, "--nodes", &n, "--keep"]).arg(folder);
         let spawned = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn();
         let mut child = spawned.map_err(|error| format!("{command:?}: {error}"))?;
-        let said = child.stdout.take().ok_or("it says nothing")?;
+        let stdout = child.stdout.take().ok_or("it says nothing")?;
         let mut pids = Vec::new();
-        for line in BufReader::new(said).lines() {
+        for line in BufReader::new(stdout).lines() {
             let line = line.map_err(|error| error.to_string())?;
-            let mut words = line.split_whitespace().skip(1);
-            if words.next() == Some("process") {
-                let pid = words.next().and_then(|pid| pid.parse().ok());
+            let mut fields = line.split_whitespace().skip(1);
+            if fields.next() == Some("process") {
+                let pid = fields.next().and_then(|pid| pid.parse().ok());
                 pids.extend(pid.and_then(Pid::from_raw));
             }
             if line.starts_with("Ctrl-C") {
@@ -60,11 +61,11 @@ impl Up {
         Ok(Self { child, clients, pids })
     }
 
-    async fn node(&self, at: usize) -> Result<Node, String> {
-        Node::connect(&format!("http://{}", self.clients[at]), PATIENCE).await
+    async fn node(&self, at: usize) -> Result<EtcdNodeClient, String> {
+        EtcdNodeClient::connect(&format!("http://{}", self.clients[at]), REQUEST_TIMEOUT).await
     }
 
-    /// The number of syncs of each node so far.
+    /// Returns the number of syncs of each node so far.
     async fn syncs(&self) -> Result<Vec<u64>, String> {
         let mut all = Vec::new();
         for client in &self.clients {
@@ -74,25 +75,25 @@ impl Up {
     }
 }
 
-impl Drop for Up {
+impl Drop for LocalCluster {
     fn drop(&mut self) {
         for pid in &self.pids {
             let _ = kill_process(*pid, Signal::KILL);
         }
         let _ = self.child.kill();
         let _ = self.child.wait();
-        // As long as one of them is there, so is its disk.
-        let until = Instant::now() + PATIENCE;
+        // The disk cannot be unmounted while any of the processes is alive.
+        let until = Instant::now() + REQUEST_TIMEOUT;
         while self.pids.iter().any(|pid| test_kill_process(*pid).is_ok()) && Instant::now() < until
         {
-            std::thread::sleep(LOOK);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 }
 
-/// The number of batches in the log of a node, by its metrics: each was one sync.
+/// Reads a node's count of log batches, one sync each, from its metrics.
 async fn batches(client: &str) -> Result<u64, String> {
-    let asked = async {
+    let fetch = async {
         let mut stream = TcpStream::connect(client).await?;
         let request =
             format!("GET /metrics HTTP/1.1\r\nhost: {client}\r\nconnection: close\r\n\r\n");
@@ -101,83 +102,90 @@ async fn batches(client: &str) -> Result<u64, String> {
         stream.read_to_string(&mut text).await?;
         Ok::<_, std::io::Error>(text)
     };
-    let text = timeout(PATIENCE, asked).await.map_err(|_| "no metrics in time".to_string())?;
+    let text =
+        timeout(REQUEST_TIMEOUT, fetch).await.map_err(|_| "no metrics in time".to_string())?;
     let text = text.map_err(|error| error.to_string())?;
     let line = text.lines().find_map(|line| line.strip_prefix("quorate_log_batches_total "));
     line.and_then(|number| number.trim().parse().ok()).ok_or("there is no such metric".into())
 }
 
-/// The outcome of one power cut: the writes that each node had, and its syncs for each write.
-struct Came {
-    there: Vec<u32>,
+/// The result of one power cut: for each node, the writes that survived and its syncs per write.
+struct PowerCutResult {
+    survived: Vec<u32>,
     syncs: Vec<f64>,
 }
 
-async fn once(program: &Path, protocol: &str) -> Result<Came, String> {
+async fn run_power_cut(program: &Path, protocol: &str) -> Result<PowerCutResult, String> {
     let folder = tempfile::Builder::new().prefix("quorate-durability-").tempdir();
     let folder = folder.map_err(|error| error.to_string())?;
     let at = folder.path().join("disk");
     std::fs::create_dir(&at).map_err(|error| error.to_string())?;
-    let image = Image::make(folder.path().join("image"), &at)?;
-    let up = Up::start(program, protocol, &at.join("group"))?;
-    let node = up.node(0).await?;
-    let before = up.syncs().await?;
+    let image = DiskImage::make(folder.path().join("image"), &at)?;
+    let cluster = LocalCluster::start(program, protocol, &at.join("group"))?;
+    let node = cluster.node(0).await?;
+    let before = cluster.syncs().await?;
     for number in 0..WRITES {
         let put = node.put(&format!("k{number}"), &format!("v{number}")).await;
         put.map_err(|why| format!("write {number}: {why:?}"))?;
     }
     let copy = image.copy()?;
-    let after = up.syncs().await?;
+    let after = cluster.syncs().await?;
     let each = after.iter().zip(&before).map(|(after, before)| (after - before) as f64);
     let syncs = each.map(|syncs| syncs / f64::from(WRITES)).collect();
-    drop(up);
+    drop(cluster);
     image.replace(&copy)?;
-    let up = Up::start(program, protocol, &at.join("group"))?;
-    let mut there = Vec::new();
-    for at in 0..up.clients.len() {
-        there.push(count(&up, at).await?);
+    let cluster = LocalCluster::start(program, protocol, &at.join("group"))?;
+    let mut survived = Vec::new();
+    for at in 0..cluster.clients.len() {
+        survived.push(count(&cluster, at).await?);
     }
-    drop(up);
-    Ok(Came { there, syncs })
+    drop(cluster);
+    Ok(PowerCutResult { survived, syncs })
 }
 
-/// The number of writes that a node has, once it answers.
-async fn count(up: &Up, at: usize) -> Result<u32, String> {
-    let until = Instant::now() + READY;
-    let node = up.node(at).await?;
+/// Waits until a node responds after the power cut, and counts the acknowledged writes that it
+/// still has.
+async fn count(cluster: &LocalCluster, at: usize) -> Result<u32, String> {
+    let until = Instant::now() + READY_TIMEOUT;
+    let node = cluster.node(at).await?;
     while node.get("k0").await.is_err() {
         if Instant::now() > until {
             return Err(format!("p{at} does not answer after the power cut"));
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
-    let mut there = 0;
+    let mut survived = 0;
     for number in 0..WRITES {
-        let held = node.get(&format!("k{number}")).await;
-        let (held, _) = held.map_err(|why| format!("read {number} at p{at}: {why:?}"))?;
-        there += u32::from(held.value == Some(format!("v{number}")));
+        let state = node.get(&format!("k{number}")).await;
+        let (state, _) = state.map_err(|why| format!("read {number} at p{at}: {why:?}"))?;
+        survived += u32::from(state.value == Some(format!("v{number}")));
     }
-    Ok(there)
+    Ok(survived)
 }
 
-/// Cuts the power so many times, and prints what came of it; whether nothing was lost.
-pub(crate) async fn print(program: &Path, protocol: &str, times: u32) -> Result<bool, String> {
-    let mut whole = 0;
+/// Runs `times` power cuts and prints the results. Returns whether no write was lost.
+pub(crate) async fn run_and_report(
+    program: &Path,
+    protocol: &str,
+    times: u32,
+) -> Result<bool, String> {
+    let mut lossless = 0;
     for time in 1..=times {
-        let Came { there, syncs } = once(program, protocol).await?;
-        let each: Vec<String> = there.iter().map(|there| format!("{there} of {WRITES}")).collect();
+        let PowerCutResult { survived, syncs } = run_power_cut(program, protocol).await?;
+        let each: Vec<String> =
+            survived.iter().map(|survived| format!("{survived} of {WRITES}")).collect();
         let syncs: Vec<String> = syncs.iter().map(|syncs| format!("{syncs:.2}")).collect();
         println!(
             "power cut {time}: {} on p0, p1, p2; syncs for each write: {}",
             each.join(", "),
             syncs.join(", ")
         );
-        whole += u32::from(there.iter().all(|there| *there == WRITES));
+        lossless += u32::from(survived.iter().all(|survived| *survived == WRITES));
     }
     println!(
         "\n| quorate {}, `up {protocol}`, three nodes | all {WRITES} acknowledged writes on all \
-         three: {whole} times of {times} |",
+         three: {lossless} times of {times} |",
         env!("CARGO_PKG_VERSION")
     );
-    Ok(whole == times)
+    Ok(lossless == times)
 }

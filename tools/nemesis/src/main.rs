@@ -1,5 +1,5 @@
-//! Faults on the real processes of a group, each in a network namespace of its own, under the load
-//! of several clients; and whether what the clients saw, and what is left, is as it has to be.
+//! A Jepsen-style fault injection test: runs real processes in network namespaces under client
+//! load, injects faults, and checks the clients' history and the final state.
 //!
 //! ```text
 //! cargo run -p quorate-nemesis -- --quick
@@ -7,28 +7,28 @@
 //! cargo run -p quorate-nemesis -- --shapes --seconds 3600
 //! ```
 //!
-//! It needs Linux, root, and the programs `ip` and `nft`; and Quorate's program, built before.
-//! With `--shapes` the nodes are on loopback, which needs neither root nor those two programs.
+//! It needs Linux, root, `ip`, `nft`, and a built Quorate binary. With `--shapes` the nodes run on
+//! loopback, which needs only the binary.
 #![allow(clippy::print_stderr, clippy::print_stdout)]
 
-mod ask;
-mod disks;
+mod client;
+mod cluster;
+mod data_dir_faults;
+mod disk_faults;
+mod disk_images;
 mod durability;
-mod folders;
-mod group;
-mod images;
-mod load;
-mod locking;
+mod history;
+mod lock_workload;
+mod nemesis;
 mod net;
-mod play;
-mod power;
-mod record;
+mod power_cuts;
+mod random_workloads;
+mod register_workload;
 mod report;
+mod run_scenario;
 mod scenarios;
-mod shapes;
-mod stage;
 mod verdict;
-mod watching;
+mod watch_workload;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -38,103 +38,106 @@ use clap::{Parser, ValueEnum};
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
-use group::{Disks, Made, Peer};
-use play::{Play, play};
-use report::Report;
-use scenarios::{ALL, Scenario};
-use shapes::Shapes;
+use cluster::{ClusterSpec, NodeStorageKind, SystemUnderTest};
+use random_workloads::RandomWorkloadOptions;
+use report::ScenarioReport;
+use run_scenario::{ScenarioRunOptions, run_scenario};
+use scenarios::{ALL, FaultScenario};
 
-/// Does things to groups of real processes under load, and judges what clients saw
+/// Injects faults into a cluster of real processes under load, and checks the clients' history
 #[derive(Parser, Debug)]
 #[command(name = "quorate-nemesis", version)]
-struct Words {
-    /// What to do to them, as --list has it; everything, if nothing is named
+struct NemesisArgs {
+    /// The scenarios to run (see --list); all by default
     scenarios: Vec<String>,
-    /// A short form: a few seconds each
+    /// Run each scenario for only a few seconds
     #[arg(long, conflicts_with = "seconds")]
     quick: bool,
-    /// How long each goes on with faults
+    /// The duration of the faults in each scenario, in seconds
     #[arg(long, value_name = "S", default_value_t = 60)]
     seconds: u64,
-    /// Run rounds whose load is drawn, in place of the scenarios: for --seconds in all, and at
-    /// least one. The first has the seed --seed, and each further one the next
+    /// Run rounds with randomised workloads instead of the scenarios, for --seconds in total and at
+    /// least once. Rounds use consecutive seeds from --seed
     #[arg(long, conflicts_with_all = ["scenarios", "durability", "format"])]
     shapes: bool,
-    /// Say what there is
+    /// List the scenarios
     #[arg(long)]
     list: bool,
-    /// What draws: who is killed, which bit, what clients ask for
+    /// The seed for the choice of faults and client operations
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// The number of nodes, in place of the scenario's own number
+    /// The number of nodes, overriding the scenario's default
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(3..=9))]
     nodes: Option<u16>,
-    /// Whose processes
-    #[arg(long, value_enum, default_value_t = Peer::Quorate)]
-    peer: Peer,
-    /// The protocol of Quorate's processes
+    /// The system to test
+    #[arg(long, value_enum, default_value_t = SystemUnderTest::Quorate)]
+    peer: SystemUnderTest,
+    /// The replication protocol that Quorate runs
     #[arg(long, default_value = "raft")]
     protocol: String,
-    /// Quorate's program; beside this one, if not given
+    /// The path of Quorate's binary; by default next to this program
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
-    /// Leave here what processes said, where something is wrong
+    /// Save the nodes' log output in this directory if a check fails
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
-    /// How to print what came of it
+    /// The format of the report: text or JSON
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
-    /// Count which of 60 acknowledged writes survive a power cut of all three nodes of a group that
-    /// `quorate up` started: so many times, as a line of the table in docs/durability.md
+    /// Run this many power cuts of a three-node `quorate up` cluster, and count how many of 60
+    /// acknowledged writes survive. Prints a row of the table in docs/durability.md
     #[arg(long, value_name = "TIMES", conflicts_with_all = ["scenarios", "quick", "peer"])]
     durability: Option<u32>,
-    /// End well where namespaces cannot be made
+    /// Exit successfully if network namespaces or disk images are unavailable
     #[arg(long)]
     skip_if_impossible: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum Format {
-    /// A line for each
+    /// Print the report as text, with one line per scenario
     Text,
-    /// One object
+    /// Print the report as one JSON object
     Json,
 }
 
-/// Nothing was tried.
-const UNUSABLE: u8 = 2;
+/// The exit code when the tests could not be run or were interrupted.
+const EXIT_UNUSABLE: u8 = 2;
 
-fn chosen(words: &Words) -> Result<Vec<Scenario>, String> {
-    let all = named(words)?;
-    let larger = |one: &&Scenario| one.kind.bar().is_some() && words.nodes.is_some_and(|n| n < 5);
+fn selected_scenarios(args: &NemesisArgs) -> Result<Vec<FaultScenario>, String> {
+    let all = named_scenarios(args)?;
+    let larger = |one: &&FaultScenario| {
+        one.kind.recovery_bound().is_some() && args.nodes.is_some_and(|n| n < 5)
+    };
     match all.iter().find(larger) {
         Some(one) => Err(format!("{} needs five nodes at least: --nodes 5", one.name)),
         None => Ok(all),
     }
 }
 
-/// The scenarios that are named, or all that fit.
-fn named(words: &Words) -> Result<Vec<Scenario>, String> {
-    if words.scenarios.is_empty() {
-        let own = words.peer == Peer::Quorate;
-        return Ok(ALL.iter().filter(|one| own || !one.kind.is_own()).copied().collect());
+/// Returns the scenarios named on the command line, or else all that apply to the system under
+/// test.
+fn named_scenarios(args: &NemesisArgs) -> Result<Vec<FaultScenario>, String> {
+    if args.scenarios.is_empty() {
+        let own = args.peer == SystemUnderTest::Quorate;
+        return Ok(ALL.iter().filter(|one| own || !one.kind.is_quorate_only()).copied().collect());
     }
     let find = |name: &String| {
         let found = ALL.iter().find(|one| one.name == name);
         let found = found.ok_or_else(|| format!("there is no scenario {name}: --list has all"))?;
-        if found.kind.is_own() && words.peer != Peer::Quorate {
+        if found.kind.is_quorate_only() && args.peer != SystemUnderTest::Quorate {
             return Err(format!("{name} can be done to Quorate's processes only"));
         }
         Ok(*found)
     };
-    words.scenarios.iter().map(find).collect()
+    args.scenarios.iter().map(find).collect()
 }
 
-/// Quorate's program.
-fn program(words: &Words) -> Result<PathBuf, String> {
+/// Returns the absolute path of Quorate's binary.
+fn program(args: &NemesisArgs) -> Result<PathBuf, String> {
     let beside = || Some(std::env::current_exe().ok()?.with_file_name("quorate-store"));
-    let program = words.program.clone().or_else(beside).ok_or("name a --program")?;
-    if words.peer == Peer::Quorate && !program.is_file() {
+    let program = args.program.clone().or_else(beside).ok_or("name a --program")?;
+    if args.peer == SystemUnderTest::Quorate && !program.is_file() {
         let shown = program.display();
         return Err(format!(
             "{shown} is not there: cargo build -p quorate-store, or name a --program"
@@ -143,17 +146,18 @@ fn program(words: &Words) -> Result<PathBuf, String> {
     std::path::absolute(program).map_err(|error| error.to_string())
 }
 
-async fn run(words: &Words, scenarios: &[Scenario], program: PathBuf) -> bool {
-    let text = words.format == Format::Text;
+async fn run(args: &NemesisArgs, scenarios: &[FaultScenario], program: PathBuf) -> bool {
+    let text = args.format == Format::Text;
     if text {
-        print!("{}", Report::heading());
+        print!("{}", ScenarioReport::heading());
     }
     let mut reports = Vec::new();
-    let no_images = scenarios.iter().any(|one| one.kind.disks() == Disks::Images);
-    let no_images = if no_images { images::missing() } else { None };
+    let no_images = scenarios.iter().any(|one| one.kind.disks() == NodeStorageKind::Images);
+    let no_images = if no_images { disk_images::unavailable_reason() } else { None };
     for (number, scenario) in (0..).zip(scenarios) {
-        if let Some(why) = no_images.as_ref().filter(|_| scenario.kind.disks() == Disks::Images)
-            && words.skip_if_impossible
+        if let Some(why) =
+            no_images.as_ref().filter(|_| scenario.kind.disks() == NodeStorageKind::Images)
+            && args.skip_if_impossible
         {
             eprintln!(
                 "{} skipped: no file system in an image can be mounted: {why}",
@@ -161,80 +165,83 @@ async fn run(words: &Words, scenarios: &[Scenario], program: PathBuf) -> bool {
             );
             continue;
         }
-        let made = Made {
-            n: words.nodes.unwrap_or(scenario.nodes),
-            peer: words.peer,
+        let spec = ClusterSpec {
+            n: args.nodes.unwrap_or(scenario.nodes),
+            peer: args.peer,
             program: program.clone(),
-            protocol: words.protocol.clone(),
+            protocol: args.protocol.clone(),
             snapshot: scenario.kind.snapshot(),
             disks: scenario.kind.disks(),
             loopback: false,
         };
-        let seconds = if words.quick { scenario.quick_seconds } else { words.seconds };
-        let one = Play { made, seconds, seed: words.seed, number, keep: words.keep.clone() };
-        let report = play(*scenario, &one).await;
+        let seconds = if args.quick { scenario.quick_seconds } else { args.seconds };
+        let one =
+            ScenarioRunOptions { spec, seconds, seed: args.seed, number, keep: args.keep.clone() };
+        let report = run_scenario(*scenario, &one).await;
         if text {
             print!("{}", report.line());
         }
         reports.push(report);
     }
     if !text {
-        let all: Vec<_> = reports.iter().map(Report::json).collect();
+        let all: Vec<_> = reports.iter().map(ScenarioReport::json).collect();
         println!("{:#}", json!({ "schema": "quorate/faults", "version": 1, "scenarios": all }));
     }
-    reports.iter().all(Report::holds)
+    reports.iter().all(ScenarioReport::holds)
 }
 
-/// The rounds with drawn loads.
-fn shapes(words: &Words) -> Result<Shapes, String> {
-    let made = Made {
-        n: words.nodes.unwrap_or(3),
-        peer: words.peer,
-        program: program(words)?,
-        protocol: words.protocol.clone(),
+/// Builds, from the command-line arguments, the options for the test rounds with randomised
+/// workloads (`--shapes`).
+fn shapes(args: &NemesisArgs) -> Result<RandomWorkloadOptions, String> {
+    let spec = ClusterSpec {
+        n: args.nodes.unwrap_or(3),
+        peer: args.peer,
+        program: program(args)?,
+        protocol: args.protocol.clone(),
         snapshot: None,
-        disks: Disks::Shared,
+        disks: NodeStorageKind::Shared,
         loopback: true,
     };
-    let time = (!words.quick).then(|| Duration::from_secs(words.seconds));
-    Ok(Shapes { made, seed: words.seed, time, keep: words.keep.clone() })
+    let time = (!args.quick).then(|| Duration::from_secs(args.seconds));
+    Ok(RandomWorkloadOptions { spec, seed: args.seed, time, keep: args.keep.clone() })
 }
 
-/// Runs what was asked for. Returns true if all of it holds.
-async fn run_all(words: &Words) -> Result<bool, String> {
-    let scenarios = chosen(words)?;
-    if words.shapes {
-        return shapes(words)?.run().await;
+/// Runs the requested tests. Returns true if all pass.
+async fn run_all(args: &NemesisArgs) -> Result<bool, String> {
+    let scenarios = selected_scenarios(args)?;
+    if args.shapes {
+        return shapes(args)?.run().await;
     }
-    let is_whole = words.quick && words.scenarios.is_empty() && words.format == Format::Text;
-    let holds = !is_whole || shapes(words)?.run().await?;
-    let missing = match words.durability {
-        Some(_) => images::missing(),
-        None => net::missing(),
+    let is_whole = args.quick && args.scenarios.is_empty() && args.format == Format::Text;
+    let holds = !is_whole || shapes(args)?.run().await?;
+    let missing = match args.durability {
+        Some(_) => disk_images::unavailable_reason(),
+        None => net::unavailable_reason(),
     };
     if let Some(why) = missing {
-        if words.skip_if_impossible {
+        if args.skip_if_impossible {
             println!("faults on real processes skipped: {why}");
             return Ok(holds);
         }
         return Err(why);
     }
-    let program = program(words)?;
-    match words.durability {
-        Some(times) => durability::print(&program, &words.protocol, times).await,
-        None => Ok(run(words, &scenarios, program).await && holds),
+    let program = program(args)?;
+    match args.durability {
+        Some(times) => durability::run_and_report(&program, &args.protocol, times).await,
+        None => Ok(run(args, &scenarios, program).await && holds),
     }
 }
 
-/// Runs all, unless it is told to end: then everything is removed all the same.
-fn attend(words: &Words) -> Result<ExitCode, String> {
+/// Runs the tests until they finish or a signal arrives, and cleans up in either case.
+fn run_until_signal(args: &NemesisArgs) -> Result<ExitCode, String> {
     let made = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = made.map_err(|error| error.to_string())?;
     runtime.block_on(async {
-        let told = |kind| signal(kind).map_err(|error| error.to_string());
-        let (mut int, mut term) = (told(SignalKind::interrupt())?, told(SignalKind::terminate())?);
+        let listen = |kind| signal(kind).map_err(|error| error.to_string());
+        let (mut int, mut term) =
+            (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
         tokio::select! {
-            good = run_all(words) => Ok(if good? { ExitCode::SUCCESS } else { ExitCode::FAILURE }),
+            good = run_all(args) => Ok(if good? { ExitCode::SUCCESS } else { ExitCode::FAILURE }),
             _ = int.recv() => Err("interrupted".into()),
             _ = term.recv() => Err("ended".into()),
         }
@@ -242,18 +249,18 @@ fn attend(words: &Words) -> Result<ExitCode, String> {
 }
 
 fn main() -> ExitCode {
-    let words = Words::parse();
-    if words.list {
+    let args = NemesisArgs::parse();
+    if args.list {
         for one in ALL {
             println!("{:17} {} nodes: {}", one.name, one.nodes, one.about);
         }
         return ExitCode::SUCCESS;
     }
-    match attend(&words) {
+    match run_until_signal(&args) {
         Ok(code) => code,
         Err(why) => {
             eprintln!("{why}");
-            ExitCode::from(UNUSABLE)
+            ExitCode::from(EXIT_UNUSABLE)
         }
     }
 }

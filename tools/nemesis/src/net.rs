@@ -1,61 +1,63 @@
-//! Network namespaces of a run's own: one for each node, all on one bridge.
+//! The test network: one Linux network namespace per node on a shared bridge, partitioned with
+//! nftables.
 
 use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// What is dropped at a node: whatever comes from these addresses.
-const TABLE: &str = "table inet faults {
+/// The nftables rules of a node, which drop all packets from the addresses in the set `cut`.
+const NFT_TABLE: &str = "table inet faults {
   set cut { type ipv4_addr; }
   chain in { type filter hook input priority 0; ip saddr @cut drop; }
 }
 ";
 
-/// The number of the net that is made to see whether one can be made.
-const TRIAL: u32 = 25;
+/// The identifying number of the throwaway network that is created to test whether network
+/// namespaces work.
+const PROBE_NETWORK: u32 = 25;
 
-/// The pairs of nodes that reach each other: both ways, or not at all.
+/// A symmetric network partition, given by the pairs of nodes that cannot communicate.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Reach {
+pub(crate) struct NodeConnectivity {
     n: u16,
     cut: Vec<(u16, u16)>,
 }
 
-impl Reach {
-    /// Everybody reaches everybody.
-    pub(crate) fn whole(n: u16) -> Self {
+impl NodeConnectivity {
+    /// Returns full connectivity between `n` nodes.
+    pub(crate) fn full(n: u16) -> Self {
         Self { n, cut: Vec::new() }
     }
 
-    /// Only those reach each other for which this says so, in either order.
+    /// Connects exactly the pairs for which `reaches` holds in either order.
     pub(crate) fn only(n: u16, reaches: impl Fn(u16, u16) -> bool) -> Self {
         let pairs = (0..n).flat_map(|a| (a + 1..n).map(move |b| (a, b)));
         Self { n, cut: pairs.filter(|(a, b)| !reaches(*a, *b) && !reaches(*b, *a)).collect() }
     }
 
-    /// True if two nodes reach each other.
+    /// Returns whether `a` and `b` can communicate.
     pub(crate) fn has(&self, a: u16, b: u16) -> bool {
         a == b || !self.cut.contains(&(a.min(b), a.max(b)))
     }
 
-    /// The nodes that a node does not reach.
+    /// Returns the nodes that `node` cannot reach.
     fn cut_from(&self, node: u16) -> impl Iterator<Item = u16> {
         (0..self.n).filter(move |other| !self.has(node, *other))
     }
 }
 
-/// The namespaces, removed when this is dropped.
+/// The network namespaces of a cluster, removed when this is dropped.
 #[derive(Debug)]
-pub(crate) struct Net {
+pub(crate) struct TestNetwork {
     prefix: String,
     subnet: String,
     n: u16,
-    /// True if there are no namespaces, and so no cuts.
+    /// True if the nodes use loopback addresses, which cannot be partitioned.
     loopback: bool,
 }
 
-/// What is missing to make namespaces, if anything.
-pub(crate) fn missing() -> Option<String> {
+/// Returns the reason why network namespaces cannot be created, if any.
+pub(crate) fn unavailable_reason() -> Option<String> {
     if !rustix::process::geteuid().is_root() {
         return Some("network namespaces need root".into());
     }
@@ -65,11 +67,11 @@ pub(crate) fn missing() -> Option<String> {
         let names = absent.join(" and ");
         return Some(format!("{names} not found: install the packages iproute2 and nftables"));
     }
-    let made = Net::make(1, TRIAL);
+    let made = TestNetwork::make(1, PROBE_NETWORK);
     made.err().map(|why| format!("no network namespaces can be made here: {why}"))
 }
 
-/// Runs a program to its end, and gives it something to read.
+/// Runs a command to completion with `input` on its standard input.
 pub(crate) fn run(command: &mut Command, input: &str) -> Result<(), String> {
     command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
     let shown = format!("{command:?}");
@@ -79,16 +81,16 @@ pub(crate) fn run(command: &mut Command, input: &str) -> Result<(), String> {
         to.write_all(input.as_bytes()).map_err(failed)?;
     }
     let output = child.wait_with_output().map_err(failed)?;
-    let said = String::from_utf8_lossy(&output.stderr);
-    if output.status.success() { Ok(()) } else { Err(format!("{shown}: {}", said.trim())) }
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    if output.status.success() { Ok(()) } else { Err(format!("{shown}: {}", stderr.trim())) }
 }
 
-fn ip(words: &[&str]) -> Result<(), String> {
-    run(Command::new("ip").args(words), "")
+fn ip(args: &[&str]) -> Result<(), String> {
+    run(Command::new("ip").args(args), "")
 }
 
-impl Net {
-    /// Makes the namespaces of `n` nodes. `number` tells the nets of one process apart.
+impl TestNetwork {
+    /// Creates the namespaces of `n` nodes. `number` distinguishes the networks of one process.
     pub(crate) fn make(n: u16, number: u32) -> Result<Self, String> {
         let pid = std::process::id();
         let prefix = format!("qf{}{}", pid % 10_000_000, char::from(b'a' + (number % 26) as u8));
@@ -113,38 +115,39 @@ impl Net {
     }
 
     fn add(&self, node: u16, bridge: &str) -> Result<(), String> {
-        let (space, outer) = (self.space(node), format!("{}v{node}", self.prefix));
-        ip(&["netns", "add", &space])?;
+        let (namespace, outer) = (self.namespace(node), format!("{}v{node}", self.prefix));
+        ip(&["netns", "add", &namespace])?;
         let ends = ["link", "add", &outer, "type", "veth", "peer", "name", "eth0"];
-        ip(&[&ends[..], &["netns", &space]].concat())?;
+        ip(&[&ends[..], &["netns", &namespace]].concat())?;
         ip(&["link", "set", &outer, "master", bridge, "up"])?;
         let address = format!("{}/24", self.address(node));
-        ip(&["-n", &space, "addr", "add", &address, "dev", "eth0"])?;
-        ip(&["-n", &space, "link", "set", "lo", "up"])?;
-        ip(&["-n", &space, "link", "set", "eth0", "up"])?;
-        self.filter(node, TABLE)
+        ip(&["-n", &namespace, "addr", "add", &address, "dev", "eth0"])?;
+        ip(&["-n", &namespace, "link", "set", "lo", "up"])?;
+        ip(&["-n", &namespace, "link", "set", "eth0", "up"])?;
+        self.filter(node, NFT_TABLE)
     }
 
     fn bridge(&self) -> String {
         format!("{}br", self.prefix)
     }
 
-    fn space(&self, node: u16) -> String {
+    fn namespace(&self, node: u16) -> String {
         format!("{}n{node}", self.prefix)
     }
 
-    /// The address of a node.
+    /// Returns the IP address of a node.
     pub(crate) fn address(&self, node: u16) -> String {
         format!("{}.{}", self.subnet, 11 + node)
     }
 
-    /// A command in the namespace of a node. `ip` becomes the program: both are one process.
+    /// Builds a command that runs in a node's namespace. `ip` execs the program, so the process id
+    /// is the program's.
     pub(crate) fn command(&self, node: u16, program: &Path) -> Command {
         if self.loopback {
             return Command::new(program);
         }
         let mut command = Command::new("ip");
-        command.args(["netns", "exec", &self.space(node)]).arg(program);
+        command.args(["netns", "exec", &self.namespace(node)]).arg(program);
         command
     }
 
@@ -152,15 +155,15 @@ impl Net {
         run(self.command(node, Path::new("nft")).args(["-f", "-"]), rules)
     }
 
-    /// Lets nodes reach each other as told. Each end of a link that is cut drops what comes in, so
-    /// that packets are lost on the way, and no sender is told.
-    pub(crate) fn shape(&self, reach: &Reach) -> Result<(), String> {
-        if self.loopback && reach.cut.is_empty() {
+    /// Applies a partition. Both ends of a cut link drop incoming packets, so senders get no error.
+    pub(crate) fn apply(&self, connectivity: &NodeConnectivity) -> Result<(), String> {
+        if self.loopback && connectivity.cut.is_empty() {
             return Ok(());
         }
         std::thread::scope(|scope| {
             let rules = (0..self.n).map(|node| {
-                let cut: Vec<String> = reach.cut_from(node).map(|at| self.address(at)).collect();
+                let cut: Vec<String> =
+                    connectivity.cut_from(node).map(|at| self.address(at)).collect();
                 let mut rules = "flush set inet faults cut\n".to_string();
                 if !cut.is_empty() {
                     rules += &format!("add element inet faults cut {{ {} }}\n", cut.join(", "));
@@ -174,14 +177,14 @@ impl Net {
     }
 }
 
-impl Drop for Net {
+impl Drop for TestNetwork {
     fn drop(&mut self) {
         if self.loopback {
             return;
         }
         for node in 0..self.n {
             let _ = ip(&["link", "del", &format!("{}v{node}", self.prefix)]);
-            let _ = ip(&["netns", "del", &self.space(node)]);
+            let _ = ip(&["netns", "del", &self.namespace(node)]);
         }
         let _ = ip(&["link", "del", &self.bridge()]);
     }
@@ -189,14 +192,14 @@ impl Drop for Net {
 
 #[cfg(test)]
 mod tests {
-    use super::Reach;
+    use super::NodeConnectivity;
 
     #[test]
     fn links_are_cut_both_ways() {
-        let star = Reach::only(5, |a, _| a == 2);
+        let star = NodeConnectivity::only(5, |a, _| a == 2);
         assert!((0..5).all(|node| star.has(node, 2) && star.has(2, node)));
         assert!(!star.has(0, 1) && !star.has(1, 0) && star.has(1, 1));
         assert_eq!(star.cut_from(0).collect::<Vec<_>>(), [1, 3, 4]);
-        assert_eq!(Reach::only(3, |_, _| true), Reach::whole(3));
+        assert_eq!(NodeConnectivity::only(3, |_, _| true), NodeConnectivity::full(3));
     }
 }

@@ -1,28 +1,29 @@
-//! What is done to groups.
+//! The catalogue of fault scenarios.
 
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use tokio::time::sleep;
 
-use crate::disks;
-use crate::folders::{Wrong, misplace};
-use crate::group::Disks;
-use crate::net::Reach;
-use crate::power::{self, Whose};
-use crate::stage::{LOOK, Stage, elections};
+use crate::cluster::NodeStorageKind;
+use crate::data_dir_faults::{DataDirFault, misplace};
+use crate::disk_faults;
+use crate::nemesis::{Nemesis, POLL_INTERVAL, in_election_timeouts};
+use crate::net::NodeConnectivity;
+use crate::power_cuts::{self, PowerCutScope};
 
-/// Within how many election timeouts somebody has to lead again.
-const BAR: f64 = 4.0;
-/// How long links stay cut if nobody comes to lead.
-const CUT: Duration = Duration::from_secs(40);
-/// How long before the leader is cut off one node hears nothing from it: less than anybody waits
-/// for a leader, so that the node's log is behind and nobody minds yet.
-const BEHIND: Duration = Duration::from_millis(800);
+/// The number of election timeouts within which the cluster must recover from a partial partition.
+const RECOVERY_BOUND: f64 = 4.0;
+/// The maximum duration of a partition from which the cluster does not recover. It also limits the
+/// wait for a leader after healing.
+const PARTITION_TIMEOUT: Duration = Duration::from_secs(40);
+/// The time for which one node is cut off from the leader beforehand, so that its log lags. It is
+/// below the election timeout.
+const LAG_TIME: Duration = Duration::from_millis(800);
 
-/// A way to do things to a group.
+/// The kind of fault that a scenario injects.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Kind {
+pub(crate) enum FaultKind {
     KillAny,
     KillLeader,
     StopLeader,
@@ -35,263 +36,301 @@ pub(crate) enum Kind {
     DiskFull,
     SyncFails,
     BitInLog,
-    BitInState,
-    Misplaced(Wrong),
-    PowerCut(Whose),
-    /// Any of the first faults, while clients watch, or want a lock.
+    BitInSnapshot,
+    Misplaced(DataDirFault),
+    PowerCut(PowerCutScope),
+    /// Random kills, pauses and partitions under the watch workload; `Locks` uses the lock
+    /// workload.
     Watches,
     Locks,
 }
 
-/// A scenario.
+/// A named fault scenario with its default cluster size.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Scenario {
+pub(crate) struct FaultScenario {
     pub(crate) name: &'static str,
-    pub(crate) kind: Kind,
+    pub(crate) kind: FaultKind,
     pub(crate) nodes: u16,
-    /// How long the short form goes on with faults.
+    /// The time in seconds for which the scenario injects faults when run with `--quick`.
     pub(crate) quick_seconds: u64,
     pub(crate) about: &'static str,
 }
 
 const fn scenario(
     name: &'static str,
-    kind: Kind,
+    kind: FaultKind,
     nodes: u16,
     quick_seconds: u64,
     about: &'static str,
-) -> Scenario {
-    Scenario { name, kind, nodes, quick_seconds, about }
+) -> FaultScenario {
+    FaultScenario { name, kind, nodes, quick_seconds, about }
 }
 
-const fn misplaced(name: &'static str, wrong: Wrong, about: &'static str) -> Scenario {
-    scenario(name, Kind::Misplaced(wrong), 3, 0, about)
+const fn misplaced(name: &'static str, fault: DataDirFault, about: &'static str) -> FaultScenario {
+    scenario(name, FaultKind::Misplaced(fault), 3, 0, about)
 }
 
-const fn power(name: &'static str, whose: Whose, about: &'static str) -> Scenario {
-    scenario(name, Kind::PowerCut(whose), 3, 2, about)
+const fn power(name: &'static str, scope: PowerCutScope, about: &'static str) -> FaultScenario {
+    scenario(name, FaultKind::PowerCut(scope), 3, 2, about)
 }
 
-/// All of them.
-pub(crate) const ALL: &[Scenario] = &[
-    scenario("kill-any", Kind::KillAny, 3, 6, "kill -9 of any node, now and then of all"),
-    scenario("kill-leader", Kind::KillLeader, 3, 6, "kill -9 of the leader, again and again"),
-    scenario("stop-leader", Kind::StopLeader, 3, 8, "SIGSTOP of the leader, and SIGCONT"),
-    scenario("partition-halves", Kind::Halves, 5, 6, "two parts that do not reach each other"),
-    scenario("partition-leader", Kind::LeaderInMinority, 5, 6, "the leader with a minority"),
-    scenario("partition-s1", Kind::Star, 5, 1, "a star: everybody reaches one follower only"),
-    scenario("partition-s2", Kind::Bridge, 5, 1, "the leader reaches one follower only"),
+/// All fault injection scenarios, each with its name, fault, default cluster size and description.
+pub(crate) const ALL: &[FaultScenario] = &[
+    scenario("kill-any", FaultKind::KillAny, 3, 6, "kill -9 of any node, now and then of all"),
+    scenario("kill-leader", FaultKind::KillLeader, 3, 6, "kill -9 of the leader, again and again"),
+    scenario("stop-leader", FaultKind::StopLeader, 3, 8, "SIGSTOP of the leader, and SIGCONT"),
+    scenario("partition-halves", FaultKind::Halves, 5, 6, "two parts that do not reach each other"),
+    scenario("partition-leader", FaultKind::LeaderInMinority, 5, 6, "the leader with a minority"),
+    scenario("partition-s1", FaultKind::Star, 5, 1, "a star: everybody reaches one follower only"),
+    scenario("partition-s2", FaultKind::Bridge, 5, 1, "the leader reaches one follower only"),
     scenario(
         "partition-s3",
-        Kind::Constrained,
+        FaultKind::Constrained,
         5,
         1,
         "the leader is alone, and the others reach only one whose log is behind",
     ),
-    scenario("partition-s4", Kind::Partial, 5, 1, "the leader does not reach two of four"),
-    scenario("disk-full", Kind::DiskFull, 3, 6, "no room on the disk of one node, then room again"),
-    scenario("sync-fails", Kind::SyncFails, 3, 6, "a sync fails; the process is started again"),
-    scenario("bit-log", Kind::BitInLog, 3, 4, "one bit of a stopped node's log is flipped"),
-    scenario("bit-state", Kind::BitInState, 3, 4, "one bit of the state that stands for the log"),
-    misplaced("folder-exchanged", Wrong::Exchanged, "two nodes have each other's folders"),
-    misplaced("folder-copied", Wrong::Copied, "a node has a copy of another's folder"),
-    misplaced("folder-older", Wrong::Older, "a node has an older copy of its own folder"),
-    misplaced("folder-emptied", Wrong::Emptied, "a node has an empty folder"),
-    misplaced("folder-foreign", Wrong::Foreign, "a node has the folder of another group's node"),
-    power("power-cut-one", Whose::One, "one node loses power, and what was not on its disk"),
-    power("power-cut-majority", Whose::Majority, "two of three lose power at one moment"),
-    power("power-cut-all", Whose::All, "all lose power at one moment"),
-    scenario("watches", Kind::Watches, 3, 12, "kills, pauses and cuts, while clients watch"),
-    scenario("locks", Kind::Locks, 3, 12, "kills, pauses and cuts, while clients want a lock"),
+    scenario("partition-s4", FaultKind::Partial, 5, 1, "the leader does not reach two of four"),
+    scenario(
+        "disk-full",
+        FaultKind::DiskFull,
+        3,
+        6,
+        "one node's disk fills up, and is freed again",
+    ),
+    scenario(
+        "sync-fails",
+        FaultKind::SyncFails,
+        3,
+        6,
+        "a sync fails; the process is started again",
+    ),
+    scenario("bit-log", FaultKind::BitInLog, 3, 4, "one bit of a stopped node's log is flipped"),
+    scenario(
+        "bit-state",
+        FaultKind::BitInSnapshot,
+        3,
+        4,
+        "one bit of a node's snapshot is flipped",
+    ),
+    misplaced("folder-exchanged", DataDirFault::Exchanged, "two nodes have each other's folders"),
+    misplaced("folder-copied", DataDirFault::Copied, "a node has a copy of another's folder"),
+    misplaced("folder-older", DataDirFault::Older, "a node has an older copy of its own folder"),
+    misplaced("folder-emptied", DataDirFault::Emptied, "a node has an empty folder"),
+    misplaced(
+        "folder-foreign",
+        DataDirFault::Foreign,
+        "a node has the folder of another group's node",
+    ),
+    power("power-cut-one", PowerCutScope::One, "one node loses power, and its unsynced data"),
+    power("power-cut-majority", PowerCutScope::Majority, "two of three lose power at one moment"),
+    power("power-cut-all", PowerCutScope::All, "all lose power at one moment"),
+    scenario("watches", FaultKind::Watches, 3, 12, "kills, pauses and partitions, with watches"),
+    scenario("locks", FaultKind::Locks, 3, 12, "kills, pauses and partitions, with a lock"),
 ];
 
-impl Kind {
-    /// True if only Quorate's processes can be treated so.
-    pub(crate) fn is_own(self) -> bool {
-        matches!(self, Self::SyncFails | Self::BitInLog | Self::BitInState | Self::DiskFull)
+impl FaultKind {
+    /// Returns whether the scenario can run only against Quorate.
+    pub(crate) fn is_quorate_only(self) -> bool {
+        matches!(self, Self::SyncFails | Self::BitInLog | Self::BitInSnapshot | Self::DiskFull)
             || matches!(self, Self::Misplaced(_) | Self::PowerCut(_) | Self::Locks)
     }
 
-    /// After how many entries the state takes the place of the log, if not after many.
+    /// Returns the number of log entries between snapshots, if the scenario needs them often.
     pub(crate) fn snapshot(self) -> Option<u32> {
-        let often = matches!(self, Self::DiskFull | Self::BitInState | Self::KillAny)
+        let often = matches!(self, Self::DiskFull | Self::BitInSnapshot | Self::KillAny)
             || matches!(self, Self::Watches | Self::Locks);
         (often || matches!(self, Self::PowerCut(_))).then_some(200)
     }
 
-    /// The disks under the logs of the nodes.
-    pub(crate) fn disks(self) -> Disks {
+    /// Returns the kind of disk that the scenario needs.
+    pub(crate) fn disks(self) -> NodeStorageKind {
         match self {
-            Self::DiskFull => Disks::Small,
-            Self::PowerCut(_) => Disks::Images,
-            _ => Disks::Shared,
+            Self::DiskFull => NodeStorageKind::Small,
+            Self::PowerCut(_) => NodeStorageKind::Images,
+            _ => NodeStorageKind::Shared,
         }
     }
 
-    /// How soon after a cut somebody has to lead, in election timeouts.
-    pub(crate) fn bar(self) -> Option<f64> {
+    /// Returns the bound on recovery after a partition, in election timeouts, if it is checked.
+    pub(crate) fn recovery_bound(self) -> Option<f64> {
         let cut = matches!(self, Self::Star | Self::Bridge | Self::Constrained | Self::Partial);
-        cut.then_some(BAR)
+        cut.then_some(RECOVERY_BOUND)
     }
 
-    /// Does it to a group, until the time is over.
-    pub(crate) async fn play(self, stage: &mut Stage) -> Result<(), String> {
+    /// Injects this kind of fault into the cluster repeatedly, until the scenario's time is up.
+    pub(crate) async fn inject(self, nemesis: &mut Nemesis) -> Result<(), String> {
         loop {
             match self {
-                Self::KillAny => kill_any(stage).await?,
-                Self::KillLeader => kill_leader(stage).await?,
-                Self::StopLeader => stop_leader(stage).await?,
-                Self::Halves => halves(stage).await?,
-                Self::LeaderInMinority => leader_in_minority(stage).await?,
+                Self::KillAny => kill_any(nemesis).await?,
+                Self::KillLeader => kill_leader(nemesis).await?,
+                Self::StopLeader => stop_leader(nemesis).await?,
+                Self::Halves => halves(nemesis).await?,
+                Self::LeaderInMinority => leader_in_minority(nemesis).await?,
                 Self::Star | Self::Bridge | Self::Constrained | Self::Partial => {
-                    cut(self, stage).await?;
+                    partial_partition(self, nemesis).await?;
                 }
-                Self::DiskFull => disks::full(stage).await?,
-                Self::SyncFails => disks::sync_fails(stage).await?,
-                Self::BitInLog => disks::flip(stage, false).await?,
-                Self::BitInState => disks::flip(stage, true).await?,
-                Self::Misplaced(wrong) => misplace(stage, wrong).await?,
-                Self::PowerCut(whose) => power::cut(stage, whose).await?,
-                Self::Watches | Self::Locks => any_fault(stage).await?,
+                Self::DiskFull => disk_faults::fill_disk(nemesis).await?,
+                Self::SyncFails => disk_faults::sync_fails(nemesis).await?,
+                Self::BitInLog => disk_faults::flip_bit(nemesis, false).await?,
+                Self::BitInSnapshot => disk_faults::flip_bit(nemesis, true).await?,
+                Self::Misplaced(fault) => misplace(nemesis, fault).await?,
+                Self::PowerCut(scope) => power_cuts::cut(nemesis, scope).await?,
+                Self::Watches | Self::Locks => any_fault(nemesis).await?,
             }
-            if !stage.goes_on() {
+            if !nemesis.has_time_left() {
                 return Ok(());
             }
-            stage.pass(500, 2_000).await;
+            nemesis.sleep_between(500, 2_000).await;
         }
     }
 }
 
-async fn any_fault(stage: &mut Stage) -> Result<(), String> {
-    match stage.lot(5) {
-        0 => kill_any(stage).await,
-        1 => kill_leader(stage).await,
-        2 => stop_leader(stage).await,
-        3 => halves(stage).await,
-        _ => leader_in_minority(stage).await,
+async fn any_fault(nemesis: &mut Nemesis) -> Result<(), String> {
+    match nemesis.random_below(5) {
+        0 => kill_any(nemesis).await,
+        1 => kill_leader(nemesis).await,
+        2 => stop_leader(nemesis).await,
+        3 => halves(nemesis).await,
+        _ => leader_in_minority(nemesis).await,
     }
 }
 
-async fn kill_any(stage: &mut Stage) -> Result<(), String> {
-    let (n, all) = (stage.n(), stage.lot(5) == 0);
-    let first = stage.lot(n);
-    let many = if all { n } else { 1 + stage.lot((n - 1) / 2) };
-    for step in 0..many {
-        stage.group.kill((first + step) % n);
+async fn kill_any(nemesis: &mut Nemesis) -> Result<(), String> {
+    let (n, all) = (nemesis.n(), nemesis.random_below(5) == 0);
+    let first = nemesis.random_below(n);
+    let count = if all { n } else { 1 + nemesis.random_below((n - 1) / 2) };
+    for step in 0..count {
+        nemesis.cluster.kill((first + step) % n);
     }
-    stage.faults += 1;
-    stage.pass(200, 2_500).await;
-    stage.group.start_all()
+    nemesis.faults += 1;
+    nemesis.sleep_between(200, 2_500).await;
+    nemesis.cluster.start_all()
 }
 
-async fn kill_leader(stage: &mut Stage) -> Result<(), String> {
-    let (leader, _) = stage.leader().await?;
-    stage.group.kill(leader);
-    stage.faults += 1;
-    stage.pass(200, 4_000).await;
-    stage.group.start(leader)
+async fn kill_leader(nemesis: &mut Nemesis) -> Result<(), String> {
+    let (leader, _) = nemesis.leader().await?;
+    nemesis.cluster.kill(leader);
+    nemesis.faults += 1;
+    nemesis.sleep_between(200, 4_000).await;
+    nemesis.cluster.start(leader)
 }
 
-/// Half of the stops are shorter than the others wait for a leader.
-async fn stop_leader(stage: &mut Stage) -> Result<(), String> {
-    let (leader, _) = stage.leader().await?;
-    stage.group.signal(leader, Signal::STOP);
-    stage.faults += 1;
-    match stage.lot(2) {
-        0 => stage.pass(100, 1_000).await,
-        _ => stage.pass(1_500, 5_000).await,
+/// Pauses the leader with SIGSTOP, half of the time for less than the election timeout.
+async fn stop_leader(nemesis: &mut Nemesis) -> Result<(), String> {
+    let (leader, _) = nemesis.leader().await?;
+    nemesis.cluster.signal(leader, Signal::STOP);
+    nemesis.faults += 1;
+    match nemesis.random_below(2) {
+        0 => nemesis.sleep_between(100, 1_000).await,
+        _ => nemesis.sleep_between(1_500, 5_000).await,
     }
-    stage.group.signal(leader, Signal::CONT);
+    nemesis.cluster.signal(leader, Signal::CONT);
     Ok(())
 }
 
-async fn halves(stage: &mut Stage) -> Result<(), String> {
-    let n = stage.n();
-    let sides: Vec<bool> = (0..n).map(|_| stage.lot(2) == 0).collect();
+async fn halves(nemesis: &mut Nemesis) -> Result<(), String> {
+    let n = nemesis.n();
+    let sides: Vec<bool> = (0..n).map(|_| nemesis.random_below(2) == 0).collect();
     let side = |node: u16| sides[usize::from(node)];
-    stage.shape(&Reach::only(n, |a, b| side(a) == side(b)))?;
-    stage.pass(1_000, 5_000).await;
-    stage.heal(None)
+    nemesis.partition(&NodeConnectivity::only(n, |a, b| side(a) == side(b)))?;
+    nemesis.sleep_between(1_000, 5_000).await;
+    nemesis.heal(None)
 }
 
-async fn leader_in_minority(stage: &mut Stage) -> Result<(), String> {
-    let (leader, _) = stage.leader().await?;
-    let n = stage.n();
-    let first = stage.lot(n);
+async fn leader_in_minority(nemesis: &mut Nemesis) -> Result<(), String> {
+    let (leader, _) = nemesis.leader().await?;
+    let n = nemesis.n();
+    let first = nemesis.random_below(n);
     let others = (0..n).map(|step| (first + step) % n).filter(|node| *node != leader);
     let mut minority: Vec<u16> = others.take(usize::from((n - 1) / 2 - 1)).collect();
     minority.push(leader);
-    stage.shape(&Reach::only(n, |a, b| minority.contains(&a) == minority.contains(&b)))?;
-    stage.pass(2_000, 5_000).await;
-    stage.heal(None)
+    nemesis.partition(&NodeConnectivity::only(n, |a, b| {
+        minority.contains(&a) == minority.contains(&b)
+    }))?;
+    nemesis.sleep_between(2_000, 5_000).await;
+    nemesis.heal(None)
 }
 
-/// Cuts links as one of the four topologies has it, measures how soon a write is acknowledged, and
-/// lets the load go on for a while before links are whole again.
-async fn cut(kind: Kind, stage: &mut Stage) -> Result<(), String> {
-    let ((leader, term), n) = (stage.leader().await?, stage.n());
-    // The one that can win, and another.
-    let hub = (leader + 1 + stage.lot(n - 1)) % n;
+/// Applies one of the four partial partitions, measures the time to the next acknowledged write,
+/// and heals the network after some more load.
+async fn partial_partition(kind: FaultKind, nemesis: &mut Nemesis) -> Result<(), String> {
+    let ((leader, term), n) = (nemesis.leader().await?, nemesis.n());
+    // `hub` is the follower that can still win an election.
+    let hub = (leader + 1 + nemesis.random_below(n - 1)) % n;
     let other = (0..n).find(|node| *node != leader && *node != hub).unwrap_or(hub);
-    let (reach, asked) = match kind {
-        Kind::Star => (Reach::only(n, |a, _| a == hub), hub),
-        Kind::Bridge => {
+    let (connectivity, probed) = match kind {
+        FaultKind::Star => (NodeConnectivity::only(n, |a, _| a == hub), hub),
+        FaultKind::Bridge => {
             let reaches = |a, b| (a != leader && b != leader) || a == hub;
-            (Reach::only(n, reaches), hub)
+            (NodeConnectivity::only(n, reaches), hub)
         }
-        Kind::Constrained => {
-            stage.shape(&Reach::only(n, |a, b| {
+        FaultKind::Constrained => {
+            nemesis.partition(&NodeConnectivity::only(n, |a, b| {
                 (a, b) != (leader, hub) && (b, a) != (leader, hub)
             }))?;
-            sleep(BEHIND).await;
-            (Reach::only(n, |a, b| a == hub && b != leader), hub)
+            sleep(LAG_TIME).await;
+            (NodeConnectivity::only(n, |a, b| a == hub && b != leader), hub)
         }
         _ => {
             let far = |node| node == hub || node == other;
             let reaches = |a, b| !(a == leader && far(b) || b == leader && far(a));
-            (Reach::only(n, reaches), leader)
+            (NodeConnectivity::only(n, reaches), leader)
         }
     };
-    let is_ready = kind != Kind::Constrained || is_behind(stage, hub, leader).await;
-    if stage.leader().await? != (leader, term) || !is_ready {
-        // The leader has changed, or has had nothing to say: there is nothing to measure.
-        stage.skipped += 1;
-        return stage.heal(None);
+    let is_ready = kind != FaultKind::Constrained || is_behind(nemesis, hub, leader).await;
+    if nemesis.leader().await? != (leader, term) || !is_ready {
+        // The leader changed, or the hub did not fall behind, so there is nothing to measure.
+        nemesis.skipped += 1;
+        return nemesis.heal(None);
     }
-    let began = stage.shape(&reach)?;
-    let took = stage.recovers(asked, began, began + CUT).await;
+    let began = nemesis.partition(&connectivity)?;
+    let took = nemesis.measure_recovery(probed, began, began + PARTITION_TIMEOUT).await;
     sleep(Duration::from_secs(2)).await;
-    if kind == Kind::Partial {
-        let terms: Vec<u64> = stage.said().await.iter().flatten().map(|said| said.term).collect();
+    if kind == FaultKind::Partial {
+        let terms: Vec<u64> =
+            nemesis.statuses().await.iter().flatten().map(|status| status.term).collect();
         let risen = terms.iter().max().is_some_and(|now| *now > term);
-        stage.notes.extend(risen.then(|| format!("the term rose from {term}: {terms:?}")));
+        nemesis.notes.extend(risen.then(|| format!("the term rose from {term}: {terms:?}")));
     }
-    if took.is_none_or(|took| elections(took) > BAR) {
-        let terms: Vec<Option<u64>> =
-            stage.said().await.iter().map(|said| said.map(|said| said.term)).collect();
-        stage.notes.push(format!("term {term} before the cut of p{leader}, then {terms:?}"));
+    if took.is_none_or(|took| in_election_timeouts(took) > RECOVERY_BOUND) {
+        let terms: Vec<Option<u64>> = nemesis
+            .statuses()
+            .await
+            .iter()
+            .map(|status| status.map(|status| status.term))
+            .collect();
+        nemesis.notes.push(format!("term {term} before the cut of p{leader}, then {terms:?}"));
     }
-    stage.heal(None)?;
-    settled(stage).await
+    nemesis.heal(None)?;
+    wait_for_leader(nemesis).await
 }
 
-/// True if a node knows less of the log to be committed than all others but the leader.
-async fn is_behind(stage: &Stage, node: u16, leader: u16) -> bool {
-    let said = stage.said().await;
-    let committed = |at: u16| said[usize::from(at)].map(|said| said.committed);
-    let mut others = (0..stage.n()).filter(|at| *at != node && *at != leader);
+/// Returns whether a node's commit index is below that of every other follower.
+async fn is_behind(nemesis: &Nemesis, node: u16, leader: u16) -> bool {
+    let status = nemesis.statuses().await;
+    let committed = |at: u16| status[usize::from(at)].map(|status| status.committed);
+    let mut others = (0..nemesis.n()).filter(|at| *at != node && *at != leader);
     committed(node).is_some_and(|own| others.all(|at| committed(at).is_some_and(|at| own < at)))
 }
 
-/// Waits until everybody knows a leader.
-async fn settled(stage: &mut Stage) -> Result<(), String> {
-    let until = Instant::now() + CUT;
+/// Waits until every node knows a leader.
+async fn wait_for_leader(nemesis: &mut Nemesis) -> Result<(), String> {
+    let until = Instant::now() + PARTITION_TIMEOUT;
     while Instant::now() < until {
-        if stage.said().await.iter().all(|said| said.is_some_and(|said| said.knows_leader)) {
+        if nemesis
+            .statuses()
+            .await
+            .iter()
+            .all(|status| status.is_some_and(|status| status.knows_leader))
+        {
             sleep(Duration::from_secs(1)).await;
             return Ok(());
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
-    Err(format!("somebody knows no leader {} s after links are whole", CUT.as_secs()))
+    Err(format!(
+        "a node has no leader {} s after the partition healed",
+        PARTITION_TIMEOUT.as_secs()
+    ))
 }

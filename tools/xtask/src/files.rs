@@ -1,16 +1,17 @@
-//! Which files there are, and which check applies to which.
+//! Lists the project's files and selects the lint checks for each.
 
 use std::path::Path;
 use std::{fs, io};
 
-use crate::finding::{Finding, Objections};
-use crate::{source, text};
+use crate::finding::{LintFinding, LintFindingsByLine};
+use crate::{source, text_lints};
 
-/// The crates that know no clock, thread, file, socket or operating system.
-const BARE: &[&str] =
+/// The `no_std` crates, which may use no clock, thread, file, socket or other OS service.
+const NO_STD_CRATES: &[&str] =
     &["kernel", "problems", "protocols", "semantics", "diagram", "trace", "ecc", "validator"];
 
-/// The path and content of every text that people write here, in order of path.
+/// Returns the path and content of every hand-written Rust, Markdown and TOML file and of
+/// `.ci/run`, sorted by path.
 pub(crate) fn project_files(root: &Path) -> io::Result<Vec<(String, String)>> {
     let mut files = Vec::new();
     collect(root, "", &mut files)?;
@@ -26,20 +27,20 @@ fn collect(folder: &Path, prefix: &str, files: &mut Vec<(String, String)>) -> io
         let kind = entry.file_type()?;
         if kind.is_dir() && !matches!(name.as_str(), ".git" | "target" | "node_modules") {
             collect(&entry.path(), &format!("{path}/"), files)?;
-        } else if kind.is_file() && is_ours(&path) {
+        } else if kind.is_file() && is_hand_written(&path) {
             files.push((path, fs::read_to_string(entry.path())?));
         }
     }
     Ok(())
 }
 
-fn is_ours(path: &str) -> bool {
-    // What tools wrote is theirs.
+fn is_hand_written(path: &str) -> bool {
+    // Generated files are exempt from the checks.
     !path.contains("/generated/") && [".rs", ".md", ".toml"].iter().any(|end| path.ends_with(end))
         || path == ".ci/run"
 }
 
-/// Files of expected output: long strings, as they were printed.
+/// Returns whether a file holds expected test output, whose lines may be long.
 fn is_golden(path: &str) -> bool {
     path.contains("golden") || path.contains("testdata") || path.contains("snapshots")
 }
@@ -49,24 +50,27 @@ fn is_test(path: &str) -> bool {
     path.contains("/tests/") || path.ends_with("/tests.rs") || path.ends_with("_tests.rs")
 }
 
-/// Everything to object to in one file.
-pub(crate) fn check(path: &str, content: &str) -> Vec<Finding> {
-    let mut found = text::unfinished(content);
-    found.extend(text::tabs_and_emoji(content));
+/// Runs all applicable lint checks on one file and returns the violations.
+pub(crate) fn check(path: &str, content: &str) -> Vec<LintFinding> {
+    let mut found = text_lints::unfinished(content);
+    found.extend(text_lints::tabs_and_emoji(content));
     if path.ends_with(".rs") {
         if !is_golden(path) {
-            found.extend(text::wide(content));
+            found.extend(text_lints::overlong_lines(content));
         }
         found.extend(check_source(path, content));
     }
     found.sort();
-    found.into_iter().map(|(line, what)| Finding { path: path.to_owned(), line, what }).collect()
+    found
+        .into_iter()
+        .map(|(line, what)| LintFinding { path: path.to_owned(), line, message: what })
+        .collect()
 }
 
 /// The one file that may have unsafe code: it calls `malloc_trim` (decision 0043).
-const UNSAFE_FILE: &str = "crates/store/server/src/memory.rs";
+const UNSAFE_FILE: &str = "crates/store/server/src/heap_trim.rs";
 
-fn check_source(path: &str, content: &str) -> Objections {
+fn check_source(path: &str, content: &str) -> LintFindingsByLine {
     let file = match syn::parse_file(content) {
         Ok(file) => file,
         Err(error) => return vec![(error.span().start().line, format!("unreadable: {error}"))],
@@ -76,7 +80,7 @@ fn check_source(path: &str, content: &str) -> Objections {
     found.extend(banned.filter(|(_, what)| (path, &**what) != (UNSAFE_FILE, "unsafe code")));
     let krate = path.strip_prefix("crates/").and_then(|rest| rest.split('/').nth(1));
     let in_src = path.contains("/src/") && !is_test(path);
-    if in_src && krate.is_some_and(|name| BARE.contains(&name)) {
+    if in_src && krate.is_some_and(|name| NO_STD_CRATES.contains(&name)) {
         found.extend(source::banned_below_runtime(&file, content));
         if path.ends_with("/src/lib.rs") {
             found.extend(source::missing_no_std(&file));
@@ -92,58 +96,60 @@ fn check_source(path: &str, content: &str) -> Objections {
 mod tests {
     use super::*;
 
-    fn whats(path: &str, content: &str) -> Vec<(usize, String)> {
-        check(path, content).into_iter().map(|finding| (finding.line, finding.what)).collect()
+    fn messages(path: &str, content: &str) -> Vec<(usize, String)> {
+        check(path, content).into_iter().map(|finding| (finding.line, finding.message)).collect()
     }
 
     #[test]
-    fn what_is_generated_is_not_ours() {
-        assert!(is_ours("crates/store/etcd-api/src/proto.rs"));
-        assert!(!is_ours("crates/store/etcd-api/src/generated/mvccpb.rs"));
+    fn generated_files_are_skipped() {
+        assert!(is_hand_written("crates/store/etcd-api/src/proto.rs"));
+        assert!(!is_hand_written("crates/store/etcd-api/src/generated/mvccpb.rs"));
     }
 
     #[test]
-    fn a_bare_crate_may_not_name_std() {
-        let found = whats("crates/model/kernel/src/clock.rs", "use std::time::Instant;\n");
+    fn no_std_crate_may_not_use_std() {
+        let found = messages("crates/model/kernel/src/clock.rs", "use std::time::Instant;\n");
         assert_eq!(found.len(), 2, "{found:?}");
-        assert!(whats("crates/model/quorate/src/clock.rs", "use std::time::Instant;\n").is_empty());
         assert!(
-            whats("crates/model/kernel/tests/suite/main.rs", "use std::time::Instant;\n")
+            messages("crates/model/quorate/src/clock.rs", "use std::time::Instant;\n").is_empty()
+        );
+        assert!(
+            messages("crates/model/kernel/tests/suite/main.rs", "use std::time::Instant;\n")
                 .is_empty()
         );
     }
 
     #[test]
-    fn the_library_of_a_bare_crate_says_no_std() {
-        assert_eq!(whats("crates/model/trace/src/lib.rs", "//! Text.\n").len(), 1);
-        assert!(whats("crates/model/trace/src/lib.rs", "//! Text.\n#![no_std]\n").is_empty());
-        assert!(whats("crates/model/checker/src/lib.rs", "//! Text.\n").is_empty());
+    fn no_std_crate_must_declare_it() {
+        assert_eq!(messages("crates/model/trace/src/lib.rs", "//! Text.\n").len(), 1);
+        assert!(messages("crates/model/trace/src/lib.rs", "//! Text.\n#![no_std]\n").is_empty());
+        assert!(messages("crates/model/checker/src/lib.rs", "//! Text.\n").is_empty());
     }
 
     #[test]
     fn a_protocol_may_not_name_the_engine() {
         let path = "crates/model/protocols/src/consensus/sly.rs";
-        assert_eq!(whats(path, "use quorate_kernel::engine;\n").len(), 1);
+        assert_eq!(messages(path, "use quorate_kernel::engine;\n").len(), 1);
         assert!(
-            whats("crates/model/semantics/src/round.rs", "use quorate_kernel::engine;\n")
+            messages("crates/model/semantics/src/round.rs", "use quorate_kernel::engine;\n")
                 .is_empty()
         );
     }
 
     #[test]
-    fn what_does_not_parse_is_found() {
-        assert_eq!(whats("crates/model/quorate/src/main.rs", "fn main( {}\n").len(), 1);
+    fn syntax_error_is_reported() {
+        assert_eq!(messages("crates/model/quorate/src/main.rs", "fn main( {}\n").len(), 1);
     }
 
     #[test]
     fn golden_files_may_be_wide() {
         let wide = format!("// {}\n", "x".repeat(120));
-        assert_eq!(whats("crates/model/quorate/src/main.rs", &wide).len(), 1);
-        assert!(whats("crates/model/quorate/tests/golden/om.rs", &wide).is_empty());
+        assert_eq!(messages("crates/model/quorate/src/main.rs", &wide).len(), 1);
+        assert!(messages("crates/model/quorate/tests/golden/om.rs", &wide).is_empty());
     }
 
     #[test]
-    fn the_project_is_found_and_its_output_is_not() {
+    fn project_files_exclude_the_target_directory() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let files = project_files(&root).expect("the project can be read");
         assert!(files.iter().any(|(path, _)| path == "crates/model/kernel/src/lib.rs"));
@@ -152,7 +158,7 @@ mod tests {
 
     #[test]
     fn a_finding_is_shown_with_file_and_line() {
-        let finding = Finding { path: "a.rs".into(), line: 3, what: "no".into() };
+        let finding = LintFinding { path: "a.rs".into(), line: 3, message: "no".into() };
         assert_eq!(finding.to_string(), "a.rs:3: no");
     }
 }

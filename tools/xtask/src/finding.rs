@@ -1,23 +1,23 @@
-//! The findings of checks.
+//! The violations that the lint checks report.
 
 use std::fmt::{self, Display};
 
-/// Something to object to, at a line of a file.
+/// A violation of a project rule, at a line of a file.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct Finding {
-    /// The file, from the root of the project.
+pub(crate) struct LintFinding {
+    /// The path, relative to the project root, of the file that violates a lint rule.
     pub(crate) path: String,
-    /// The line, from 1.
+    /// The number, from 1, of the line that violates a lint rule.
     pub(crate) line: usize,
-    /// The objection.
-    pub(crate) what: String,
+    /// The description of the lint violation.
+    pub(crate) message: String,
 }
 
-impl Display for Finding {
+impl Display for LintFinding {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}:{}: {}", self.path, self.line, self.what)
+        write!(out, "{}:{}: {}", self.path, self.line, self.message)
     }
 }
 
-/// The objections to one file, with their lines.
-pub(crate) type Objections = Vec<(usize, String)>;
+/// The lint violations in one file, as line numbers with messages.
+pub(crate) type LintFindingsByLine = Vec<(usize, String)>;

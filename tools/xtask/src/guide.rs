@@ -1,14 +1,17 @@
-//! `cargo xtask guide`: runs every command of the guides, and compares what they print.
+//! `cargo xtask guide`: runs every command in the guides and checks its output.
 //!
-//! A line after `$ ` in a block of text is run whole, and prints the lines that follow it. A
-//! command in the first cell of a table is run for a second: that shows whether it is accepted.
+//! In a `text` code block, a line that starts with `$ ` is run to completion and must print the
+//! lines that follow it. A `quorate` command in the first cell of a table is run for at most one
+//! second if it takes a budget, to check that it is accepted.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The guides, in the order in which they are run.
-const PAGES: [&str; 7] = [
+/// The documentation pages whose example commands are run and checked, in order.
+const PAGES: [&str; 9] = [
     "README.md",
+    "docs/introduction.md",
+    "docs/commands.md",
     "docs/students.md",
     "docs/designers.md",
     "docs/operators.md",
@@ -17,24 +20,26 @@ const PAGES: [&str; 7] = [
     "docs/embedded.md",
 ];
 
-/// Languages that a page may use, and a machine may lack: their commands are left out there.
-const OPTIONAL: [&str; 2] = ["python3", "go"];
+/// The languages that a guide may use but a machine may lack. Their commands are then skipped.
+const OPTIONAL_LANGUAGES: [&str; 2] = ["python3", "go"];
 
-/// The options with which a command of a table is run.
-const BRIEFLY: &str = " --budget 1s -q";
+/// The options appended to a command that is taken from a table in the documentation, to limit its
+/// running time and output.
+const TABLE_FLAGS: &str = " --budget 1s -q";
 
-/// A command of the guide, and the lines that it shows of what is printed.
+/// A command from a guide, with the output lines that the guide shows.
 #[derive(Debug, PartialEq, Eq)]
-struct Step<'t> {
+struct DocumentedCommand<'t> {
     command: &'t str,
-    shown: Vec<&'t str>,
-    /// True if it stands in a table.
-    listed: bool,
+    expected: Vec<&'t str>,
+    /// True if the command appears in a table of the guide, so that it is only run briefly and has
+    /// no expected output.
+    in_table: bool,
 }
 
-/// The steps: in blocks of text, a line after `$ ` and those that follow it.
-fn steps(text: &str) -> Vec<Step<'_>> {
-    let mut all: Vec<Step<'_>> = Vec::new();
+/// Extracts the commands of a guide from its `text` blocks and tables.
+fn steps(text: &str) -> Vec<DocumentedCommand<'_>> {
+    let mut all: Vec<DocumentedCommand<'_>> = Vec::new();
     let blocks = text.split("\n```").skip(1).step_by(2);
     for block in blocks.filter_map(|block| block.strip_prefix("text\n")) {
         let mut open = false;
@@ -42,49 +47,54 @@ fn steps(text: &str) -> Vec<Step<'_>> {
             match (line.strip_prefix("$ "), all.last_mut()) {
                 (Some(command), _) => {
                     open = true;
-                    all.push(Step { command, shown: Vec::new(), listed: false });
+                    all.push(DocumentedCommand { command, expected: Vec::new(), in_table: false });
                 }
-                (None, Some(step)) if open && !line.trim().is_empty() => step.shown.push(line),
+                (None, Some(step)) if open && !line.trim().is_empty() => step.expected.push(line),
                 _ => {}
             }
         }
     }
-    // Only these take a budget; the others start something, or are run elsewhere.
+    // Only these commands take a budget; the others start servers or are tested elsewhere.
     let verbs = ["run", "check", "sweep", "prove"];
-    let asks = |command: &&str| {
+    let takes_budget = |command: &&str| {
         let verb = command.strip_prefix("quorate ").and_then(|rest| rest.split(' ').next());
         verb.is_some_and(|verb| verbs.contains(&verb))
     };
     let cells = text.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
-    all.extend(cells.filter(asks).map(|command| Step { command, shown: Vec::new(), listed: true }));
+    all.extend(cells.filter(takes_budget).map(|command| DocumentedCommand {
+        command,
+        expected: Vec::new(),
+        in_table: true,
+    }));
     all
 }
 
-/// The language that a command needs and this machine lacks.
-fn lacks(command: &str) -> Option<&'static str> {
+/// Returns the optional language with which a command starts, if it is not installed.
+fn missing_language(command: &str) -> Option<&'static str> {
     let word = command.split(' ').next()?;
-    let language = OPTIONAL.into_iter().find(|language| *language == word)?;
+    let language = OPTIONAL_LANGUAGES.into_iter().find(|language| *language == word)?;
     let paths = std::env::var_os("PATH")?;
-    let there = std::env::split_paths(&paths).any(|folder| folder.join(language).is_file());
-    (!there).then_some(language)
+    let is_installed = std::env::split_paths(&paths).any(|folder| folder.join(language).is_file());
+    (!is_installed).then_some(language)
 }
 
-/// The first line that should be in the text, after the one before it, and is not.
-fn missing<'t>(shown: &[&'t str], printed: &str) -> Option<&'t str> {
+/// Returns the first expected line that does not occur, in order, in the printed output.
+fn missing<'t>(expected: &[&'t str], printed: &str) -> Option<&'t str> {
     let mut printed = printed.lines();
     let bare = |line: &str| line.trim_end().to_owned();
-    shown.iter().copied().find(|line| !printed.any(|other| bare(other) == bare(line)))
+    expected.iter().copied().find(|line| !printed.any(|other| bare(other) == bare(line)))
 }
 
-/// Runs every command of the guides; true if all do what the guides say.
-pub(crate) fn follow(root: &Path) -> bool {
-    PAGES.map(|page| follow_page(root, page)).into_iter().all(|right| right)
+/// Runs every command of every guide. Returns whether all behave as documented.
+pub(crate) fn check_guides(root: &Path) -> bool {
+    PAGES.map(|page| check_guide(root, page)).into_iter().all(|passed| passed)
 }
 
-/// Runs every command of a page, in the folders that it goes to.
+/// Runs every command of one guide, following its `cd` commands.
 ///
-/// What the page makes in `examples` is removed again, and what it writes with `>`.
-fn follow_page(root: &Path, page: &str) -> bool {
+/// Afterwards, removes the crates that it created in `examples` and the files that it wrote with
+/// `>`.
+fn check_guide(root: &Path, page: &str) -> bool {
     let text = match std::fs::read_to_string(root.join(page)) {
         Ok(text) => text,
         Err(error) => {
@@ -96,24 +106,24 @@ fn follow_page(root: &Path, page: &str) -> bool {
     let programs = target.join("debug");
     let path = std::env::var("PATH").unwrap_or_default();
     let path = format!("{}:{path}", programs.display());
-    // A package that comes and goes also changes the lock file.
+    // Creating a package changes the lock file, which is restored afterwards.
     let lock = root.join("Cargo.lock");
     let locked = std::fs::read(&lock);
-    // What a page writes goes into a folder that is removed.
+    // Commands from tables run in a scratch directory, which is removed afterwards.
     let scratch = target.join("guide");
     let _ = std::fs::create_dir_all(&scratch);
     let mut at = root.to_path_buf();
     let mut made: Vec<PathBuf> = Vec::new();
     let steps = steps(&text);
-    let mut right = !steps.is_empty();
+    let mut passed = !steps.is_empty();
     let mut written: Vec<PathBuf> = Vec::new();
-    for Step { command, shown, listed } in &steps {
+    for DocumentedCommand { command, expected, in_table } in &steps {
         println!("$ {command}");
         if let Some(folder) = command.strip_prefix("cd ") {
             at = at.join(folder);
             continue;
         }
-        if let Some(language) = lacks(command) {
+        if let Some(language) = missing_language(command) {
             println!("skipped: there is no {language} here");
             continue;
         }
@@ -123,8 +133,8 @@ fn follow_page(root: &Path, page: &str) -> bool {
         if let Some(name) = command.strip_prefix("cargo xtask new-protocol ") {
             made.push(root.join("examples").join(name));
         }
-        let (line, folder) = match listed {
-            true => (format!("{command}{BRIEFLY}"), &scratch),
+        let (line, folder) = match in_table {
+            true => (format!("{command}{TABLE_FLAGS}"), &scratch),
             false => (command.to_string(), &at),
         };
         let mut run = Command::new("bash");
@@ -133,15 +143,15 @@ fn follow_page(root: &Path, page: &str) -> bool {
             Ok(ran) => String::from_utf8_lossy(&ran.stdout).into_owned(),
             Err(error) => error.to_string(),
         };
-        // A violation is an answer too; a mistake is none. Only a table's command may run out of
-        // time.
-        let answers = |code: i32| matches!(code, 0 | 10..=12) || *listed && code == 20;
-        let answered = ran.as_ref().is_ok_and(|ran| ran.status.code().is_some_and(answers));
-        let missing = missing(shown, &printed);
-        if !answered || missing.is_some() {
-            right = false;
-            let said = ran.map(|ran| String::from_utf8_lossy(&ran.stderr).into_owned());
-            println!("{printed}{}", said.unwrap_or_default());
+        // A violation is a valid result, but a usage error is not. Only a command from a table may
+        // exhaust its budget.
+        let is_verdict = |code: i32| matches!(code, 0 | 10..=12) || *in_table && code == 20;
+        let has_verdict = ran.as_ref().is_ok_and(|ran| ran.status.code().is_some_and(is_verdict));
+        let missing = missing(expected, &printed);
+        if !has_verdict || missing.is_some() {
+            passed = false;
+            let stderr = ran.map(|ran| String::from_utf8_lossy(&ran.stderr).into_owned());
+            println!("{printed}{}", stderr.unwrap_or_default());
             println!("not as the guide says: {}", missing.unwrap_or("it fails"));
         }
     }
@@ -151,8 +161,8 @@ fn follow_page(root: &Path, page: &str) -> bool {
     if let Ok(locked) = locked {
         let _ = std::fs::write(&lock, locked);
     }
-    println!("{page}: {} steps, {}", steps.len(), if right { "as it says" } else { "some wrong" });
-    right
+    println!("{page}: {} steps, {}", steps.len(), if passed { "as it says" } else { "some wrong" });
+    passed
 }
 
 #[cfg(test)]
@@ -165,10 +175,10 @@ mod tests {
 
     #[test]
     fn steps_are_read_with_what_they_show() {
-        let step = |command, shown, listed| Step { command, shown, listed };
+        let step = |command, expected, in_table| DocumentedCommand { command, expected, in_table };
         let one = step("one -x", vec!["shown", "  more"], false);
-        let listed = step("quorate run om", Vec::new(), true);
-        assert_eq!(steps(TEXT), [one, step("two", Vec::new(), false), listed]);
+        let in_table = step("quorate run om", Vec::new(), true);
+        assert_eq!(steps(TEXT), [one, step("two", Vec::new(), false), in_table]);
     }
 
     #[test]

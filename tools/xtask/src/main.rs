@@ -1,20 +1,21 @@
-//! The project's own tools: rules that the compiler leaves out, the guide, a new protocol.
+//! The project's development tasks: lint rules beyond the compiler's, checking the guides, building
+//! the lab, and scaffolding a protocol.
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 
-mod circles;
+mod cycles;
 mod files;
 mod finding;
 mod guide;
 mod lab;
 mod new_protocol;
 mod source;
-mod text;
+mod text_lints;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 use files::{check, project_files};
-use finding::Finding;
+use finding::LintFinding;
 
 const USAGE: &str = "\
 usage: cargo xtask tidy [--sources]   formatting, clippy, the project's own rules (or these alone)
@@ -24,13 +25,13 @@ usage: cargo xtask tidy [--sources]   formatting, clippy, the project's own rule
                                       with a path as NAME, a crate outside this repository";
 
 fn main() -> ExitCode {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let passed = match words[..] {
-        ["tidy"] => [formatted(), linted(), tidy(&root())].iter().all(|passed| *passed),
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let args: Vec<&str> = args.iter().map(String::as_str).collect();
+    let passed = match args[..] {
+        ["tidy"] => [check_formatting(), run_clippy(), tidy(&root())].iter().all(|passed| *passed),
         ["tidy", "--sources"] => tidy(&root()),
-        ["guide"] => guide::follow(&root()),
-        ["lab"] => told(lab::build(&root())),
+        ["guide"] => guide::check_guides(&root()),
+        ["lab"] => report(lab::build(&root())),
         ["new-protocol", name] => match new_protocol::write(&root(), name) {
             Ok(folder) => {
                 let folder = folder.canonicalize().unwrap_or(folder);
@@ -40,8 +41,8 @@ fn main() -> ExitCode {
                 );
                 true
             }
-            Err(why) => {
-                eprintln!("{why}");
+            Err(error) => {
+                eprintln!("{error}");
                 return ExitCode::from(2);
             }
         },
@@ -53,34 +54,34 @@ fn main() -> ExitCode {
     if passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Prints what was done or why it was not; true if it was.
-fn told(done: Result<String, String>) -> bool {
-    match &done {
-        Ok(what) => println!("{what}"),
-        Err(why) => eprintln!("{why}"),
+/// Prints the result or the error of a task. Returns whether it succeeded.
+fn report(result: Result<String, String>) -> bool {
+    match &result {
+        Ok(message) => println!("{message}"),
+        Err(error) => eprintln!("{error}"),
     }
-    done.is_ok()
+    result.is_ok()
 }
 
-/// The root of the workspace, wherever the command was given.
+/// Returns the workspace root, regardless of the current directory.
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
-fn formatted() -> bool {
-    runs(cargo().args(["fmt", "--all", "--check"]))
+fn check_formatting() -> bool {
+    succeeds(cargo().args(["fmt", "--all", "--check"]))
 }
 
-/// Clippy also knows of public items without a comment: `missing_docs` is on in every crate.
-fn linted() -> bool {
-    runs(cargo().args(["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]))
+/// Runs Clippy, which also reports undocumented public items: every crate enables `missing_docs`.
+fn run_clippy() -> bool {
+    succeeds(cargo().args(["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]))
 }
 
 fn cargo() -> Command {
     Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
-fn runs(command: &mut Command) -> bool {
+fn succeeds(command: &mut Command) -> bool {
     match command.current_dir(root()).status() {
         Ok(status) => status.success(),
         Err(error) => {
@@ -90,7 +91,7 @@ fn runs(command: &mut Command) -> bool {
     }
 }
 
-/// Checks every file of the project and prints what is wrong; true if nothing is.
+/// Lints every file of the project and prints the findings. Returns whether there were none.
 fn tidy(root: &Path) -> bool {
     let files = match project_files(root) {
         Ok(files) => files,
@@ -99,9 +100,9 @@ fn tidy(root: &Path) -> bool {
             return false;
         }
     };
-    let mut findings: Vec<Finding> =
+    let mut findings: Vec<LintFinding> =
         files.iter().flat_map(|(path, text)| check(path, text)).collect();
-    findings.extend(circles::circles(&files));
+    findings.extend(cycles::import_cycles(&files));
     for finding in &findings {
         println!("{finding}");
     }

@@ -1,4 +1,4 @@
-//! Checks of Rust sources, by their syntax.
+//! Syntax-based lint checks of Rust sources.
 
 use std::ops::RangeInclusive;
 
@@ -7,41 +7,41 @@ use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 use syn::{Attribute, Block, File, ImplItemFn, Item, ItemFn, Meta, Signature, TraitItemFn};
 
-use crate::finding::Objections;
+use crate::finding::LintFindingsByLine;
 
-/// The longest body of a function, in lines between its braces.
+/// The maximum length of a function body, in lines between its braces.
 const BODY_LINES_MAX: usize = 70;
 
-/// What no crate below the runtime may name.
+/// The identifiers that the `no_std` crates may not use.
 const BANNED_NAMES: &[&str] = &["std", "Instant", "SystemTime", "HashMap", "HashSet", "thread_rng"];
-/// What no crate below the runtime may call.
+/// The macros that the `no_std` crates may not call.
 const BANNED_MACROS: &[&str] = &["print", "println", "eprint", "eprintln", "dbg"];
-/// What stands for work that is not done.
+/// The macros that mark unfinished code.
 const UNFINISHED_MACROS: &[&str] = &["todo", "unimplemented"];
 
-/// Functions that do not fit the screen.
-pub(crate) fn long_functions(file: &File) -> Objections {
-    let mut finder = LongFunctions(Vec::new());
+/// Finds the functions whose body exceeds `BODY_LINES_MAX`.
+pub(crate) fn long_functions(file: &File) -> LintFindingsByLine {
+    let mut finder = LongFunctionFinder(Vec::new());
     finder.visit_file(file);
     finder.0
 }
 
-struct LongFunctions(Objections);
+struct LongFunctionFinder(LintFindingsByLine);
 
-impl LongFunctions {
+impl LongFunctionFinder {
     fn measure(&mut self, signature: &Signature, body: &Block) {
         let braces = &body.brace_token.span;
         let (open, close) = (braces.open().start().line, braces.close().start().line);
         let lines = (close - open).saturating_sub(1);
         if lines > BODY_LINES_MAX {
             let name = &signature.ident;
-            let what = format!("fn {name} has {lines} lines; the limit is {BODY_LINES_MAX}");
-            self.0.push((signature.fn_token.span().start().line, what));
+            let message = format!("fn {name} has {lines} lines; the limit is {BODY_LINES_MAX}");
+            self.0.push((signature.fn_token.span().start().line, message));
         }
     }
 }
 
-impl<'ast> Visit<'ast> for LongFunctions {
+impl<'ast> Visit<'ast> for LongFunctionFinder {
     fn visit_item_fn(&mut self, item: &'ast ItemFn) {
         self.measure(&item.sig, &item.block);
         visit::visit_item_fn(self, item);
@@ -60,60 +60,61 @@ impl<'ast> Visit<'ast> for LongFunctions {
     }
 }
 
-/// What no file may contain.
-pub(crate) fn banned_everywhere(text: &str) -> Objections {
+/// Finds unsafe code and placeholder macros. The caller exempts the one file that may have unsafe
+/// code.
+pub(crate) fn banned_everywhere(text: &str) -> LintFindingsByLine {
     let mut found = Vec::new();
-    for_each_word(text, &mut |word, called| {
-        if word == "unsafe" {
-            found.push((line_of(word), "unsafe code".into()));
-        } else if called && UNFINISHED_MACROS.iter().any(|name| word == name) {
-            found.push((line_of(word), format!("{word}! stands for work that is not done")));
+    for_each_ident(text, &mut |ident, is_macro_call| {
+        if ident == "unsafe" {
+            found.push((line_of(ident), "unsafe code".into()));
+        } else if is_macro_call && UNFINISHED_MACROS.iter().any(|name| ident == name) {
+            found.push((line_of(ident), format!("{ident}! stands for work that is not done")));
         }
     });
     found
 }
 
-/// What no crate below the runtime may name, outside its tests.
-pub(crate) fn banned_below_runtime(file: &File, text: &str) -> Objections {
+/// Finds uses of the banned identifiers and macros in a `no_std` crate, outside its tests.
+pub(crate) fn banned_below_runtime(file: &File, text: &str) -> LintFindingsByLine {
     let tests = test_lines(file);
     let mut found = Vec::new();
-    for_each_word(text, &mut |word, called| {
-        let line = line_of(word);
-        let named = BANNED_NAMES.iter().any(|name| word == name);
-        let printed = called && BANNED_MACROS.iter().any(|name| word == name);
+    for_each_ident(text, &mut |ident, is_macro_call| {
+        let line = line_of(ident);
+        let named = BANNED_NAMES.iter().any(|name| ident == name);
+        let printed = is_macro_call && BANNED_MACROS.iter().any(|name| ident == name);
         if (named || printed) && !tests.iter().any(|lines| lines.contains(&line)) {
-            found.push((line, format!("{word} is forbidden below the runtime")));
+            found.push((line, format!("{ident} is forbidden below the runtime")));
         }
     });
     found
 }
 
-/// A protocol that reaches for the powers of an engine, outside its tests.
-pub(crate) fn names_engine(file: &File, text: &str) -> Objections {
+/// Finds references to the kernel's `engine` module in a protocol, outside its tests.
+pub(crate) fn names_engine(file: &File, text: &str) -> LintFindingsByLine {
     let tests = test_lines(file);
     let mut found = Vec::new();
-    for_each_word(text, &mut |word, _| {
-        let line = line_of(word);
-        if word == "engine" && !tests.iter().any(|lines| lines.contains(&line)) {
+    for_each_ident(text, &mut |ident, _| {
+        let line = line_of(ident);
+        if ident == "engine" && !tests.iter().any(|lines| lines.contains(&line)) {
             found.push((line, "a protocol must not name the kernel's engine module".into()));
         }
     });
     found
 }
 
-/// A library that does not say that it does without the standard library.
-pub(crate) fn missing_no_std(file: &File) -> Objections {
-    let says = |attribute: &Attribute| attribute.path().is_ident("no_std");
-    if file.attrs.iter().any(says) {
+/// Reports a library that lacks an unconditional `#![no_std]`.
+pub(crate) fn missing_no_std(file: &File) -> LintFindingsByLine {
+    let is_no_std = |attribute: &Attribute| attribute.path().is_ident("no_std");
+    if file.attrs.iter().any(is_no_std) {
         return Vec::new();
     }
     vec![(1, "this crate must say #![no_std]".into())]
 }
 
-/// The lines of the items that are compiled for tests only.
+/// Returns the line ranges of the items marked `#[cfg(test)]`.
 fn test_lines(file: &File) -> Vec<RangeInclusive<usize>> {
-    struct Tests(Vec<RangeInclusive<usize>>);
-    impl<'ast> Visit<'ast> for Tests {
+    struct TestItemLineRanges(Vec<RangeInclusive<usize>>);
+    impl<'ast> Visit<'ast> for TestItemLineRanges {
         fn visit_item(&mut self, item: &'ast Item) {
             if is_for_tests(item) {
                 let span = item.span();
@@ -123,7 +124,7 @@ fn test_lines(file: &File) -> Vec<RangeInclusive<usize>> {
             }
         }
     }
-    let mut tests = Tests(Vec::new());
+    let mut tests = TestItemLineRanges(Vec::new());
     tests.visit_file(file);
     tests.0
 }
@@ -153,9 +154,9 @@ fn attributes(item: &Item) -> &[Attribute] {
 
 /// Calls `each` with every identifier, and whether a `!` follows it as in a macro call.
 ///
-/// Tokens and not paths, since what stands in a macro call has no syntax yet. Comments and strings
-/// are no identifiers, so they may name anything.
-fn for_each_word(text: &str, each: &mut dyn FnMut(&Ident, bool)) {
+/// It scans tokens rather than paths, because the arguments of a macro are not parsed. Comments and
+/// strings are not identifiers, so they may mention anything.
+fn for_each_ident(text: &str, each: &mut dyn FnMut(&Ident, bool)) {
     if let Ok(tokens) = text.parse::<TokenStream>() {
         walk(tokens, each);
     }
@@ -166,18 +167,18 @@ fn walk(tokens: TokenStream, each: &mut dyn FnMut(&Ident, bool)) {
     while let Some(token) = tokens.next() {
         match token {
             TokenTree::Group(group) => walk(group.stream(), each),
-            TokenTree::Ident(word) => {
+            TokenTree::Ident(ident) => {
                 let next = tokens.peek();
                 let bang = matches!(next, Some(TokenTree::Punct(mark)) if mark.as_char() == '!');
-                each(&word, bang);
+                each(&ident, bang);
             }
             _ => {}
         }
     }
 }
 
-fn line_of(word: &Ident) -> usize {
-    word.span().start().line
+fn line_of(ident: &Ident) -> usize {
+    ident.span().start().line
 }
 
 #[cfg(test)]

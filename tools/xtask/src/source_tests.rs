@@ -1,4 +1,4 @@
-//! Every check fires on what it is for, and on nothing near it.
+//! Tests that each source check reports its violations, without false positives.
 
 use super::*;
 
@@ -6,7 +6,7 @@ fn parse(text: &str) -> File {
     syn::parse_file(text).expect("the snippet is Rust")
 }
 
-fn lines(found: Objections) -> Vec<usize> {
+fn lines(found: LintFindingsByLine) -> Vec<usize> {
     found.into_iter().map(|(line, _)| line).collect()
 }
 
@@ -48,7 +48,7 @@ fn unfinished_macros_and_unsafe_are_found_even_inside_macros() {
 }
 
 #[test]
-fn words_in_comments_and_strings_are_free() {
+fn comments_and_strings_are_not_checked() {
     let text = "/// unsafe std::time todo!()\nconst A: &str = \"std::fs unsafe\"; // println!\n";
     assert_eq!(lines(banned_everywhere(text)), []);
     assert_eq!(lines(banned_below_runtime(&parse(text), text)), []);
@@ -73,7 +73,7 @@ fn every_forbidden_name_is_found() {
 }
 
 #[test]
-fn tests_of_a_bare_crate_may_use_std() {
+fn tests_of_a_no_std_crate_may_use_std() {
     let text = "fn f() {}\n#[cfg(test)]\nmod tests {\n    use std::fs;\n}\nuse std::env;\n";
     assert_eq!(lines(banned_below_runtime(&parse(text), text)), [6]);
 }

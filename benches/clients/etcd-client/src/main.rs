@@ -1,11 +1,13 @@
-//! etcd-client (crates.io), which speaks gRPC: users, keys, leases, locks, elections and watches.
+//! Tests compatibility with the gRPC client `etcd-client` (crates.io): users, keys, leases, locks,
+//! elections and watches.
 
 use etcd_client::{
     Client, Compare, CompareOp, ConnectOptions, Error, EventType, LockOptions, Permission,
     PermissionType, PutOptions, ResignOptions, Txn, TxnOp, WatchOptions,
 };
 
-/// Switches users on: root may do everything, and ann may write and read all keys from `rs/` on.
+/// Enables authentication: root may do everything, and ann may read and write the keys with prefix
+/// `rs/`.
 async fn add_users(client: &mut Client) -> Result<(), Error> {
     for name in ["root", "ann"] {
         client.user_add(name, name, None).await?;
@@ -27,8 +29,8 @@ async fn watches(client: &mut Client) -> Result<(), Error> {
     }
     let mut seen = Vec::new();
     while seen.len() < 3 {
-        let told = watch.message().await?.expect("it goes on");
-        let put = told.events().iter().filter(|event| event.event_type() == EventType::Put);
+        let response = watch.message().await?.expect("it goes on");
+        let put = response.events().iter().filter(|event| event.event_type() == EventType::Put);
         seen.extend(put.filter_map(|event| Some(event.kv()?.value().to_vec())));
     }
     assert_eq!(seen, [b"0", b"1", b"2"]);

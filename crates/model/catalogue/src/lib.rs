@@ -1,17 +1,23 @@
-//! Protocols without their types, on the engines: all that is compiled for each protocol.
+//! The registry of type-erased protocols, and the glue that runs them on the engines.
 //!
-//! An engine is compiled once, for [`AnyProtocol`](quorate_kernel::any::AnyProtocol). What a
-//! protocol says besides its handlers is behind [`Configured`], and [`Entry`] is what there is of
-//! each: a few functions, which know its types. Only what makes many runs has them too: there a
-//! message costs less than a pointer to one.
+//! Each engine is compiled once, for [`AnyProtocol`](quorate_kernel::any::AnyProtocol). A
+//! protocol's declarations other than its handlers are reached through [`ConfiguredProtocol`], and
+//! a [`CatalogueEntry`] holds its descriptor and the few functions that know its types. Only the
+//! simulator is also compiled for the concrete types of some protocols, since storing their
+//! messages inline is cheaper than boxing them.
+//!
+//! ```
+//! let paxos = quorate_catalogue::Catalogue::known().find("paxos").expect("it is built in");
+//! assert!(paxos.invariants.is_empty());
+//! ```
 
-mod configured;
-mod entry;
-mod proposals;
+mod configured_protocol;
+mod proposal_workload;
+mod registry;
 mod rounds;
-mod timed;
+mod timed_rounds;
 
-pub use configured::Configured;
-pub use entry::{Catalogue, Code, Configure, Entry, entry};
-pub use proposals::{Inputs, Proposals, requests};
+pub use configured_protocol::ConfiguredProtocol;
+pub use proposal_workload::{ProposalSource, ProposalWorkload, requests};
+pub use registry::{Catalogue, CatalogueEntry, ConfigureFn, ProtocolFactories, entry};
 pub use rounds::{ConfiguredRounds, run, search};

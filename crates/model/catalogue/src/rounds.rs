@@ -1,38 +1,47 @@
-//! A synchronous protocol with its configuration, and its engines.
+//! Type-erased round-based protocols, and the checker and executor compiled for them.
 
-use quorate_checker::{Answer, Progress, Question};
-use quorate_kernel::any::{AnyDatum, AnyRounds, AnyRoundsConfig};
+use quorate_checker::{RoundsQuestion, RoundsSearchResult, SearchProgress};
+use quorate_kernel::any::{AnyData, AnyRounds, AnyRoundsConfig};
 use quorate_kernel::{Cost, Group, ProcessSet, Setup, Value};
-use quorate_protocols::Catalogued;
-use quorate_semantics::{Adversary, Arena, Finished, Model, Recorder};
+use quorate_protocols::CataloguedRoundProtocol;
+use quorate_semantics::{
+    FaultModel, FinishedSynchronousRun, RoundAdversary, RoundSetup, RoundTraceRecorder,
+};
 
-/// A synchronous protocol with its configuration, without its type: see `Rounds`.
+/// A type-erased round-based protocol with its configuration. The methods mirror `Rounds`.
 pub trait ConfiguredRounds: Send + Sync {
-    /// The configuration.
+    /// Returns the round-based protocol's type-erased configuration.
     fn config(&self) -> &AnyRoundsConfig;
 
-    /// See `Rounds::cost`.
+    /// Returns the declared round and message complexity of a fault-free run, if any. See
+    /// `Rounds::cost`.
     fn cost(&self, group: Group, inputs: &[Option<Value>]) -> Option<Cost>;
 }
 
-/// A configuration that knows its protocol.
-struct Of<R: Catalogued> {
+/// The implementation of `ConfiguredRounds` for the concrete protocol `R`.
+struct TypedConfiguredRounds<R: CataloguedRoundProtocol> {
     config: R::Config,
     any: AnyRoundsConfig,
 }
 
-/// Configures a protocol.
+/// Configures the round-based protocol `R` and erases its type.
 ///
 /// # Errors
-/// A sentence that says what does not fit and what would.
-pub(crate) fn configure<R: Catalogued>(setup: &Setup) -> Result<Box<dyn ConfiguredRounds>, String> {
+/// If the protocol rejects the setup. The message says how to fix it.
+pub(crate) fn configure<R: CataloguedRoundProtocol>(
+    setup: &Setup,
+) -> Result<Box<dyn ConfiguredRounds>, String> {
     let config = R::configure(setup)?;
-    // A protocol that lacks its own `domain` says so here, where that is an error and no defect.
+    // Call `domain` now: if the protocol fails to define it, the panic is reported as a usage
+    // error.
     R::domain(&config);
-    Ok(Box::new(Of::<R> { any: AnyRoundsConfig::of::<R>(config.clone()), config }))
+    Ok(Box::new(TypedConfiguredRounds::<R> {
+        any: AnyRoundsConfig::of::<R>(config.clone()),
+        config,
+    }))
 }
 
-impl<R: Catalogued> ConfiguredRounds for Of<R> {
+impl<R: CataloguedRoundProtocol> ConfiguredRounds for TypedConfiguredRounds<R> {
     fn config(&self) -> &AnyRoundsConfig {
         &self.any
     }
@@ -42,26 +51,26 @@ impl<R: Catalogued> ConfiguredRounds for Of<R> {
     }
 }
 
-/// See [`quorate_checker::search`].
+/// Model-checks a type-erased round-based protocol. See [`quorate_checker::search`].
 pub fn search(
-    question: &Question<'_, AnyRounds>,
+    question: &RoundsQuestion<'_, AnyRounds>,
     threads: usize,
-    progress: &Progress,
-) -> Answer<AnyRounds> {
+    progress: &SearchProgress,
+) -> RoundsSearchResult<AnyRounds> {
     quorate_checker::search(question, threads, progress)
 }
 
-/// See [`quorate_semantics::run`].
+/// Executes one run of a type-erased round-based protocol. See [`quorate_semantics::run`].
 ///
 /// # Errors
-/// If the adversary asks for what the model does not grant, or cannot do what it was told.
+/// If the adversary injects a fault that the model does not allow, or cannot follow its script.
 pub fn run(
-    arena: Arena<'_, AnyRounds>,
-    model: &Model,
-    inputs: &[Option<AnyDatum>],
+    arena: RoundSetup<'_, AnyRounds>,
+    model: &FaultModel,
+    inputs: &[Option<AnyData>],
     faulty: ProcessSet,
-    adversary: &mut dyn Adversary<AnyRounds>,
-    recorder: Option<Recorder>,
-) -> Result<Finished<AnyRounds>, String> {
+    adversary: &mut dyn RoundAdversary<AnyRounds>,
+    recorder: Option<RoundTraceRecorder>,
+) -> Result<FinishedSynchronousRun<AnyRounds>, String> {
     quorate_semantics::run(arena, model, inputs, faulty, adversary, recorder)
 }

@@ -1,4 +1,5 @@
-//! All cases, on all cores.
+//! The parallel driver of the synchronous model checker, with iterative deepening on the number of
+//! faults.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -6,30 +7,37 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use quorate_kernel::{Faults, Rounds};
-use quorate_simulator::at_once;
+use quorate_simulator::run_in_parallel;
 
-use crate::case::{Broken, Outcome, Worker, slower};
-use crate::cases::{Case, Cases};
-use crate::question::{Answer, Finding, Price, Progress, Question, Shown, Slowest, Stop, Work};
+use crate::initial_case_search::{
+    CaseSearchResult, CheapestViolation, InitialCaseSearcher, is_slower,
+};
+use crate::initial_cases::{InitialCase, InitialCaseEnumerator};
+use crate::inputs_and_results::{
+    FaultCost, LatestDecidingRun, RoundsCounterexample, RoundsQuestion, RoundsSearchResult,
+    RoundsSearchStats, ScriptedRun, SearchProgress, StopReason,
+};
 
-/// Runs with at most so many faults are searched first, for a short answer soon.
-const FIRST_LIMITS: [u32; 2] = [1, 2];
+/// The maximum numbers of faults per run in the early search passes, which find small
+/// counterexamples quickly.
+const INITIAL_FAULT_LIMITS: [u32; 2] = [1, 2];
 
-/// Searches every run of a question, on `threads` threads; the answer does not depend on them.
+/// Model checks a synchronous protocol on `threads` threads. The result does not depend on the
+/// thread count.
 ///
-/// Runs with few faults come first. Once a violation is found the search goes on, for as long as
-/// [`crate::Budget::after_violation`] says, to judge the other requirements too.
+/// Runs with few faults are searched first. After a violation, the search continues for
+/// [`crate::SearchBudget::after_violation`] to check the other requirements.
 pub fn search<R: Rounds>(
-    question: &Question<'_, R>,
+    question: &RoundsQuestion<'_, R>,
     threads: usize,
-    progress: &Progress,
-) -> Answer<R> {
+    progress: &SearchProgress,
+) -> RoundsSearchResult<R> {
     let mut deadline = question.budget.deadline;
-    let mut first: Option<Answer<R>> = None;
+    let mut first: Option<RoundsSearchResult<R>> = None;
     if worth_deepening(question) {
-        for limit in FIRST_LIMITS {
-            let answer = pass(question, limit, threads, progress, deadline);
-            if answer.stopped.is_some_and(|stop| stop == Stop::Time) {
+        for limit in INITIAL_FAULT_LIMITS {
+            let answer = search_pass(question, limit, threads, progress, deadline);
+            if answer.stopped.is_some_and(|stop| stop == StopReason::Time) {
                 return answer;
             }
             if !answer.findings.is_empty() {
@@ -40,8 +48,8 @@ pub fn search<R: Rounds>(
             }
         }
     }
-    let mut answer = pass(question, u32::MAX, threads, progress, deadline);
-    // A search that stopped may have missed what an earlier pass, which was complete, had found.
+    let mut answer = search_pass(question, u32::MAX, threads, progress, deadline);
+    // An interrupted pass may have missed violations that an earlier, complete pass found.
     for finding in first.map(|answer| answer.findings).unwrap_or_default() {
         let known = answer.findings.iter_mut().find(|f| f.requirement == finding.requirement);
         match known {
@@ -54,32 +62,32 @@ pub fn search<R: Rounds>(
     answer
 }
 
-fn worth_deepening<R: Rounds>(question: &Question<'_, R>) -> bool {
+fn worth_deepening<R: Rounds>(question: &RoundsQuestion<'_, R>) -> bool {
     let model = &question.model;
     model.flips_max > 0 || (model.faulty_max > 0 && model.faults >= Faults::Omission)
 }
 
-type Entry<R> = (usize, Case<R>, Outcome);
+type IndexedCaseResult<R> = (usize, InitialCase<R>, CaseSearchResult);
 
-/// One search of all cases, with at most `limit` faults a run.
-fn pass<R: Rounds>(
-    question: &Question<'_, R>,
+/// Searches all faulty sets and input vectors once, with at most `limit` faults per run.
+fn search_pass<R: Rounds>(
+    question: &RoundsQuestion<'_, R>,
     limit: u32,
     threads: usize,
-    progress: &Progress,
+    progress: &SearchProgress,
     deadline: Option<Instant>,
-) -> Answer<R> {
-    let source = Mutex::new(Cases::new(question).enumerate());
-    let done: Mutex<Vec<Entry<R>>> = Mutex::new(Vec::new());
-    let stopped: Mutex<Option<Stop>> = Mutex::new(None);
-    let (cited, tested) = (AtomicU64::new(0), AtomicU64::new(0));
-    at_once(0..threads.max(1), |_| {
-        let mut worker = Worker::new(question, limit, progress, deadline);
-        let mut mine: Vec<Entry<R>> = Vec::new();
+) -> RoundsSearchResult<R> {
+    let source = Mutex::new(InitialCaseEnumerator::new(question).enumerate());
+    let done: Mutex<Vec<IndexedCaseResult<R>>> = Mutex::new(Vec::new());
+    let stopped: Mutex<Option<StopReason>> = Mutex::new(None);
+    let (fired_rules, tested) = (AtomicU64::new(0), AtomicU64::new(0));
+    run_in_parallel(0..threads.max(1), |_| {
+        let mut worker = InitialCaseSearcher::new(question, limit, progress, deadline);
+        let mut mine: Vec<IndexedCaseResult<R>> = Vec::new();
         while stopped.lock().is_ok_and(|stop| stop.is_none()) {
             let next = source.lock().ok().and_then(|mut cases| cases.next());
             let Some((at, case)) = next else { break };
-            match one(&mut worker, &case) {
+            match search_case(&mut worker, &case) {
                 Ok(outcome) => mine.push((at, case, outcome)),
                 Err(stop) => {
                     if let Ok(mut slot) = stopped.lock() {
@@ -89,7 +97,7 @@ fn pass<R: Rounds>(
             }
             progress.add(&progress.cases_done, 1);
         }
-        cited.fetch_or(worker.tables.cited, Ordering::Relaxed);
+        fired_rules.fetch_or(worker.tables.fired_rules, Ordering::Relaxed);
         tested.fetch_or(worker.tested, Ordering::Relaxed);
         if let Ok(mut all) = done.lock() {
             all.append(&mut mine);
@@ -98,43 +106,49 @@ fn pass<R: Rounds>(
     let mut entries = done.into_inner().unwrap_or_default();
     entries.sort_unstable_by_key(|(at, _, _)| *at);
     let mut stopped = stopped.into_inner().unwrap_or_default();
-    let told = findings(question, limit, progress, &entries).and_then(|findings| {
-        // A search with few faults is about violations only.
+    let results = findings(question, limit, progress, &entries).and_then(|findings| {
+        // A pass with a fault limit looks only for violations, not for the slowest runs.
         let all = limit == u32::MAX && stopped.is_none();
         let slowest = if all { slowest(question, limit, progress, &entries)? } else { Vec::new() };
         Ok((findings, slowest))
     });
-    let (findings, slowest) = told.unwrap_or_else(|stop| {
+    let (findings, slowest) = results.unwrap_or_else(|stop| {
         stopped = stopped.or(Some(stop));
         (Vec::new(), Vec::new())
     });
-    let work = total(question, &entries);
-    Answer {
+    let work = total_stats(question, &entries);
+    RoundsSearchResult {
         stopped,
         work,
         findings,
         slowest,
-        cited: cited.into_inner(),
+        fired_rules: fired_rules.into_inner(),
         tested: tested.into_inner(),
     }
 }
 
-fn one<R: Rounds>(worker: &mut Worker<'_, '_, R>, case: &Case<R>) -> Result<Outcome, Stop> {
-    let mut outcome = Outcome::default();
-    let layers = worker.layers(case, &mut outcome)?;
+fn search_case<R: Rounds>(
+    worker: &mut InitialCaseSearcher<'_, '_, R>,
+    case: &InitialCase<R>,
+) -> Result<CaseSearchResult, StopReason> {
+    let mut outcome = CaseSearchResult::default();
+    let layers = worker.search_layers(case, &mut outcome)?;
     if let Some(last) = layers.last() {
-        worker.judge(case, last, &mut outcome);
+        worker.check_final_states(case, last, &mut outcome);
     }
     Ok(outcome)
 }
 
-fn total<R: Rounds>(question: &Question<'_, R>, entries: &[Entry<R>]) -> Work {
-    let mut work = Work::default();
+fn total_stats<R: Rounds>(
+    question: &RoundsQuestion<'_, R>,
+    entries: &[IndexedCaseResult<R>],
+) -> RoundsSearchStats {
+    let mut work = RoundsSearchStats::default();
     for (_, case, outcome) in entries {
-        work.add(&Work {
-            runs: outcome.runs.saturating_mul(case.copies),
+        work.add(&RoundsSearchStats {
+            runs: outcome.runs.saturating_mul(case.orbit_size),
             cases: 1,
-            cases_covered: case.copies,
+            cases_covered: case.orbit_size,
             states: outcome.states,
             transitions: outcome.transitions,
             depth: question.arena.last,
@@ -143,74 +157,78 @@ fn total<R: Rounds>(question: &Question<'_, R>, entries: &[Entry<R>]) -> Work {
     work
 }
 
-/// For every requirement that is broken, the cheapest run that breaks it.
+/// Returns the counterexample with the fewest faults for each violated requirement.
 fn findings<R: Rounds>(
-    question: &Question<'_, R>,
+    question: &RoundsQuestion<'_, R>,
     limit: u32,
-    progress: &Progress,
-    entries: &[Entry<R>],
-) -> Result<Vec<Finding<R>>, Stop> {
+    progress: &SearchProgress,
+    entries: &[IndexedCaseResult<R>],
+) -> Result<Vec<RoundsCounterexample<R>>, StopReason> {
     let mut findings = Vec::new();
     for requirement in 0..question.requirements.len() {
         let mut runs = 0u128;
-        let mut best: Option<(&Case<R>, Broken)> = None;
+        let mut best: Option<(&InitialCase<R>, CheapestViolation)> = None;
         for (_, case, outcome) in entries {
-            let Some(broken) = outcome.broken[requirement] else { continue };
-            runs = runs.saturating_add(broken.runs.saturating_mul(case.copies));
-            // Of two runs with as few faults, the one in which fewer processes are named as faulty.
-            let order = |case: &Case<R>, broken: &Broken| (broken.price, case.faulty.len());
-            if best.is_none_or(|(known, b)| order(case, &broken) < order(known, &b)) {
-                best = Some((case, broken));
+            let Some(violated) = outcome.violated[requirement] else { continue };
+            runs = runs.saturating_add(violated.runs.saturating_mul(case.orbit_size));
+            // Among runs of equal cost, prefer the one with the smaller faulty set.
+            let order = |case: &InitialCase<R>, violated: &CheapestViolation| {
+                (violated.cost, case.faulty.len())
+            };
+            if best.is_none_or(|(known, b)| order(case, &violated) < order(known, &b)) {
+                best = Some((case, violated));
             }
         }
-        let Some((case, broken)) = best else { continue };
-        findings.push(Finding {
+        let Some((case, violated)) = best else { continue };
+        findings.push(RoundsCounterexample {
             requirement,
-            faults: broken.price.faults,
-            lost: broken.price.lost,
+            faults: violated.cost.faults,
+            lost: violated.cost.lost,
             runs,
-            run: shown(question, limit, progress, case, broken.place)?,
+            run: reconstruct_run(question, limit, progress, case, violated.index)?,
         });
     }
     Ok(findings)
 }
 
-/// The run of a case that ends at a place of its last layer.
-fn shown<R: Rounds>(
-    question: &Question<'_, R>,
+/// Reconstructs the run from one faulty set and input vector that ends in the state at `index` of
+/// the last BFS layer.
+fn reconstruct_run<R: Rounds>(
+    question: &RoundsQuestion<'_, R>,
     limit: u32,
-    progress: &Progress,
-    case: &Case<R>,
-    place: usize,
-) -> Result<Shown<R>, Stop> {
-    let mut worker = Worker::new(question, limit, progress, None);
-    let layers = worker.layers(case, &mut Outcome::default())?;
-    let script = worker.trail(&layers, place)?;
-    Ok(Shown { inputs: case.inputs.clone(), faulty: case.faulty.clone(), script })
+    progress: &SearchProgress,
+    case: &InitialCase<R>,
+    index: usize,
+) -> Result<ScriptedRun<R>, StopReason> {
+    let mut worker = InitialCaseSearcher::new(question, limit, progress, None);
+    let layers = worker.search_layers(case, &mut CaseSearchResult::default())?;
+    let script = worker.fault_script(&layers, index)?;
+    Ok(ScriptedRun { inputs: case.inputs.clone(), faulty: case.faulty.clone(), script })
 }
 
-/// A case, and its latest decision, the price of it, and its place in the last layer.
-type Latest<'c, R> = (&'c Case<R>, (u16, Price, usize));
+/// An initial case (faulty set and input vector) with its latest decision round, the fault cost of
+/// that run, and the index of its final state in the last BFS layer.
+type CaseLatestDecision<'c, R> = (&'c InitialCase<R>, (u16, FaultCost, usize));
 
-/// For every number of failures, the run that decides last.
+/// Returns the latest-deciding run for each number of failures.
 fn slowest<R: Rounds>(
-    question: &Question<'_, R>,
+    question: &RoundsQuestion<'_, R>,
     limit: u32,
-    progress: &Progress,
-    entries: &[Entry<R>],
-) -> Result<Vec<Slowest<R>>, Stop> {
-    let mut latest: BTreeMap<u16, Latest<'_, R>> = BTreeMap::new();
+    progress: &SearchProgress,
+    entries: &[IndexedCaseResult<R>],
+) -> Result<Vec<LatestDecidingRun<R>>, StopReason> {
+    let mut latest: BTreeMap<u16, CaseLatestDecision<'_, R>> = BTreeMap::new();
     for (_, case, outcome) in entries {
         for (failures, here) in &outcome.slowest {
             let known = latest.entry(*failures).or_insert((case, *here));
-            if slower((here.0, here.1), (known.1.0, known.1.1)) {
+            if is_slower((here.0, here.1), (known.1.0, known.1.1)) {
                 *known = (case, *here);
             }
         }
     }
-    let all = latest.into_iter().map(|(failures, (case, (round, _, place)))| {
-        let run = shown(question, limit, progress, case, place)?;
-        Ok(Slowest { failures, round, run })
+    let all = latest.into_iter().map(|(failures, (case, (round, _, index)))| {
+        let run = reconstruct_run(question, limit, progress, case, index)?;
+        Ok(LatestDecidingRun { failures, round, run })
     });
     all.collect()
 }

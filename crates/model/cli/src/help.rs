@@ -4,20 +4,20 @@ use std::path::PathBuf;
 
 use clap::{Command, Subcommand};
 
-use crate::failure::{Failure, exit};
+use crate::command_error::{CommandError, exit};
+use crate::executables::name;
 use crate::output::print;
-use crate::program::name;
 
-/// The number of options up to which `-h` shows all.
-const FEW: usize = 16;
-/// The number of possible values up to which `-h` lists them.
-const FEW_VALUES: usize = 12;
+/// A command with at most this many options shows all of them under `-h`.
+const SHORT_HELP_OPTIONS_MAX: usize = 16;
+/// An option with at most this many possible values lists them under `-h`.
+const SHORT_HELP_VALUES_MAX: usize = 12;
 
-/// The codes with which all commands exit.
-const CODES: &str = "Exit codes:
+/// The help text on the exit codes that all commands share.
+const EXIT_CODES_HELP: &str = "Exit codes:
    0  as expected
    2  the command line is wrong
-   3  a file is bad or does not fit
+   3  a file is unreadable, malformed or incompatible
   10  agreement or another safety requirement is violated
   11  validity is violated
   12  termination is violated
@@ -25,11 +25,11 @@ const CODES: &str = "Exit codes:
   70  an error in quorate
 With --expect: 0 if the verdict is as expected, else 1.";
 
-/// The name of a command and two examples: what each shows, and the line to type. `$0` stands for
-/// the name of the program.
-pub type Examples = (&'static str, [(&'static str, &'static str); 2]);
+/// A command's name and two examples, each a description and a command line. `$0` stands for the
+/// program's name.
+pub type CommandExamples = (&'static str, [(&'static str, &'static str); 2]);
 
-const DOCS_EXAMPLES: &[Examples] = &[
+const DOCS_EXAMPLES: &[CommandExamples] = &[
     (
         "completions",
         [
@@ -40,12 +40,12 @@ const DOCS_EXAMPLES: &[Examples] = &[
     ("man", [("Write the pages", "$0 man pages"), ("Read the first", "man pages/$0.1")]),
 ];
 
-/// The commands with which each program describes itself.
+/// The subcommands that generate shell completions and manual pages.
 #[derive(Subcommand, Debug)]
-pub enum Docs {
+pub enum DocsCommand {
     /// Print the completions for a shell
     Completions {
-        /// The shell
+        /// The shell to generate completions for
         shell: clap_complete::Shell,
     },
     /// Write the manual pages
@@ -55,12 +55,12 @@ pub enum Docs {
     },
 }
 
-impl Docs {
-    /// Describes `program`, and returns the exit code.
+impl DocsCommand {
+    /// Generates the completions or manual pages of `program`, and returns the exit code.
     ///
     /// # Errors
     /// If the result cannot be written.
-    pub fn run(&self, mut program: Command) -> Result<u8, Failure> {
+    pub fn run(&self, mut program: Command) -> Result<u8, CommandError> {
         match self {
             Self::Completions { shell } => {
                 let mut out = Vec::new();
@@ -68,21 +68,21 @@ impl Docs {
                 print(&String::from_utf8_lossy(&out))?;
             }
             Self::Man { folder } => clap_mangen::generate_to(program, folder).map_err(|error| {
-                Failure::file(format!("{} cannot be written: {error}", folder.display()))
+                CommandError::file(format!("{} cannot be written: {error}", folder.display()))
             })?,
         }
         Ok(exit::AS_EXPECTED)
     }
 }
 
-/// Adds examples and exit codes to the help of a program. Of a command with many options, `-h`
-/// shows those for which `is_common` holds, given the command's name and the option's id.
-pub fn complete(
+/// Adds examples and exit codes to a program's help. For a command with many options, `-h` shows
+/// only those for which `is_common(command name, option id)` is true.
+pub fn with_examples(
     program: Command,
-    examples: &[Examples],
+    examples: &[CommandExamples],
     is_common: fn(&str, &str) -> bool,
 ) -> Command {
-    let mut program = program.bin_name(name()).after_long_help(CODES);
+    let mut program = program.bin_name(name()).after_long_help(EXIT_CODES_HELP);
     for (command, examples) in examples.iter().chain(DOCS_EXAMPLES) {
         // A program may lack a command, with a feature or on a system.
         if program.find_subcommand(command).is_some() {
@@ -100,19 +100,20 @@ fn with_help(
     let lines: Vec<String> =
         examples.iter().map(|(what, line)| format!("  # {what}\n  {line}")).collect();
     let examples = format!("Examples:\n{}", lines.join("\n").replace("$0", name()));
-    let long = format!("{examples}\n\n{CODES}");
-    let (many, own) = (command.get_arguments().count() > FEW, command.get_name().to_owned());
+    let long = format!("{examples}\n\n{EXIT_CODES_HELP}");
+    let (many, own) =
+        (command.get_arguments().count() > SHORT_HELP_OPTIONS_MAX, command.get_name().to_owned());
     let shown = command.mut_args(|arg| {
         let hidden = many && !is_common(&own, arg.get_id().as_str());
-        with_values(arg.hide_short_help(hidden))
+        shorten_possible_values(arg.hide_short_help(hidden))
     });
     shown.after_help(examples).after_long_help(long)
 }
 
-/// Leaves a long list of possible values to `--help`, which lists those that have a description.
-fn with_values(arg: clap::Arg) -> clap::Arg {
+/// Hides a long list of possible values from `-h`. `--help` lists those that have a description.
+fn shorten_possible_values(arg: clap::Arg) -> clap::Arg {
     let values = arg.get_possible_values();
-    if values.len() <= FEW_VALUES {
+    if values.len() <= SHORT_HELP_VALUES_MAX {
         return arg;
     }
     let lines: String = values

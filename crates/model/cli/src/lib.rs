@@ -1,12 +1,17 @@
-//! What the programs `quorate`, `quorate-test` and `quorate-store` share: exit codes, errors, help,
-//! units, output, and the way in which one runs another.
+//! Command-line support shared by `quorate`, `quorate-test` and `quorate-store`: exit codes,
+//! errors, help, units, output, and forwarding of commands between the programs.
+//!
+//! ```
+//! assert_eq!(quorate_cli::units::read_bytes("2K"), Ok(2048));
+//! assert_eq!(quorate_cli::text::plural(1500, "run"), "1,500 runs");
+//! ```
 
-pub mod failure;
-pub mod files;
+pub mod command_error;
+pub mod executables;
+pub mod file_io;
 pub mod help;
-pub mod output;
 #[cfg(feature = "processes")]
-pub mod processes;
-pub mod program;
+pub mod local_cluster_processes;
+pub mod output;
 pub mod text;
 pub mod units;

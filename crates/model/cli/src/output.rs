@@ -1,18 +1,18 @@
-//! Results: the options for them, verdicts, and standard output.
+//! Output options, verdict names and colours, and printing to standard output.
 
 use std::io::{IsTerminal, Write};
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 
-use crate::failure::Failure;
+use crate::command_error::CommandError;
 
-/// The heading of the options for the result, in the help.
+/// The help heading of the output options.
 pub const HEADING: &str = "Output";
 
-/// The form of a result.
+/// The output format: text or JSON.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
-pub enum Format {
+pub enum OutputFormat {
     /// Text for people
     #[default]
     Text,
@@ -20,13 +20,13 @@ pub enum Format {
     Json,
 }
 
-/// The options for the result.
+/// The options that select the output format and the diagram and trace files.
 #[derive(Args, Clone, Debug, Default)]
 #[command(next_help_heading = HEADING)]
 pub struct OutputArgs {
-    /// Form of the result
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    pub format: Format,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    pub format: OutputFormat,
     /// Draw the space-time diagram of the run, as SVG
     #[arg(long, value_name = "FILE")]
     pub svg: Option<PathBuf>,
@@ -35,36 +35,36 @@ pub struct OutputArgs {
     pub html: Option<PathBuf>,
     /// Write the run to this file, for `quorate replay`
     ///
-    /// For other programs, the end of the name selects the format: .itf.json, .shiviz or .mmd.
+    /// For other tools, the suffix selects the format: .itf.json, .shiviz or .mmd.
     #[arg(long, value_name = "FILE")]
     pub trace: Option<PathBuf>,
     /// Print only the verdict
     #[arg(short, long, conflicts_with = "verbose")]
     pub quiet: bool,
-    /// Print also the state of every process after every round
+    /// Also print the state of every process after every round
     #[arg(short, long)]
     pub verbose: bool,
 }
 
-/// The verdicts that a run and a search can come to.
+/// The outcome of checking requirements in a run, a sweep or a search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// Of this one run.
+    /// No violation occurred in this single run.
     Holds,
-    /// Of every run within the bounds.
+    /// The search was exhaustive, and no run within its bounds has a violation.
     Proved,
-    /// Of many runs, not of all.
+    /// No violation was found in the runs examined, which were not all runs.
     NoViolation,
-    /// A run breaks a requirement.
+    /// Some run violates a requirement.
     Violated,
-    /// The time or the memory was used up first.
+    /// There is no answer, for example because the time or memory limit was reached.
     Inconclusive,
-    /// Of a requirement that no run could have broken.
+    /// The requirement holds only vacuously: no run could have violated it.
     NotTested,
 }
 
 impl Verdict {
-    /// Its name in reports and in JSON.
+    /// Returns the verdict's name in reports and in JSON.
     pub fn word(self) -> &'static str {
         match self {
             Self::Holds => "holds",
@@ -77,8 +77,8 @@ impl Verdict {
     }
 }
 
-/// Text in the colour of a verdict, if `colour` is true.
-pub fn painted(text: &str, verdict: Verdict, colour: bool) -> String {
+/// Wraps text in the ANSI colour of a verdict, if `colour` is true.
+pub fn coloured(text: &str, verdict: Verdict, colour: bool) -> String {
     let paint = match verdict {
         Verdict::Holds | Verdict::Proved | Verdict::NoViolation => "32",
         Verdict::Violated => "31",
@@ -87,21 +87,22 @@ pub fn painted(text: &str, verdict: Verdict, colour: bool) -> String {
     if colour { format!("\u{1b}[1;{paint}m{text}\u{1b}[0m") } else { text.into() }
 }
 
-/// True if text is coloured: only on a terminal, and never against the user's wish.
+/// Returns true if output should be coloured: on a terminal, unless `NO_COLOR` is set and not
+/// empty, or `TERM` is `dumb`.
 pub fn colour() -> bool {
     std::io::stdout().is_terminal()
         && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
         && std::env::var_os("TERM").is_none_or(|term| term != "dumb")
 }
 
-/// Prints to standard output; a closed pipe is no failure.
+/// Prints to standard output. A closed pipe is not an error.
 ///
 /// # Errors
 /// If it cannot be written for another reason.
-pub fn print(text: &str) -> Result<(), Failure> {
+pub fn print(text: &str) -> Result<(), CommandError> {
     match std::io::stdout().lock().write_all(text.as_bytes()) {
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
-            Err(Failure::file(format!("standard output cannot be written: {error}")))
+            Err(CommandError::file(format!("standard output cannot be written: {error}")))
         }
         _ => Ok(()),
     }

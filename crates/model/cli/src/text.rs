@@ -1,8 +1,9 @@
-//! Numbers, times and paragraphs for people.
+//! Formatting of numbers, times and paragraphs for terminal output.
 
 use textwrap::{Options, WordSplitter};
 
-/// A number with its thousands apart; its first digits and its size if it is huge.
+/// Formats a number with thousands separators, or in scientific notation from 10^15 on. `u128::MAX`
+/// stands for a saturated count and gives "more than 3.4e38".
 pub fn grouped(number: u128) -> String {
     if number == u128::MAX {
         return "more than 3.4e38".into();
@@ -21,25 +22,29 @@ pub fn grouped(number: u128) -> String {
     out
 }
 
-/// A count with its noun, which gets an `s` unless the count is 1.
+/// Formats a count and its noun, adding `s` unless the count is 1.
 pub fn plural(count: u128, noun: &str) -> String {
     format!("{} {noun}{}", grouped(count), if count == 1 { "" } else { "s" })
 }
 
-/// Text as one word of a shell.
+/// Quotes text, if necessary, so that a shell reads it as one argument.
 pub fn quoted(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "@:=,.-_/".contains(c);
-    if text.chars().all(plain) { text.into() } else { format!("'{}'", text.replace('\'', "'\\''")) }
+    if !text.is_empty() && text.chars().all(plain) {
+        text.into()
+    } else {
+        format!("'{}'", text.replace('\'', "'\\''"))
+    }
 }
 
 const WIDTH: usize = 96;
 
-/// A paragraph in lines of at most 96 columns, each after `indent`.
+/// Wraps a paragraph to 96 columns, starting each line with `indent`.
 pub fn wrapped(text: &str, indent: &str) -> String {
     hanging_with(indent, indent, text)
 }
 
-/// A paragraph after the label `first`, with the other lines indented as far.
+/// Wraps a paragraph after the label `first`, with a hanging indent of the label's width.
 pub fn hanging(first: &str, text: &str) -> String {
     hanging_with(first, &" ".repeat(first.chars().count()), text)
 }
@@ -50,10 +55,10 @@ fn hanging_with(first: &str, rest: &str, text: &str) -> String {
     textwrap::fill(&text.split_whitespace().collect::<Vec<_>>().join(" "), options)
 }
 
-/// The number of ticks that a millisecond has: a tick is a microsecond.
+/// The number of ticks per millisecond. A tick is one microsecond of virtual time.
 pub const TICKS_PER_MS: u64 = 1_000;
 
-/// A time of a run, in milliseconds or, from ten seconds on, in seconds.
+/// Formats a virtual time in milliseconds, or in seconds from ten seconds on.
 pub fn ms_text(ticks: u64) -> String {
     let ms = ticks as f64 / TICKS_PER_MS as f64;
     if ms >= 10_000.0 { format!("{:.3} s", ms / 1000.0) } else { format!("{ms} ms") }
@@ -64,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_times_are_in_seconds() {
+    fn long_times_are_formatted_in_seconds() {
         assert_eq!([ms_text(1_500), ms_text(12_000_000)], ["1.5 ms", "12.000 s"]);
     }
 

@@ -1,12 +1,15 @@
-//! `#[derive(Data)]`: all that an engine needs of a state, a message or a record.
+//! `#[derive(Data)]`: implements every trait that engines need for a protocol's states, messages
+//! and records.
 //!
-//! Use it through `quorate::prelude` or `quorate_kernel`. It is documented at the trait `Data`.
+//! Use it through `quorate::prelude` or `quorate_kernel`. The documentation and an example are at
+//! the trait `quorate_kernel::Data`.
 
 use proc_macro2::{TokenStream, TokenTree};
 use quote::{ToTokens, format_ident, quote};
 use syn::{DeriveInput, Error, Fields, Ident, Member, Type, parse_macro_input};
 
-/// The traits that `#[data(except(..))]` can name.
+/// The names of the derived traits, any of which `#[data(except(..))]` can exclude from the
+/// derivation.
 const TRAITS: [&str; 9] =
     ["Eq", "Ord", "Hash", "Debug", "Bits", "Fields", "Renamed", "Coded", "Message"];
 
@@ -27,53 +30,54 @@ pub fn in_quorate(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
 }
 
 /// A variant of an enum, or a struct as its only variant.
-struct Variant<'a> {
+struct VariantOrStruct<'a> {
     name: String,
     path: TokenStream,
     fields: &'a Fields,
 }
 
-impl Variant<'_> {
-    /// The variables that [`Variant::pattern`] binds.
+impl VariantOrStruct<'_> {
+    /// Returns one identifier per field, numbered after `prefix`: the variables that
+    /// [`VariantOrStruct::pattern`] binds.
     fn variables(&self, prefix: &str) -> Vec<Ident> {
         (0..self.fields.len()).map(|at| format_ident!("__{prefix}{at}")).collect()
     }
 
-    /// A pattern that binds each field to a variable.
+    /// Generates a `match` pattern for this struct or variant that binds each field to a variable.
     fn pattern(&self, prefix: &str) -> TokenStream {
         let (path, members, variables) =
             (&self.path, self.fields.members(), self.variables(prefix));
         quote!(#path { #(#members: #variables),* })
     }
 
-    /// The name of each field, as a reader sees it.
+    /// Returns the display name of each field: its identifier without `r#`, or its index.
     fn field_names(&self) -> Vec<String> {
         let name = |member| match member {
             Member::Named(name) => name.to_string().trim_start_matches("r#").into(),
-            Member::Unnamed(place) => place.index.to_string(),
+            Member::Unnamed(position) => position.index.to_string(),
         };
         self.fields.members().map(name).collect()
     }
 }
 
-/// A type for which the traits are derived.
-struct Derived<'a> {
+/// The struct or enum to which `#[derive(Data)]` is applied, with its variants.
+struct DeriveTarget<'a> {
     input: &'a DeriveInput,
-    variants: Vec<Variant<'a>>,
+    variants: Vec<VariantOrStruct<'a>>,
     kernel: &'a TokenStream,
 }
 
 fn derive(input: &DeriveInput, kernel: &TokenStream) -> syn::Result<TokenStream> {
     let variants = match &input.data {
         syn::Data::Struct(data) => {
-            vec![Variant {
+            vec![VariantOrStruct {
                 name: input.ident.to_string(),
                 path: quote!(Self),
                 fields: &data.fields,
             }]
         }
         syn::Data::Enum(data) if !data.variants.is_empty() => (data.variants.iter())
-            .map(|syn::Variant { ident, fields, .. }| Variant {
+            .map(|syn::Variant { ident, fields, .. }| VariantOrStruct {
                 name: ident.to_string(),
                 path: quote!(Self::#ident),
                 fields,
@@ -81,7 +85,7 @@ fn derive(input: &DeriveInput, kernel: &TokenStream) -> syn::Result<TokenStream>
             .collect(),
         _ => return Err(Error::new_spanned(&input.ident, "Data needs a struct, or a variant")),
     };
-    let (it, except) = (Derived { input, variants, kernel }, exceptions(input)?);
+    let (it, except) = (DeriveTarget { input, variants, kernel }, exceptions(input)?);
     let all = [
         it.eq(),
         it.ord(),
@@ -97,7 +101,7 @@ fn derive(input: &DeriveInput, kernel: &TokenStream) -> syn::Result<TokenStream>
     Ok(wanted.map(|(_, code)| code).collect())
 }
 
-/// The traits that `#[data(except(..))]` names.
+/// Returns the traits that `#[data(except(..))]` excludes from the derivation.
 fn exceptions(input: &DeriveInput) -> syn::Result<Vec<&'static str>> {
     let mut all = Vec::new();
     for attribute in input.attrs.iter().filter(|one| one.path().is_ident("data")) {
@@ -115,7 +119,7 @@ fn exceptions(input: &DeriveInput) -> syn::Result<Vec<&'static str>> {
     Ok(all)
 }
 
-/// True if some identifier among the tokens is wanted.
+/// Returns true if any identifier in `tokens`, at any depth, satisfies `is_wanted`.
 fn mentions(tokens: TokenStream, is_wanted: &dyn Fn(&Ident) -> bool) -> bool {
     tokens.into_iter().any(|token| match token {
         TokenTree::Ident(name) => is_wanted(&name),
@@ -124,17 +128,28 @@ fn mentions(tokens: TokenStream, is_wanted: &dyn Fn(&Ident) -> bool) -> bool {
     })
 }
 
-impl Derived<'_> {
-    /// Bounds that ask a trait of each field whose type depends on a parameter.
+impl DeriveTarget<'_> {
+    /// Returns `where` bounds that require trait `name` of each field type that mentions a type
+    /// parameter.
+    ///
+    /// A bound on a field that contains the type itself would be cyclic. For such a field, the type
+    /// parameters must instead implement `Data`, `Ord`, `Bits` and `Coded`.
     fn bounds(&self, name: &TokenStream) -> TokenStream {
         let parameters = || self.input.generics.type_params();
         let is_parameter = |name: &Ident| parameters().any(|one| one.ident == *name);
-        let types = self.variants.iter().flat_map(|one| one.fields).map(|field| &field.ty);
-        let types = types.filter(|ty| mentions(ty.to_token_stream(), &is_parameter));
-        quote!(#(#types: #name,)*)
+        let is_own = |name: &Ident| *name == self.input.ident || name == "Self";
+        let types = self.variants.iter().flat_map(|one| one.fields);
+        let (recursive, plain): (Vec<_>, Vec<_>) = types
+            .map(|field| field.ty.to_token_stream())
+            .partition(|ty| mentions(ty.clone(), &is_own));
+        let plain = plain.into_iter().filter(|ty| mentions(ty.clone(), &is_parameter));
+        let direct = parameters().filter(|_| !recursive.is_empty()).map(|one| &one.ident);
+        let kernel = self.kernel;
+        let all = quote!(#kernel::Data + ::core::cmp::Ord + #kernel::Bits + #kernel::Coded);
+        quote!(#(#plain: #name,)* #(#direct: #all,)*)
     }
 
-    /// An impl of a trait that the fields have too.
+    /// Generates an impl of trait `name`, bounded on the fields implementing it too.
     fn implement(&self, name: &TokenStream, body: &TokenStream) -> TokenStream {
         self.implement_where(name, &self.bounds(name), body)
     }
@@ -154,15 +169,19 @@ impl Derived<'_> {
         }
     }
 
-    /// A `match self`. An arm is made from a variant, its number and the variables of its fields.
-    fn each(&self, arm: impl Fn(&Variant<'_>, u64, &[Ident]) -> TokenStream) -> TokenStream {
+    /// Generates a `match self`. `arm` builds each arm from the variant, its index and its field
+    /// bindings.
+    fn match_self(
+        &self,
+        arm: impl Fn(&VariantOrStruct<'_>, u64, &[Ident]) -> TokenStream,
+    ) -> TokenStream {
         let patterns = self.variants.iter().map(|one| one.pattern("a"));
         let arms = self.variants.iter().zip(0..).map(|(one, at)| arm(one, at, &one.variables("a")));
         quote!(match self { #(#patterns => { #arms })* })
     }
 
-    /// A `match (self, other)`, with an arm for each variant and one for different variants.
-    fn pairs(
+    /// Generates a `match (self, other)` with one arm per variant and one for differing variants.
+    fn match_pair(
         &self,
         same: impl Fn(&[Ident], &[Ident]) -> TokenStream,
         different: &TokenStream,
@@ -181,7 +200,7 @@ impl Derived<'_> {
     }
 
     fn eq(&self) -> TokenStream {
-        let body = self.pairs(|a, b| quote!(true #(&& *#a == *#b)*), &quote!(false));
+        let body = self.match_pair(|a, b| quote!(true #(&& *#a == *#b)*), &quote!(false));
         let body = quote!(#[inline] fn eq(&self, other: &Self) -> bool { #body });
         let partial = self.implement(&quote!(::core::cmp::PartialEq), &body);
         [partial, self.implement(&quote!(::core::cmp::Eq), &quote!())].into_iter().collect()
@@ -195,7 +214,7 @@ impl Derived<'_> {
             #ord::cmp(&number(self), &number(other))
         });
         let same = |a: &[_], b: &[_]| quote!(#ordering::Equal #(.then_with(|| #ord::cmp(#a, #b)))*);
-        let body = self.pairs(same, &different);
+        let body = self.match_pair(same, &different);
         let total = quote!(#[inline] fn cmp(&self, other: &Self) -> #ordering { #body });
         let partial = quote! {
             #[inline]
@@ -212,7 +231,7 @@ impl Derived<'_> {
         let hash = quote!(::core::hash::Hash);
         let variant = quote!(#hash::hash(&::core::mem::discriminant(self), state););
         let variant = self.is_enum().then_some(variant);
-        let body = self.each(|_, _, fields| quote!(#(#hash::hash(#fields, state);)*));
+        let body = self.match_self(|_, _, fields| quote!(#(#hash::hash(#fields, state);)*));
         let body = quote! {
             #[inline]
             fn hash<__H: ::core::hash::Hasher>(&self, state: &mut __H) { #variant #body }
@@ -221,7 +240,7 @@ impl Derived<'_> {
     }
 
     fn debug(&self) -> TokenStream {
-        let body = self.each(|variant, _, fields| {
+        let body = self.match_self(|variant, _, fields| {
             let (name, names) = (&variant.name, variant.field_names());
             match variant.fields {
                 Fields::Unnamed(_) => quote!(out.debug_tuple(#name)#(.field(#fields))*.finish()),
@@ -235,8 +254,9 @@ impl Derived<'_> {
 
     fn bits(&self) -> TokenStream {
         let kernel = self.kernel;
-        let width = self.each(|_, _, fields| quote!(0 #(+ #kernel::Bits::bits(#fields, domain))*));
-        let flip = self.each(|_, _, fields| {
+        let width =
+            self.match_self(|_, _, fields| quote!(0 #(+ #kernel::Bits::bits(#fields, domain))*));
+        let flip = self.match_self(|_, _, fields| {
             quote!(#(
                 let width = #kernel::Bits::bits(#fields, domain);
                 if bit < width {
@@ -255,7 +275,7 @@ impl Derived<'_> {
     fn fields(&self) -> TokenStream {
         let (kernel, debug) = (self.kernel, quote!(::core::fmt::Debug));
         let is_shown = |ty: &Type| !mentions(ty.to_token_stream(), &|name| name == "PhantomData");
-        let body = self.each(|variant, _, fields| {
+        let body = self.match_self(|variant, _, fields| {
             let all = variant.fields.iter().zip(variant.field_names()).zip(fields);
             let shown = all.filter(|((field, _), _)| is_shown(&field.ty));
             shown.map(|((_, name), field)| quote!(each(#name, #field);)).collect()
@@ -269,26 +289,28 @@ impl Derived<'_> {
 
     fn renamed(&self) -> TokenStream {
         let kernel = self.kernel;
-        let body = self.each(|_, _, fields| quote!(#(#kernel::Renamed::rename(#fields, by);)*));
+        let body =
+            self.match_self(|_, _, fields| quote!(#(#kernel::Renamed::rename(#fields, by);)*));
         let body = quote!(fn rename(&mut self, by: &#kernel::Renaming) { #body });
         self.implement(&quote!(#kernel::Renamed), &body)
     }
 
     fn coded(&self) -> TokenStream {
         let (kernel, result) = (self.kernel, quote!(::core::result::Result));
-        let encode = self.each(|_, at, fields| {
+        let encode = self.match_self(|_, at, fields| {
             let variant = self.is_enum().then(|| quote!(to.number(#at);));
             quote!(#variant #(#kernel::Coded::encode(#fields, to);)*)
         });
         let variant = if self.is_enum() { quote!(from.number()?) } else { quote!(0) };
-        let arms = self.variants.iter().zip(0_u64..).map(|(Variant { path, fields, .. }, at)| {
-            let members = fields.members();
-            quote!(#at => #result::Ok(#path { #(#members: #kernel::Coded::decode(from)?),* }),)
-        });
+        let arms =
+            self.variants.iter().zip(0_u64..).map(|(VariantOrStruct { path, fields, .. }, at)| {
+                let members = fields.members();
+                quote!(#at => #result::Ok(#path { #(#members: #kernel::Coded::decode(from)?),* }),)
+            });
         let body = quote! {
             fn encode(&self, to: &mut #kernel::Writer<'_>) { #encode }
-            fn decode(from: &mut #kernel::Reader<'_>) -> #result<Self, #kernel::Garbled> {
-                match #variant { #(#arms)* _ => #result::Err(#kernel::Garbled) }
+            fn decode(from: &mut #kernel::Reader<'_>) -> #result<Self, #kernel::DecodeError> {
+                match #variant { #(#arms)* _ => #result::Err(#kernel::DecodeError) }
             }
         };
         self.implement(&quote!(#kernel::Coded), &body)

@@ -1,13 +1,14 @@
-//! One line of characters, each with its ink.
+//! Styled lines of terminal text, rendered with optional ANSI colours and an ASCII fallback.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::{TextOptions, fit};
+use crate::{TextOptions, text_fit};
 
-/// What a mark is drawn with. Colour only repeats what the marks say.
+/// The ANSI colour and weight of a character in terminal output. A style only repeats what the
+/// symbols drawn already show.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Ink {
+pub(crate) enum TextStyle {
     Plain,
     Strong,
     Faint,
@@ -18,8 +19,8 @@ pub(crate) enum Ink {
     Bad,
 }
 
-impl Ink {
-    fn code(self) -> &'static str {
+impl TextStyle {
+    fn ansi_code(self) -> &'static str {
         match self {
             Self::Plain => "0",
             Self::Strong => "0;1",
@@ -33,59 +34,59 @@ impl Ink {
     }
 }
 
-/// A line to draw on, from left to right and over what is there.
+/// A line of styled characters. Writing to a column overwrites its contents.
 #[derive(Clone, Default)]
-pub(crate) struct Line {
-    cells: Vec<(char, Ink)>,
+pub(crate) struct StyledLine {
+    cells: Vec<(char, TextStyle)>,
 }
 
-impl Line {
-    /// A line that says one thing.
-    pub(crate) fn of(text: &str, ink: Ink) -> Self {
+impl StyledLine {
+    /// Returns a line with `text` at column 0.
+    pub(crate) fn from_text(text: &str, ink: TextStyle) -> Self {
         Self::at(0, text, ink)
     }
 
-    /// A line whose text begins at a column.
-    pub(crate) fn at(column: usize, text: &str, ink: Ink) -> Self {
+    /// Returns a line with `text` starting at `column`.
+    pub(crate) fn at(column: usize, text: &str, ink: TextStyle) -> Self {
         let mut line = Self::default();
         line.put(column, text, ink);
         line
     }
 
-    /// Write at a column; characters that are not one column wide are replaced.
-    pub(crate) fn put(&mut self, column: usize, text: &str, ink: Ink) {
+    /// Writes `text` at `column`. Characters that are not one column wide become `?`.
+    pub(crate) fn put(&mut self, column: usize, text: &str, ink: TextStyle) {
         for (offset, mark) in text.chars().enumerate() {
             self.mark(column.saturating_add(offset), mark, ink);
         }
     }
 
-    /// Write one character.
-    pub(crate) fn mark(&mut self, column: usize, mark: char, ink: Ink) {
+    /// Writes one character at `column`.
+    pub(crate) fn mark(&mut self, column: usize, mark: char, ink: TextStyle) {
         if column >= self.cells.len() {
-            self.cells.resize(column + 1, (' ', Ink::Plain));
+            self.cells.resize(column + 1, (' ', TextStyle::Plain));
         }
         self.cells[column] = (if is_narrow(mark) { mark } else { '?' }, ink);
     }
 
-    /// Write with the middle of the text at a column.
-    pub(crate) fn centre(&mut self, column: usize, text: &str, ink: Ink) {
+    /// Writes `text` centred on `column`.
+    pub(crate) fn centre(&mut self, column: usize, text: &str, ink: TextStyle) {
         self.put(column.saturating_sub(text.chars().count() / 2), text, ink);
     }
 
-    /// Add it to a text, at most `width` columns of it.
+    /// Appends the line to `out`, truncated to `width` columns.
     fn write(&self, width: usize, colour: bool, out: &mut String) {
         let used = self.cells.iter().rposition(|cell| cell.0 != ' ').map_or(0, |last| last + 1);
-        let mut ink = Ink::Plain;
+        let mut ink = TextStyle::Plain;
         for &(mark, wanted) in &self.cells[..used.min(width)] {
             if colour && wanted != ink {
                 out.push_str("\x1b[");
-                out.push_str(wanted.code());
+                out.push_str(wanted.ansi_code());
                 out.push('m');
                 ink = wanted;
             }
             out.push(mark);
         }
-        if ink != Ink::Plain {
+        if ink != TextStyle::Plain {
             out.push_str("\x1b[0m");
         }
         out.push('\n');
@@ -93,22 +94,28 @@ impl Line {
 }
 
 /// Breaks a text into lines that begin at `column` and end at `width`.
-pub(crate) fn paragraph(text: &str, column: usize, width: usize, ink: Ink) -> Vec<Line> {
-    let parts = fit::wrap(text, width.saturating_sub(column));
-    parts.iter().map(|part| Line::at(column, part, ink)).collect()
+pub(crate) fn paragraph(
+    text: &str,
+    column: usize,
+    width: usize,
+    ink: TextStyle,
+) -> Vec<StyledLine> {
+    let parts = text_fit::wrap(text, width.saturating_sub(column));
+    parts.iter().map(|part| StyledLine::at(column, part, ink)).collect()
 }
 
-/// Returns the text of the lines that `draw` makes for the width of the options.
-pub(crate) fn render(options: &TextOptions, draw: impl FnOnce(usize) -> Vec<Line>) -> String {
+/// Calls `draw` with the line width of `options`, and joins the resulting lines into terminal text,
+/// in colour or in ASCII as `options` asks.
+pub(crate) fn render(options: &TextOptions, draw: impl FnOnce(usize) -> Vec<StyledLine>) -> String {
     let (width, mut out) = (options.width.max(40), String::new());
     for line in draw(width) {
         line.write(width, options.colour, &mut out);
     }
-    if options.unicode { out } else { ascii(&out) }
+    if options.unicode { out } else { to_ascii(&out) }
 }
 
-/// A drawing in the characters of ASCII. One character stands for one, so that nothing moves.
-fn ascii(text: &str) -> String {
+/// Replaces each non-ASCII character by one ASCII character, which preserves alignment.
+fn to_ascii(text: &str) -> String {
     text.chars()
         .map(|mark| match mark {
             '│' => '|',
@@ -142,7 +149,7 @@ fn ascii(text: &str) -> String {
         .collect()
 }
 
-/// True if a terminal shows the character in one column and does nothing else about it.
+/// Returns whether the character is printable and occupies exactly one terminal column.
 fn is_narrow(mark: char) -> bool {
     matches!(u32::from(mark),
         0x20..=0x7e

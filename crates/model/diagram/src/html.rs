@@ -1,4 +1,4 @@
-//! One page that opens from disk and steps through a run.
+//! Renders a run as a self-contained HTML page that steps through its events.
 
 use alloc::format;
 use alloc::string::String;
@@ -6,48 +6,50 @@ use alloc::vec::Vec;
 
 use quorate_trace::Trace;
 
-use crate::pen::escape;
-use crate::scene::Scene;
-use crate::{fit, svg, words};
+use crate::svg_writer::escape;
+use crate::trace_index::TraceIndex;
+use crate::{describe, svg, text_fit};
 
 const PAGE: &str = include_str!("page/page.html");
-/// The colours of a page, by name, light and dark: a style sheet.
-pub const COLOURS: &str = include_str!("page/colours.css");
+/// The style sheet that defines the named colours of the light and dark themes.
+pub const COLOURS_CSS: &str = include_str!("page/colours.css");
 const STYLE: &str = include_str!("page/page.css");
 const SCRIPT: &str = include_str!("page/page.js");
-/// The function `causes` of JavaScript: what led to some events of a run. It needs nothing else.
-pub const CAUSES: &str = include_str!("page/causes.js");
-/// Functions of JavaScript for the marks of a picture: `marks`, `led` and `paintMarks`. They need
-/// nothing else.
-pub const MARKS: &str = include_str!("page/marks.js");
-/// What a page for a run in time has beside these.
+/// JavaScript source of the function `causes`, which computes the causal past of a set of events.
+/// It has no dependencies.
+pub const CAUSES_JS: &str = include_str!("page/causes.js");
+/// JavaScript source of `marks`, `led` and `paintMarks`, which highlight events in a diagram. It
+/// has no dependencies.
+pub const MARKS_JS: &str = include_str!("page/marks.js");
+/// Additional CSS for the HTML page of a timed (not round-based) run.
 const TIMED_STYLE: &str = include_str!("page/timed-page.css");
 
-/// Draw a run as one self-contained page: the picture, the state of every process at each step, the
-/// verdict with its witnesses, and all events. The page loads nothing; the trace stands in it.
+/// Renders a run as a self-contained page with the diagram, the state of every process at each
+/// step, the verdict with its witnesses, and all events. The trace is embedded, and the page loads
+/// nothing.
 pub fn html(trace: &Trace) -> String {
-    let scene = Scene::new(trace);
-    let title = escape(&words::heading(&trace.header));
+    let scene = TraceIndex::new(trace);
+    let title = escape(&describe::heading(&trace.header));
     let (timed_picture, timed_page, unit) = match scene.time {
         Some(_) => (svg::TIMED_STYLE, TIMED_STYLE, "moment"),
         None => ("", "", "round"),
     };
     let parts = [
         ("TITLE", title),
-        ("STYLE", format!("{}{timed_picture}\n{COLOURS}{STYLE}{timed_page}", svg::STYLE)),
-        ("COST", escape(&words::cost(trace))),
+        ("STYLE", format!("{}{timed_picture}\n{COLOURS_CSS}{STYLE}{timed_page}", svg::STYLE)),
+        ("COST", escape(&describe::cost(trace))),
         ("REPRODUCE", escape(&trace.header.reproduce)),
         ("PICTURE", svg::inline(&scene)),
         ("DATA", data(&scene)),
-        ("SCRIPT", format!("{CAUSES}\n{MARKS}\n{SCRIPT}")),
+        ("SCRIPT", format!("{CAUSES_JS}\n{MARKS_JS}\n{SCRIPT}")),
         ("UNIT", String::from(unit)),
     ];
-    fill(PAGE, &parts)
+    fill_template(PAGE, &parts)
 }
 
-/// The page with every part in its place: `{{NAME}}` stands for the part of that name. No part is
-/// searched for places.
-pub fn fill(page: &str, parts: &[(&str, String)]) -> String {
+/// Replaces each `{{NAME}}` in `page` with the part of that name. Substituted text is not expanded
+/// again.
+pub fn fill_template(page: &str, parts: &[(&str, String)]) -> String {
     let mut out = String::new();
     let mut rest = page;
     while let Some((before, after)) = rest.split_once("{{") {
@@ -65,10 +67,11 @@ pub fn fill(page: &str, parts: &[(&str, String)]) -> String {
     out
 }
 
-/// The trace and each of its events in words, as JSON that cannot end the script that holds it.
-fn data(scene: &Scene<'_>) -> String {
+/// Returns the trace and the descriptions of its events as JSON, escaped for embedding in a
+/// `script` element.
+fn data(scene: &TraceIndex<'_>) -> String {
     let events = scene.trace.events.iter().enumerate();
-    let words: Vec<String> = events.map(|(at, event)| words::event(scene, at, event)).collect();
+    let words: Vec<String> = events.map(|(at, event)| describe::event(scene, at, event)).collect();
     let trace = serde_json::to_string(scene.trace).unwrap_or_else(|_| String::from("null"));
     let words = serde_json::to_string(&words).unwrap_or_else(|_| String::from("[]"));
     let json = format!("{{\"trace\":{trace},\"words\":{words}}}");
@@ -78,7 +81,7 @@ fn data(scene: &Scene<'_>) -> String {
             '<' | '>' | '&' | '\u{2028}' | '\u{2029}' => {
                 out.push_str(&format!("\\u{:04x}", u32::from(mark)));
             }
-            mark => out.push(fit::visible(mark)),
+            mark => out.push(text_fit::sanitise(mark)),
         }
     }
     out

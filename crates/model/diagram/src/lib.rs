@@ -1,72 +1,82 @@
-//! Pictures of a run.
+//! Renders the trace of a run as a space-time diagram (Lamport 1978), a table or a web page.
 //!
-//! A [`Trace`](quorate_trace::Trace) is all that this crate knows. It is drawn as:
+//! The input is a [`Trace`](quorate_trace::Trace). The renderers are:
 //!
-//! - [`text`]: the space-time diagram for a terminal, one row a message;
-//! - [`table`]: who received what from whom, and the state of every process, round by round;
-//! - [`svg`]: the space-time diagram as one standalone picture;
-//! - [`why`]: what led to a violation, in a few lines;
-//! - [`html`]: one page that opens from disk and steps through the run.
+//! - [`text`]: the space-time diagram for a terminal, with one row per message;
+//! - [`table`]: the messages received and the state of every process, round by round;
+//! - [`svg`]: the space-time diagram as a standalone SVG image;
+//! - [`causal_summary`]: a summary of the causal past of a violation;
+//! - [`html`]: a self-contained page that steps through the run.
 //!
-//! It is converted for other programs to:
+//! A trace can also be exported as:
 //!
 //! - [`mermaid`]: a sequence diagram for documents that render Mermaid;
 //! - [`shiviz`]: a log with vector clocks for ShiViz;
 //! - [`itf`]: a sequence of states in the trace format of Apalache and Quint.
 //!
-//! [`plot`] draws the distributions of many runs, [`intervals_svg`] the operations of clients,
-//! [`cycle_svg`] transactions that each come before the next, and [`moments_svg`] a few events of a
-//! log.
+//! [`plot`] draws distributions over many runs, [`intervals_svg`] the operations of a client
+//! history, [`cycle_svg`] a dependency cycle of transactions, and [`log_excerpt_svg`] an excerpt of
+//! an event log.
 //!
-//! A run in rounds is drawn round by round. A run in time, one whose header says what holds of
-//! time, is drawn on a scale of it: each message from when it is sent to when it arrives.
+//! A synchronous run is drawn round by round. A timed run, whose header has timing information, is
+//! drawn against a time axis, with each message from its send time to its arrival time.
 //!
-//! No picture trusts its trace. A damaged one may name processes and events that are not there;
-//! such events are left out, and the picture says so. A run too large to draw is cut, and the
-//! picture says what is missing.
+//! Traces are untrusted input. Events that refer to nonexistent processes or events are omitted,
+//! and a run too large to draw is truncated. The output reports both.
+//!
+//! # Example
+//!
+//! ```
+//! use quorate_diagram::TextOptions;
+//! use quorate_diagram::plot::{EmpiricalDistribution, histogram_text};
+//!
+//! let counts = [(1.0, 30), (2.0, 10)];
+//! let rounds = EmpiricalDistribution::new("Rounds to decide", "rounds", counts, 0);
+//! assert!(histogram_text(&rounds, &TextOptions::default()).contains("40 runs"));
+//! ```
 #![no_std]
 
 extern crate alloc;
 
+mod atomic_steps;
 mod canvas;
-mod clock;
-mod cycle;
-mod fit;
+mod causal_summary;
+mod dependency_cycle;
+mod describe;
 mod formats;
 mod html;
 mod intervals;
-mod moments;
-pub mod pen;
+mod log_excerpt;
 pub mod plot;
-mod scene;
-mod steps;
 mod svg;
+pub mod svg_writer;
 mod table;
 mod text;
-mod why;
-mod words;
+mod text_fit;
+mod time_format;
+mod trace_index;
 
 pub use crate::formats::itf::itf;
 pub use crate::formats::mermaid::mermaid;
 pub use crate::formats::shiviz::shiviz;
-pub use cycle::{Arrow, Transaction, cycle_svg};
-pub use html::{CAUSES, COLOURS, MARKS, fill, html};
-pub use intervals::{Interval, intervals_svg};
-pub use moments::{Moment, Way, moments_svg};
+pub use causal_summary::causal_summary;
+pub use dependency_cycle::{CycleTransaction, DependencyArrow, cycle_svg};
+pub use html::{CAUSES_JS, COLOURS_CSS, MARKS_JS, fill_template, html};
+pub use intervals::{OperationInterval, intervals_svg};
+pub use log_excerpt::{LogExcerptEvent, MessagePeer, log_excerpt_svg};
 pub use svg::svg;
 pub use text::{table, text};
-pub use why::why;
 
-/// How a picture for the terminal is to look.
+/// Options for drawing diagrams and histograms in a terminal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TextOptions {
-    /// The columns that a line may take; fewer than 40 are treated as 40.
+    /// The maximum line width in columns. Values below 40 are treated as 40.
     pub width: usize,
-    /// True to colour it with the terminal's escape sequences. No mark depends on colour alone.
+    /// Whether to use ANSI colours. No information is conveyed by colour alone.
     pub colour: bool,
-    /// True to draw with lines and arrows; otherwise with the characters of ASCII.
+    /// Whether to use Unicode box-drawing characters and arrows instead of ASCII.
     pub unicode: bool,
-    /// True to say before what was run, and after it what it means; otherwise it is drawn only.
+    /// Whether to print a heading before the diagram and the verdict after it.
     pub framed: bool,
 }
 

@@ -1,118 +1,120 @@
-//! The space-time diagram as a picture: processes are horizontal lifelines, time runs to the right.
+//! Renders the space-time diagram as SVG, with horizontal lifelines and time from left to right.
 
 use alloc::format;
 use alloc::string::String;
 
 use quorate_trace::Trace;
 
-use crate::fit::longest;
-use crate::pen::{Pen, escape, width};
-use crate::scene::Scene;
-use crate::words;
+use crate::describe;
+use crate::svg_writer::{SvgWriter, escape, width};
+use crate::text_fit::longest;
+use crate::trace_index::TraceIndex;
 
+mod footer;
 mod lanes;
-mod layout;
-mod paint;
-mod panel;
+mod round_layout;
+mod rounds;
 mod shapes;
 mod timed;
 
-use layout::Layout;
-use timed::Plan;
+use round_layout::RoundLayout;
+use timed::TimedLayout;
 
 pub(crate) const STYLE: &str = include_str!("page/svg.css");
-/// The tips of arrows and the hatch of lies.
+/// SVG definitions of the arrowheads and of the hatching that marks lies.
 const DEFINITIONS: &str = include_str!("page/marks.svg");
-/// What a picture of a run in time has beside these.
+/// Additional SVG definitions for timed runs.
 const TIMED_DEFINITIONS: &str = include_str!("page/timed-marks.svg");
 pub(crate) const TIMED_STYLE: &str = include_str!("page/timed.css");
 
-/// The room for a picture. What does not fit is left out, and the picture says so.
+/// The size limits of a diagram. Whatever exceeds them is omitted, with a note.
 #[derive(Clone, Copy, Debug)]
-struct Room {
+struct DiagramSizeLimits {
     width: i32,
     messages: usize,
     rounds: usize,
 }
 
-/// A picture that is seen as a whole.
-const SHEET: Room = Room { width: 6000, messages: 1500, rounds: 40 };
-/// A picture in a page, which scrolls.
-const SCROLL: Room = Room { width: 2_000_000, messages: 30_000, rounds: 2000 };
+/// The size limits of a diagram that is a standalone SVG image, viewed as a whole.
+const STANDALONE_LIMITS: DiagramSizeLimits =
+    DiagramSizeLimits { width: 6000, messages: 1500, rounds: 40 };
+/// The size limits of a diagram that is embedded in a scrollable HTML page.
+const PAGE_LIMITS: DiagramSizeLimits =
+    DiagramSizeLimits { width: 2_000_000, messages: 30_000, rounds: 2000 };
 
-/// The lower edge of the heading.
-const HEADING: i32 = layout::TOP - 40;
+const HEADING_BOTTOM: i32 = round_layout::TOP - 40;
 
-/// Draw a run as one standalone SVG picture with its verdict below. It brings its own light ground,
-/// so that it reads the same on a dark page. A run too large is drawn in part, and the picture says
-/// what is left out.
+/// Draws a run as a standalone SVG image with the verdict below. The image has its own light
+/// background, so it is legible on a dark page. A run that is too large is drawn in part, with a
+/// note.
 pub fn svg(trace: &Trace) -> String {
-    let scene = Scene::new(trace);
-    let (mut pen, width, end) = diagram(&scene, SHEET);
-    let end = panel::verdict(&mut pen, &scene, width, end + 18) + 20;
+    let scene = TraceIndex::new(trace);
+    let (mut pen, width, end) = diagram(&scene, STANDALONE_LIMITS);
+    let end = footer::verdict(&mut pen, &scene, width, end + 18) + 20;
     let timed = if scene.time.is_some() { TIMED_STYLE } else { "" };
     pen.finish(&label(&scene), &format!("{STYLE}{timed}"), [width, end])
 }
 
-/// The picture without verdict and style, for the page that has both in its own form.
-pub(crate) fn inline(scene: &Scene<'_>) -> String {
-    let (pen, width, end) = diagram(scene, SCROLL);
-    // The page has the heading in its own form; wide pictures shrink to what can still be read.
+/// Draws the diagram without verdict and style sheet, for embedding in the HTML page.
+pub(crate) fn inline(scene: &TraceIndex<'_>) -> String {
+    let (pen, width, end) = diagram(scene, PAGE_LIMITS);
+    // The page has its own heading. Wide diagrams shrink only as far as they remain legible.
     let (most, least) = (width * 5 / 4, width * 7 / 10);
     let attributes = format!(" id=\"picture\" style=\"max-width:{most}px;min-width:{least}px\"");
-    pen.root(&label(scene), &attributes, [HEADING, width, end + 8])
+    pen.root(&label(scene), &attributes, [HEADING_BOTTOM, width, end + 8])
 }
 
-/// Paints all but the verdict. Returns the pen, the width and the lower edge.
-fn diagram(scene: &Scene<'_>, room: Room) -> (Pen, i32, i32) {
-    let mut pen = Pen::default();
+/// Draws the space-time diagram of a run, without the verdict. Returns the SVG writer, the width
+/// and the y coordinate of the lower edge.
+fn diagram(scene: &TraceIndex<'_>, limits: DiagramSizeLimits) -> (SvgWriter, i32, i32) {
+    let mut pen = SvgWriter::default();
     pen.raw(&format!("<desc>{}</desc>", escape(&description(scene))));
     pen.raw(DEFINITIONS.trim());
-    pen.text("heading", 24, 40, &words::heading(&scene.trace.header));
-    pen.text("panel quiet cost-line", 24, 62, &words::cost(scene.trace));
+    pen.text("heading", 24, 40, &describe::heading(&scene.trace.header));
+    pen.text("panel quiet cost-line", 24, 62, &describe::cost(scene.trace));
     let (width, end) = if scene.time.is_some() {
         pen.raw(TIMED_DEFINITIONS.trim());
-        let plan = Plan::new(scene, room);
+        let plan = TimedLayout::new(scene, limits);
         (plan.width, timed::diagram(&mut pen, scene, &plan))
     } else {
-        let layout = Layout::new(scene, room);
-        (layout.width, paint::diagram(&mut pen, scene, &layout))
+        let layout = RoundLayout::new(scene, limits);
+        (layout.width, rounds::diagram(&mut pen, scene, &layout))
     };
     (pen, width, end)
 }
 
-fn label(scene: &Scene<'_>) -> String {
-    format!("Space-time diagram of {}", words::heading(&scene.trace.header))
+fn label(scene: &TraceIndex<'_>) -> String {
+    format!("Space-time diagram of {}", describe::heading(&scene.trace.header))
 }
 
-/// Completes a figure with a heading and lines of explanation above it, and makes it wide enough
-/// for them. `look` is added to the style sheet of runs.
+/// Completes a figure with a heading and lines of explanation above it, and widens it to fit them.
+/// `extra_style` is appended to the common style sheet.
 pub(crate) fn figure(
-    mut pen: Pen,
+    mut pen: SvgWriter,
     heading: &str,
-    because: &[String],
-    look: &str,
+    explanation: &[String],
+    extra_style: &str,
     [across, height]: [i32; 2],
 ) -> String {
     pen.raw(DEFINITIONS.trim());
     pen.text("heading", 24, 34, heading);
-    for (row, line) in (0..).zip(because) {
+    for (row, line) in (0..).zip(explanation) {
         pen.text("quiet sans", 24, 58 + 18 * row, line);
     }
-    let text = (width(heading.chars().count()) * 3 / 2).max(width(longest(because)));
-    let label = format!("{heading}. {}", because.join(" "));
-    pen.finish(&label, &format!("{STYLE}{look}"), [across.max(text + 48), height])
+    let text = (width(heading.chars().count()) * 3 / 2).max(width(longest(explanation)));
+    let label = format!("{heading}. {}", explanation.join(" "));
+    pen.finish(&label, &format!("{STYLE}{extra_style}"), [across.max(text + 48), height])
 }
 
-/// What the picture shows, for whoever cannot see it.
-fn description(scene: &Scene<'_>) -> String {
-    let mut words = format!("{}. ", words::cost(scene.trace));
-    for judged in &scene.trace.closing.requirements {
-        words.push_str(&format!("{} {}. ", judged.name, judged.verdict));
-        words.push_str(&judged.because);
-        words.push(' ');
+/// Returns the text alternative of the diagram, for screen readers.
+fn description(scene: &TraceIndex<'_>) -> String {
+    let mut text = format!("{}. ", describe::cost(scene.trace));
+    for result in &scene.trace.footer.requirements {
+        text.push_str(&format!("{} {}. ", result.name, result.verdict));
+        text.push_str(&result.because);
+        text.push(' ');
     }
-    words.push_str(match scene.time {
+    text.push_str(match scene.time {
         Some(_) => {
             "Each process is a horizontal line, with time from left to right; a message runs from \
              its sender when it is sent to its receiver when it arrives."
@@ -122,5 +124,5 @@ fn description(scene: &Scene<'_>) -> String {
              round to their receiver at its end."
         }
     });
-    words
+    text
 }

@@ -1,35 +1,37 @@
-//! Who received what from whom, and the state of every process, round by round.
+//! Renders a run as a table of the messages received and the state of every process, round by
+//! round.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_trace::What;
+use quorate_trace::EventKind;
 
-use crate::canvas::{Ink, Line, paragraph};
-use crate::fit;
-use crate::scene::{Message, Scene};
-use crate::words;
+use crate::canvas::{StyledLine, TextStyle, paragraph};
+use crate::describe;
+use crate::text_fit;
+use crate::trace_index::{TraceIndex, TracedMessage};
 
 mod timed;
 
-/// The lines that a cell may take; a longer one is cut with an ellipsis.
+/// The maximum number of lines in a table cell. Longer cells end with an ellipsis.
 const CELL_LINES_MAX: usize = 6;
-/// The processes that are shown in a round.
+/// The maximum number of processes that the table of a run shows per round.
 const PROCESSES_MAX: u16 = 64;
-/// The lines after which no further round is shown.
+/// The number of output lines after which further rounds are omitted.
 const LINES_MAX: usize = 2000;
 
-/// The positions at which columns begin.
-struct Columns {
+/// The character offsets at which the columns of a round-by-round table start, and at which its
+/// rows end.
+struct RoundTableColumns {
     received: usize,
     state: usize,
     end: usize,
 }
 
-impl Columns {
-    fn new(scene: &Scene<'_>, width: usize) -> Self {
+impl RoundTableColumns {
+    fn new(scene: &TraceIndex<'_>, width: usize) -> Self {
         let shown = scene.trace.header.n.min(PROCESSES_MAX);
         let names = (0..shown).map(|process| name(scene, process).chars().count()).max();
         let received = names.unwrap_or(0).min(width / 4) + 2;
@@ -37,9 +39,9 @@ impl Columns {
     }
 }
 
-fn name(scene: &Scene<'_>, process: u16) -> String {
+fn name(scene: &TraceIndex<'_>, process: u16) -> String {
     let mut name = format!("p{process}");
-    for word in [scene.part(process), scene.fault(process)] {
+    for word in [scene.role(process), scene.fault(process)] {
         if !word.is_empty() {
             name.push(' ');
             name.push_str(word);
@@ -48,63 +50,68 @@ fn name(scene: &Scene<'_>, process: u16) -> String {
     name
 }
 
-/// The table without heading and verdict.
-pub(crate) fn lines(scene: &Scene<'_>, width: usize) -> Vec<Line> {
+/// Renders a run as the lines of a terminal table of received messages and states, without heading
+/// and verdict.
+pub(crate) fn lines(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
     if scene.time.is_some() {
         return timed::lines(scene, width);
     }
-    let columns = Columns::new(scene, width);
+    let columns = RoundTableColumns::new(scene, width);
     let mut lines = inputs(scene, width);
     for (at, &round) in scene.rounds.iter().enumerate() {
         if lines.len() > LINES_MAX {
             let left = scene.rounds.len() - at;
-            let what = format!("{} left out.", words::number(left as u64, "further round"));
-            lines.push(Line::of(&what, Ink::Strong));
+            let what = format!("{} left out.", describe::counted(left as u64, "further round"));
+            lines.push(StyledLine::from_text(&what, TextStyle::Strong));
             break;
         }
         lines.extend(one_round(scene, round, &columns));
-        lines.push(Line::default());
+        lines.push(StyledLine::default());
     }
     lines
 }
 
-fn inputs(scene: &Scene<'_>, width: usize) -> Vec<Line> {
+fn inputs(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
     let given: Vec<String> =
         scene.inputs().map(|(_, event, value)| format!("p{} {value}", event.process)).collect();
     if given.is_empty() {
         return Vec::new();
     }
-    let mut lines = paragraph(&format!("given: {}", given.join(", ")), 0, width, Ink::Plain);
-    lines.push(Line::default());
+    let mut lines = paragraph(&format!("given: {}", given.join(", ")), 0, width, TextStyle::Plain);
+    lines.push(StyledLine::default());
     lines
 }
 
-fn one_round(scene: &Scene<'_>, round: u16, columns: &Columns) -> Vec<Line> {
+fn one_round(scene: &TraceIndex<'_>, round: u16, columns: &RoundTableColumns) -> Vec<StyledLine> {
     let n = scene.trace.header.n;
-    let cells = Cells::of(scene, round);
-    let mut head = Line::default();
-    head.put(0, &fit::cut(&format!("round {round}"), columns.received - 1), Ink::Strong);
-    head.put(columns.received, "receives", Ink::Strong);
-    head.put(columns.state, "state at the end of the round", Ink::Strong);
+    let cells = RoundCells::collect(scene, round);
+    let mut head = StyledLine::default();
+    head.put(
+        0,
+        &text_fit::truncate(&format!("round {round}"), columns.received - 1),
+        TextStyle::Strong,
+    );
+    head.put(columns.received, "receives", TextStyle::Strong);
+    head.put(columns.state, "state at the end of the round", TextStyle::Strong);
     let rule: String = core::iter::repeat_n('─', columns.end).collect();
-    let mut lines = alloc::vec![head, Line::of(&rule, Ink::Faint)];
+    let mut lines = alloc::vec![head, StyledLine::from_text(&rule, TextStyle::Faint)];
     for process in 0..n.min(PROCESSES_MAX) {
         lines.extend(one_process(scene, process, round, &cells, columns));
     }
     if n > PROCESSES_MAX {
         let what = format!("p{PROCESSES_MAX} to p{} are left out.", n - 1);
-        lines.push(Line::of(&what, Ink::Faint));
+        lines.push(StyledLine::from_text(&what, TextStyle::Faint));
     }
     lines
 }
 
 fn one_process(
-    scene: &Scene<'_>,
+    scene: &TraceIndex<'_>,
     process: u16,
     round: u16,
-    cells: &Cells<'_>,
-    columns: &Columns,
-) -> Vec<Line> {
+    cells: &RoundCells<'_>,
+    columns: &RoundTableColumns,
+) -> Vec<StyledLine> {
     let empty = Vec::new();
     let received = cells.received.get(&process).unwrap_or(&empty);
     let mut state = cells.notes.get(&process).cloned().unwrap_or_default();
@@ -112,67 +119,67 @@ fn one_process(
     if down && state.is_empty() {
         state.push("has crashed".to_string());
     }
-    let received = if received.is_empty() { "-".to_string() } else { sayings(received) };
+    let received = if received.is_empty() { "-".to_string() } else { group_by_message(received) };
     let left = cell(&received, columns.state - columns.received - 2);
     let right = cell(&state.join("; "), columns.end - columns.state);
-    let ink = if received.contains("(lie") { Ink::Lie } else { Ink::Plain };
+    let ink = if received.contains("(lie") { TextStyle::Lie } else { TextStyle::Plain };
     let mut lines = Vec::new();
     for at in 0..left.len().max(right.len()) {
-        let mut line = Line::default();
+        let mut line = StyledLine::default();
         if at == 0 {
-            let name = fit::cut(&name(scene, process), columns.received - 2);
+            let name = text_fit::truncate(&name(scene, process), columns.received - 2);
             let faulty = !scene.fault(process).is_empty();
-            line.put(0, &name, if faulty { Ink::Fault } else { Ink::Strong });
+            line.put(0, &name, if faulty { TextStyle::Fault } else { TextStyle::Strong });
         }
         line.put(columns.received, left.get(at).map_or("", String::as_str), ink);
-        line.put(columns.state, right.get(at).map_or("", String::as_str), Ink::Plain);
+        line.put(columns.state, right.get(at).map_or("", String::as_str), TextStyle::Plain);
         lines.push(line);
     }
     lines
 }
 
-/// A cell's lines, cut where they are too many.
+/// Wraps the text of a cell and truncates it to the maximum number of lines.
 fn cell(text: &str, width: usize) -> Vec<String> {
-    let mut lines = fit::wrap(text, width);
+    let mut lines = text_fit::wrap(text, width);
     if lines.len() > CELL_LINES_MAX {
         lines.truncate(CELL_LINES_MAX);
         if let Some(last) = lines.last_mut() {
-            *last = format!("{} …", fit::cut(last, width.saturating_sub(2)));
+            *last = format!("{} …", text_fit::truncate(last, width.saturating_sub(2)));
         }
     }
     lines
 }
 
-/// What stands in the cells of a round.
-struct Cells<'a> {
+/// The contents of a round's cells: for each process, its received messages and local events.
+struct RoundCells<'a> {
     received: BTreeMap<u16, Vec<(u16, String)>>,
     notes: BTreeMap<u16, Vec<String>>,
-    scene: &'a Scene<'a>,
+    scene: &'a TraceIndex<'a>,
 }
 
-impl<'a> Cells<'a> {
-    fn of(scene: &'a Scene<'a>, round: u16) -> Self {
+impl<'a> RoundCells<'a> {
+    fn collect(scene: &'a TraceIndex<'a>, round: u16) -> Self {
         let mut cells = Self { received: BTreeMap::new(), notes: BTreeMap::new(), scene };
         for (at, event) in scene.events(round) {
-            match &event.what {
-                What::Receive { from, sent } => cells.receive(event.process, *from, *sent, ""),
-                What::Missed { from, sent } => {
+            match &event.kind {
+                EventKind::Receive { from, sent } => cells.receive(event.process, *from, *sent, ""),
+                EventKind::Missed { from, sent } => {
                     cells.receive(event.process, *from, *sent, "missed ");
                 }
-                What::Unsent { to, .. } => {
+                EventKind::Unsent { to, .. } => {
                     if let Some(message) = scene.message(at, event) {
                         let what = unsent(&message);
                         cells.received.entry(*to).or_default().push((event.process, what));
                     }
                 }
-                What::State { fields, computed, .. } => {
-                    cells.note(event.process, words::state(computed, fields));
+                EventKind::State { fields, computed, .. } => {
+                    cells.note(event.process, describe::state(computed, fields));
                 }
-                What::Decide { .. } | What::Flip { .. } => {
-                    cells.note(event.process, words::predicate(scene, event));
+                EventKind::Decide { .. } | EventKind::Flip { .. } => {
+                    cells.note(event.process, describe::predicate(scene, event));
                 }
-                What::Crash { .. } => cells.note(event.process, "crashes".to_string()),
-                What::Expose { liar, .. } => {
+                EventKind::Crash { .. } => cells.note(event.process, "crashes".to_string()),
+                EventKind::Expose { liar, .. } => {
                     cells.note(event.process, format!("proves that p{liar} lied"));
                 }
                 _ => {}
@@ -186,51 +193,56 @@ impl<'a> Cells<'a> {
     }
 
     fn receive(&mut self, process: u16, from: u16, sent: u32, remark: &str) {
-        let what = match self.scene.by_index(sent).map(|event| &event.what) {
-            Some(What::Send { message, should, flipped, .. }) => {
-                let mut what = words::said(message).to_string();
+        let what = match self.scene.by_index(sent).map(|event| &event.kind) {
+            Some(EventKind::Send { message, honest: should, flipped, .. }) => {
+                let mut what = describe::payload(message).to_string();
                 if let Some(truth) = should {
-                    what.push_str(&format!(" (lie: should say {})", words::should(truth)));
+                    what.push_str(&format!(
+                        " (lie: should say {})",
+                        describe::honest_payload(truth)
+                    ));
                 }
                 if let Some(flip) = flipped.as_ref().filter(|flip| flip.before != *message) {
-                    what.push_str(&format!(" (flipped, was {})", words::said(&flip.before)));
+                    what.push_str(&format!(" (flipped, was {})", describe::payload(&flip.before)));
                 }
                 what
             }
-            _ => "a message that the trace does not hold".to_string(),
+            _ => "a message missing from the trace".to_string(),
         };
         self.received.entry(process).or_default().push((from, format!("{remark}{what}")));
     }
 }
 
-fn unsent(message: &Message<'_>) -> String {
+fn unsent(message: &TracedMessage<'_>) -> String {
     match message.cause {
-        Some("silence") => format!("nothing (lie: should say {})", words::said(message.label)),
+        Some("silence") => {
+            format!("nothing (lie: should say {})", describe::payload(message.label))
+        }
         Some(cause) => format!("nothing ({cause})"),
         None => "nothing".to_string(),
     }
 }
 
-/// What was received, the same sayings of several together: `1 from p0, p2; 0 from p3`.
-fn sayings(received: &[(u16, String)]) -> String {
-    let mut sayings: Vec<(&str, Vec<u16>)> = Vec::new();
+/// Lists received messages, merging the senders of equal ones: `1 from p0, p2; 0 from p3`.
+fn group_by_message(received: &[(u16, String)]) -> String {
+    let mut group_by_message: Vec<(&str, Vec<u16>)> = Vec::new();
     for (from, what) in received {
-        match sayings.iter_mut().find(|(said, _)| said == what) {
+        match group_by_message.iter_mut().find(|(payload, _)| payload == what) {
             Some((_, senders)) => senders.push(*from),
-            None => sayings.push((what, alloc::vec![*from])),
+            None => group_by_message.push((what, alloc::vec![*from])),
         }
     }
-    let each: Vec<String> = sayings
+    let each: Vec<String> = group_by_message
         .iter()
-        .map(|(what, from)| said_by(what, &words::names(from.iter().copied())))
+        .map(|(what, from)| with_senders(what, &describe::names(from.iter().copied())))
         .collect();
     each.join("; ")
 }
 
-/// A saying with its senders before whatever is remarked about it.
-fn said_by(what: &str, senders: &str) -> String {
+/// Appends the senders to a message, ahead of any remark about a lie.
+fn with_senders(what: &str, senders: &str) -> String {
     match what.split_once(" (lie") {
-        Some((said, remark)) => format!("{said} from {senders} (lie{remark}"),
+        Some((payload, remark)) => format!("{payload} from {senders} (lie{remark}"),
         None => format!("{what} from {senders}"),
     }
 }

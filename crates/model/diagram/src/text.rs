@@ -1,97 +1,97 @@
-//! The space-time diagram for a terminal.
+//! Renders the space-time diagram for a terminal.
 //!
-//! Processes are columns, time runs downwards. Messages that differ only in their receiver share
-//! a row; what is odd about a row is said at its right.
+//! Processes are columns and time runs downwards. Messages that differ only in their receiver share
+//! a row. Lies and faults are annotated to the right of their row.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, Judged, Trace, What};
+use quorate_trace::{Event, EventKind, RequirementVerdict, Trace};
 
 use crate::TextOptions;
-use crate::canvas::{Ink, Line, paragraph, render};
-use crate::fit;
-use crate::scene::{Group, Scene, groups, is_violated};
+use crate::canvas::{StyledLine, TextStyle, paragraph, render};
+use crate::describe;
 use crate::table::{self};
-use crate::words;
+use crate::text_fit;
+use crate::trace_index::{Multicast, TraceIndex, is_violated, multicasts};
 
 mod arrows;
-mod marks;
+mod symbols;
 mod timed;
 mod verdict;
 
-/// The columns kept for what is said at the right of a row.
+/// The number of terminal columns reserved for annotations to the right of the diagram.
 const NOTE_COLUMNS: usize = 34;
-/// The same for a run in time, which has a margin for the time as well.
+/// The width reserved for annotations in a timed run, which also needs a time column.
 const TIMED_NOTE_COLUMNS: usize = 30;
-/// The narrowest and the widest distance of two lifelines.
+/// The minimum and maximum distance between two lifelines, in columns.
 const LANE_COLUMNS: (usize, usize) = (7, 18);
-/// The rows of messages after which no further round is drawn.
+/// The number of rows above which a terminal space-time diagram is abridged.
 const ROWS_MAX: usize = 240;
 
-/// Draw a run for a terminal: the space-time diagram, the verdict with its witnesses, and a legend
-/// of the marks that were used. A group too large for the width gets its [`table`] instead.
+/// Draws a run for a terminal: the space-time diagram, a legend of the symbols used, and the
+/// verdict with its witnesses. A group too large for the width is shown as a [`table`] instead.
 pub fn text(trace: &Trace, options: &TextOptions) -> String {
-    framed(trace, options, |scene, width| match Lanes::fit(scene, width) {
-        Some(lanes) if scene.time.is_some() => Drawing::new(scene, lanes, width).draw_timed(),
-        Some(lanes) => Drawing::new(scene, lanes, width).draw(),
+    framed(trace, options, |scene, width| match LifelineColumns::fit(scene, width) {
+        Some(lanes) if scene.time.is_some() => TextDiagram::new(scene, lanes, width).draw_timed(),
+        Some(lanes) => TextDiagram::new(scene, lanes, width).draw(),
         None => {
             let why = "Too many processes for lifelines at this width; here is the table instead.";
-            let why = paragraph(why, 0, width, Ink::Faint);
-            [why, alloc::vec![Line::default()], table::lines(scene, width)].concat()
+            let why = paragraph(why, 0, width, TextStyle::Faint);
+            [why, alloc::vec![StyledLine::default()], table::lines(scene, width)].concat()
         }
     })
 }
 
-/// Puts the heading above what `draw` makes and the verdict below it, if the options say so.
+/// Renders the output of `draw`, between the heading and the verdict if the options ask for them.
 fn framed(
     trace: &Trace,
     options: &TextOptions,
-    draw: fn(&Scene<'_>, usize) -> Vec<Line>,
+    draw: fn(&TraceIndex<'_>, usize) -> Vec<StyledLine>,
 ) -> String {
-    let scene = Scene::new(trace);
+    let scene = TraceIndex::new(trace);
     render(options, |width| {
         if !options.framed {
             return draw(&scene, width);
         }
-        let mut lines = paragraph(&words::heading(&trace.header), 0, width, Ink::Strong);
-        lines.push(Line::default());
+        let mut lines = paragraph(&describe::heading(&trace.header), 0, width, TextStyle::Strong);
+        lines.push(StyledLine::default());
         lines.extend(draw(&scene, width));
         lines.extend(verdict::verdict(&scene, width));
         lines
     })
 }
 
-/// The columns of the lifelines.
+/// The horizontal positions of the lifelines.
 #[derive(Clone, Copy)]
-struct Lanes {
+struct LifelineColumns {
     n: u16,
     gap: usize,
-    /// The columns of the margin.
+    /// The width in characters of the column of times to the left of the lifelines.
     left: usize,
 }
 
-impl Lanes {
-    fn fit(scene: &Scene<'_>, width: usize) -> Option<Self> {
+impl LifelineColumns {
+    fn fit(scene: &TraceIndex<'_>, width: usize) -> Option<Self> {
         let n = scene.trace.header.n;
         let (left, notes) = match scene.time {
-            Some(_) => (timed::margin(scene), TIMED_NOTE_COLUMNS),
+            Some(_) => (timed::time_column_width(scene), TIMED_NOTE_COLUMNS),
             None => (0, NOTE_COLUMNS),
         };
         let room = width.saturating_sub(left + notes) / usize::from(n.max(1));
         if n == 0 || room < LANE_COLUMNS.0 {
             return None;
         }
-        let labels = scene.trace.events.iter().map(|event| match &event.what {
-            What::Send { message, .. } | What::Unsent { message, .. } => {
+        let labels = scene.trace.events.iter().map(|event| match &event.kind {
+            EventKind::Send { message, .. } | EventKind::Unsent { message, .. } => {
                 message.chars().count() + 6
             }
-            What::Decide { value } => value.chars().count() + if n > 3 { 4 } else { 11 },
+            EventKind::Decide { value } => value.chars().count() + if n > 3 { 4 } else { 11 },
             _ => 0,
         });
-        let parts = (0..n).map(|process| scene.part(process).chars().count() + 2);
+        let parts = (0..n).map(|process| scene.role(process).chars().count() + 2);
         let wanted = labels.chain(parts).max().unwrap_or(0).max(10);
         Some(Self { n, gap: wanted.min(room).clamp(LANE_COLUMNS.0, LANE_COLUMNS.1), left })
     }
@@ -105,121 +105,129 @@ impl Lanes {
     }
 }
 
-/// A drawing in the making.
-struct Drawing<'a, 'b> {
-    scene: &'b Scene<'a>,
-    lanes: Lanes,
+/// A terminal space-time diagram under construction.
+struct TextDiagram<'a, 'b> {
+    scene: &'b TraceIndex<'a>,
+    lanes: LifelineColumns,
     width: usize,
     /// The processes that have crashed so far.
-    gone: BTreeSet<u16>,
-    /// The processes that stand still, and until when.
-    still: BTreeMap<u16, u64>,
-    /// The time that the next row begins with.
-    margin: String,
-    /// The entries of the legend, by their order.
-    used: BTreeMap<usize, (String, &'static str)>,
-    lines: Vec<Line>,
+    crashed: BTreeSet<u16>,
+    /// The paused processes, each with the time at which it resumes.
+    paused: BTreeMap<u16, u64>,
+    /// The formatted time to print at the start of the diagram's next row; empty for none.
+    time_label: String,
+    /// The legend entries as (symbol, meaning), keyed by display order.
+    legend_entries: BTreeMap<usize, (String, &'static str)>,
+    lines: Vec<StyledLine>,
 }
 
-impl<'a, 'b> Drawing<'a, 'b> {
-    fn new(scene: &'b Scene<'a>, lanes: Lanes, width: usize) -> Self {
+impl<'a, 'b> TextDiagram<'a, 'b> {
+    fn new(scene: &'b TraceIndex<'a>, lanes: LifelineColumns, width: usize) -> Self {
         Self {
             scene,
             lanes,
             width,
-            gone: BTreeSet::new(),
-            still: BTreeMap::new(),
-            margin: String::new(),
-            used: BTreeMap::new(),
+            crashed: BTreeSet::new(),
+            paused: BTreeMap::new(),
+            time_label: String::new(),
+            legend_entries: BTreeMap::new(),
             lines: Vec::new(),
         }
     }
 
-    fn draw(mut self) -> Vec<Line> {
-        self.names();
+    fn draw(mut self) -> Vec<StyledLine> {
+        self.header_rows();
         let mut rows = 0;
         for (at, &round) in self.scene.rounds.iter().enumerate() {
-            let groups = groups(self.scene.messages(round));
-            rows += groups.len() + 1;
+            let multicasts = multicasts(self.scene.messages(round));
+            rows += multicasts.len() + 1;
             if rows > ROWS_MAX && at > 0 {
-                self.left_out(at);
+                self.note_omitted_rounds(at);
                 break;
             }
             self.lines.push(self.rule(&format!("round {round}")));
-            self.round(round, groups);
+            self.round(round, multicasts);
         }
         self.lines.push(self.lifelines());
-        self.lines.push(Line::default());
+        self.lines.push(StyledLine::default());
         self.legend();
         self.lines
     }
 
-    /// Who is who, and what each was given.
-    fn names(&mut self) {
+    /// Appends the rows with each process's name, role, kind of fault and input.
+    fn header_rows(&mut self) {
         let scene = self.scene;
         let mut inputs: BTreeMap<u16, &str> = BTreeMap::new();
         for (_, event) in scene.events(0) {
-            if let What::Input { value } = &event.what {
+            if let EventKind::Input { value } = &event.kind {
                 inputs.insert(event.process, value);
             }
         }
         let input = |process| inputs.get(&process).copied().unwrap_or("");
-        self.name_row("", Ink::Strong, |process| format!("p{process}"));
-        self.name_row("", Ink::Plain, |process| scene.part(process).to_string());
-        self.name_row("", Ink::Fault, |process| scene.fault(process).to_string());
-        self.name_row("is given", Ink::Decision, |process| input(process).to_string());
+        self.name_row("", TextStyle::Strong, |process| format!("p{process}"));
+        self.name_row("", TextStyle::Plain, |process| scene.role(process).to_string());
+        self.name_row("", TextStyle::Fault, |process| scene.fault(process).to_string());
+        self.name_row("input", TextStyle::Decision, |process| input(process).to_string());
         self.lines.push(self.lifelines());
     }
 
-    fn name_row(&mut self, note: &str, ink: Ink, name: impl Fn(u16) -> String) {
-        let names: Vec<String> = (0..self.lanes.n).map(name).collect();
-        if names.iter().all(|name| name.is_empty()) {
+    fn name_row(&mut self, note: &str, ink: TextStyle, name: impl Fn(u16) -> String) {
+        let header_rows: Vec<String> = (0..self.lanes.n).map(name).collect();
+        if header_rows.iter().all(|name| name.is_empty()) {
             return;
         }
-        // A name with no neighbours may take their room.
-        let alone = names.iter().filter(|name| !name.is_empty()).count() == 1;
+        // The only entry in a row may extend into the neighbouring lanes.
+        let alone = header_rows.iter().filter(|name| !name.is_empty()).count() == 1;
         let room = if alone { self.lanes.gap * 2 - 2 } else { self.lanes.gap - 1 };
-        let mut line = Line::default();
-        for (process, name) in (0..self.lanes.n).zip(&names) {
-            line.centre(self.lanes.column(process), &fit::cut(name, room), ink);
+        let mut line = StyledLine::default();
+        for (process, name) in (0..self.lanes.n).zip(&header_rows) {
+            line.centre(self.lanes.column(process), &text_fit::truncate(name, room), ink);
         }
-        line.put(self.lanes.end() + 2, note, Ink::Faint);
+        line.put(self.lanes.end() + 2, note, TextStyle::Faint);
         self.lines.push(line);
     }
 
-    fn lifelines(&self) -> Line {
-        let mut line = Line::default();
+    fn lifelines(&self) -> StyledLine {
+        let mut line = StyledLine::default();
         for process in 0..self.lanes.n {
-            if !self.gone.contains(&process) {
-                let still = self.still.contains_key(&process);
-                let mark = if still { marks::STILL } else { marks::LIFE };
-                line.mark(self.lanes.column(process), mark, Ink::Faint);
+            if !self.crashed.contains(&process) {
+                let paused = self.paused.contains_key(&process);
+                let mark = if paused { symbols::PAUSED_LIFELINE } else { symbols::LIFELINE };
+                line.mark(self.lanes.column(process), mark, TextStyle::Faint);
             }
         }
         line
     }
 
-    /// A line across all lifelines, and what it stands for.
-    fn rule(&self, meaning: &str) -> Line {
-        let mut line = Line::default();
+    /// Returns a horizontal rule across all lifelines, with a caption.
+    fn rule(&self, meaning: &str) -> StyledLine {
+        let mut line = StyledLine::default();
         for column in self.lanes.left..self.lanes.end() {
-            line.mark(column, marks::RULE, Ink::Faint);
+            line.mark(column, symbols::RULE, TextStyle::Faint);
         }
         for process in 0..self.lanes.n {
-            if !self.gone.contains(&process) {
-                line.mark(self.lanes.column(process), marks::RULE_LIFE, Ink::Faint);
+            if !self.crashed.contains(&process) {
+                line.mark(self.lanes.column(process), symbols::RULE_CROSSING, TextStyle::Faint);
             }
         }
-        line.put(self.lanes.end() + 2, meaning, Ink::Strong);
+        line.put(self.lanes.end() + 2, meaning, TextStyle::Strong);
         line
     }
 
-    fn round(&mut self, round: u16, groups: Vec<Group<'a>>) {
+    fn round(&mut self, round: u16, mut multicasts: Vec<Multicast<'a>>) {
+        // A crashing process's unsent messages are drawn after those that it did send.
+        for at in 1..multicasts.len() {
+            let (earlier, later) = (&multicasts[at - 1][0], &multicasts[at][0]);
+            if earlier.cause == Some("crash") && earlier.from == later.from {
+                multicasts.swap(at - 1, at);
+            }
+        }
         for (_, event) in self.scene.events(round) {
-            if let What::Flip { bit, before, after } = &event.what {
-                let note = words::flipped(&format!("bit {bit}"), before, after);
-                self.used.insert(5, (marks::FLIP.to_string(), "a bit of the state flips"));
-                self.single(event.process, marks::FLIP, Ink::Fault, &note);
+            if let EventKind::Flip { bit, before, after } = &event.kind {
+                let note = describe::flipped(&format!("bit {bit}"), before, after);
+                self.legend_entries
+                    .insert(5, (symbols::FLIP.to_string(), "a bit of the state flips"));
+                self.mark_row(event.process, symbols::FLIP, TextStyle::Fault, &note);
             }
         }
         let crashing: Vec<u16> = self
@@ -229,9 +237,9 @@ impl<'a, 'b> Drawing<'a, 'b> {
             .filter(|&(_, &when)| when == round)
             .map(|(&process, _)| process)
             .collect();
-        for (at, group) in groups.iter().enumerate() {
+        for (at, group) in multicasts.iter().enumerate() {
             let from = group[0].from;
-            let last = !groups[at + 1..].iter().any(|later| later[0].from == from);
+            let last = !multicasts[at + 1..].iter().any(|later| later[0].from == from);
             let crash = last && crashing.contains(&from);
             let shown = crash && group[0].cause == Some("crash");
             self.arrows(group, shown);
@@ -239,39 +247,44 @@ impl<'a, 'b> Drawing<'a, 'b> {
                 self.crash(from);
             }
             if crash {
-                self.gone.insert(from);
+                self.crashed.insert(from);
             }
         }
         for process in crashing {
-            if !self.gone.contains(&process) {
+            if !self.crashed.contains(&process) {
                 self.crash(process);
-                self.gone.insert(process);
+                self.crashed.insert(process);
             }
         }
-        self.outcome(round);
+        self.decision_rows(round);
     }
 
     fn crash(&mut self, process: u16) {
-        self.used.insert(4, (marks::CRASH.to_string(), "crashes"));
-        self.single(process, marks::CRASH, Ink::Fault, &format!("p{process} crashes"));
+        self.legend_entries.insert(4, (symbols::CRASH.to_string(), "crashes"));
+        self.mark_row(process, symbols::CRASH, TextStyle::Fault, &format!("p{process} crashes"));
     }
 
-    /// A row with one mark on one lifeline.
-    fn single(&mut self, process: u16, mark: char, ink: Ink, note: &str) {
+    /// Appends a row with one symbol on one lifeline.
+    fn mark_row(&mut self, process: u16, mark: char, ink: TextStyle, note: &str) {
         let mut line = self.lifelines();
         line.mark(self.lanes.column(process), mark, ink);
         self.push(line, note, ink);
     }
 
-    /// What the processes conclude at the end of a round.
-    fn outcome(&mut self, round: u16) {
+    /// Appends diagram rows for the decisions made at the end of a round, and for each event in
+    /// which a process exposes another as a liar.
+    fn decision_rows(&mut self, round: u16) {
         let events: Vec<(usize, &Event)> = self.scene.events(round).collect();
         let mut boxes = self.lifelines();
         let mut any = false;
         let mut hidden: BTreeMap<&str, Vec<u16>> = BTreeMap::new();
         for &(at, event) in &events {
-            if let What::Decide { value } = &event.what {
-                let ink = if self.scene.guilty.contains(&at) { Ink::Bad } else { Ink::Decision };
+            if let EventKind::Decide { value } = &event.kind {
+                let ink = if self.scene.witnesses.contains(&at) {
+                    TextStyle::Bad
+                } else {
+                    TextStyle::Decision
+                };
                 let label = self.decision(value);
                 if !label.contains(value.as_str()) {
                     hidden.entry(value).or_default().push(event.process);
@@ -281,30 +294,30 @@ impl<'a, 'b> Drawing<'a, 'b> {
             }
         }
         if any {
-            let shown = self.shown_by(&events);
-            let ink = if shown.is_empty() { Ink::Plain } else { Ink::Bad };
+            let shown = self.violations_witnessed(&events);
+            let ink = if shown.is_empty() { TextStyle::Plain } else { TextStyle::Bad };
             let hidden = hidden.into_iter().map(|(value, who)| match who.len() {
-                1 => format!("{} decides {value}", words::names(who)),
-                _ => format!("{} decide {value}", words::names(who)),
+                1 => format!("{} decides {value}", describe::names(who)),
+                _ => format!("{} decide {value}", describe::names(who)),
             });
             let note: Vec<String> = hidden.chain(shown).collect();
             self.push(boxes, &note.join(", "), ink);
         }
         for (at, event) in events {
-            if let What::Expose { .. } = event.what {
-                self.used.insert(7, (marks::EXPOSE.to_string(), "can prove a lie"));
-                let note = words::event(self.scene, at, event);
-                self.single(event.process, marks::EXPOSE, Ink::Strong, &note);
+            if let EventKind::Expose { .. } = event.kind {
+                self.legend_entries.insert(7, (symbols::EXPOSE.to_string(), "can prove a lie"));
+                let note = describe::event(self.scene, at, event);
+                self.mark_row(event.process, symbols::EXPOSE, TextStyle::Strong, &note);
             }
         }
     }
 
-    /// The violations that the decisions among these events show.
-    fn shown_by(&self, events: &[(usize, &Event)]) -> Vec<String> {
-        let deciding = |judged: &&Judged| {
+    /// Describes the violations that the decisions and outputs among `events` witness.
+    fn violations_witnessed(&self, events: &[(usize, &Event)]) -> Vec<String> {
+        let deciding = |result: &&RequirementVerdict| {
             let shows = |event: &&Event| {
-                matches!(event.what, What::Decide { .. } | What::Output { .. })
-                    && judged.events.contains(&event.i)
+                matches!(event.kind, EventKind::Decide { .. } | EventKind::Output { .. })
+                    && result.events.contains(&event.i)
             };
             let who: Vec<u16> = events
                 .iter()
@@ -312,10 +325,11 @@ impl<'a, 'b> Drawing<'a, 'b> {
                 .filter(shows)
                 .map(|event| event.process)
                 .collect();
-            (!who.is_empty()).then(|| format!("{} violated at {}", judged.name, words::names(who)))
+            (!who.is_empty())
+                .then(|| format!("{} violated at {}", result.name, describe::names(who)))
         };
-        let violated = self.scene.trace.closing.requirements.iter().filter(|one| is_violated(one));
-        violated.filter_map(|judged| deciding(&judged)).collect()
+        let violated = self.scene.trace.footer.requirements.iter().filter(|one| is_violated(one));
+        violated.filter_map(|result| deciding(&result)).collect()
     }
 
     fn decision(&mut self, value: &str) -> String {
@@ -324,54 +338,55 @@ impl<'a, 'b> Drawing<'a, 'b> {
         if long.chars().count() <= room {
             return long;
         }
-        self.used.insert(6, ("[v]".to_string(), "decides v"));
-        format!("[{}]", fit::cut(value, room.saturating_sub(2)))
+        self.legend_entries.insert(6, ("[v]".to_string(), "decides v"));
+        format!("[{}]", text_fit::truncate(value, room.saturating_sub(2)))
     }
 
-    fn push(&mut self, mut line: Line, note: &str, ink: Ink) {
+    fn push(&mut self, mut line: StyledLine, note: &str, ink: TextStyle) {
         let column = self.lanes.end() + 2;
-        line.put(0, &core::mem::take(&mut self.margin), Ink::Faint);
-        for part in fit::wrap(note, self.width.saturating_sub(column)) {
+        line.put(0, &core::mem::take(&mut self.time_label), TextStyle::Faint);
+        for part in text_fit::wrap(note, self.width.saturating_sub(column)) {
             line.put(column, &part, ink);
             self.lines.push(core::mem::replace(&mut line, self.lifelines()));
         }
     }
 
-    fn left_out(&mut self, at: usize) {
+    fn note_omitted_rounds(&mut self, at: usize) {
         let rounds = &self.scene.rounds[at..];
         let messages: usize = rounds.iter().map(|&round| self.scene.messages(round).len()).sum();
         let (first, last) = (rounds[0], rounds[rounds.len() - 1]);
         let what = format!(
             "Rounds {first} to {last} are left out: {}.",
-            words::number(messages as u64, "message")
+            describe::counted(messages as u64, "message")
         );
-        self.lines.push(Line::of(&what, Ink::Strong));
+        self.lines.push(StyledLine::from_text(&what, TextStyle::Strong));
     }
 
     fn legend(&mut self) {
-        let used = core::mem::take(&mut self.used);
-        if used.is_empty() {
+        let legend_entries = core::mem::take(&mut self.legend_entries);
+        if legend_entries.is_empty() {
             return;
         }
         let mut line = String::new();
-        for (mark, meaning) in used.values() {
+        for (mark, meaning) in legend_entries.values() {
             let entry = format!("{mark} {meaning}");
             if !line.is_empty() && line.chars().count() + 3 + entry.chars().count() > self.width {
-                self.lines.push(Line::of(&core::mem::take(&mut line), Ink::Faint));
+                self.lines
+                    .push(StyledLine::from_text(&core::mem::take(&mut line), TextStyle::Faint));
             }
             if !line.is_empty() {
                 line.push_str("   ");
             }
             line.push_str(&entry);
         }
-        self.lines.push(Line::of(&line, Ink::Faint));
-        self.lines.push(Line::default());
+        self.lines.push(StyledLine::from_text(&line, TextStyle::Faint));
+        self.lines.push(StyledLine::default());
     }
 }
 
-/// Draw a run as its table of rounds: what each process received and from whom, its state at the
-/// end of the round, and the verdict. A run in time has a row for every step instead.
-/// Lines fit the width; a cell that does not is wrapped.
+/// Draws a run as a table: for each round, what each process received and from whom, and its state
+/// at the end of the round, followed by the verdict. A timed run has one row per step instead.
+/// Cells are wrapped to fit the width.
 pub fn table(trace: &Trace, options: &TextOptions) -> String {
     framed(trace, options, table::lines)
 }

@@ -1,4 +1,16 @@
-//! The links between the hosts of a search, on the channels of timely (decision 0036).
+//! The TCP transport between the hosts of a distributed model-checking run, built on the
+//! communication layer of timely dataflow, with heartbeat failure detection (decision 0036).
+//!
+//! ```no_run
+//! use std::net::{SocketAddr, TcpListener};
+//!
+//! use quorate_distributed_search::ClusterConnection;
+//!
+//! let addresses: [SocketAddr; 2] = [([10, 0, 0, 1], 7000).into(), ([10, 0, 0, 2], 7000).into()];
+//! let socket = TcpListener::bind(addresses[0]).unwrap();
+//! let connection = ClusterConnection::connect(&addresses, (0, socket), &[0; 32]).unwrap();
+//! assert_eq!(connection.hosts.number(), 1);
+//! ```
 
 use std::fmt;
 use std::io::{self, Read, Write};
@@ -10,130 +22,139 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-use quorate_checker::network::Hosts;
+use quorate_checker::network::DistributedSearchEndpoint;
 use timely_communication::allocator::ProcessBuilder;
 use timely_communication::allocator::zero_copy::initialize::initialize_networking_from_sockets;
 use timely_communication::{Allocator, AllocatorBuilder, Bytesable, Hooks, initialize_from};
 
-/// The time within which all hosts must be started.
-const STARTING: Duration = Duration::from_secs(120);
-/// The time between two signs of life.
+/// The time within which all hosts of a distributed search must start and connect to each other.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(120);
+/// The interval between the heartbeats that each host of a distributed search sends to all hosts.
 const HEARTBEAT: Duration = Duration::from_secs(1);
-/// The silence after which a host counts as lost.
-const SILENCE: Duration = Duration::from_secs(20);
-/// The first bytes on a connection. The number of the host and a hash of its question follow.
+/// The time without any message after which a host is considered failed. Until a host's first
+/// message, `JOIN_TIMEOUT` applies instead.
+const FAILURE_TIMEOUT: Duration = Duration::from_secs(20);
+/// The first bytes of the handshake between two hosts. The sender's index and a hash of what it is
+/// asked to model-check follow.
 const MAGIC: &[u8; 8] = b"quorate?";
 
-/// The reason why hosts are not connected.
+/// An error in connecting the hosts of a distributed search.
 #[derive(Debug)]
-pub enum Error {
+pub enum ClusterConnectError {
     /// The host at this address did not join in time.
-    Absent(SocketAddr),
-    /// A host asks something else.
-    OtherQuestion,
-    /// The threads of timely cannot be started, for this reason.
+    JoinTimeout(SocketAddr),
+    /// Another host of the distributed search was started with a different model-checking task,
+    /// program version or host list.
+    ConfigMismatch,
+    /// Timely's communication threads could not be started, for the given reason.
     Threads(String),
 }
 
-impl fmt::Display for Error {
+impl fmt::Display for ClusterConnectError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Absent(host) => {
+            Self::JoinTimeout(host) => {
                 write!(out, "{host} did not join within two minutes: start the same command there")
             }
-            Self::OtherQuestion => {
-                out.write_str("another host has another command, version or file of hosts")
+            Self::ConfigMismatch => {
+                out.write_str("another host uses a different command, version or hosts file")
             }
             Self::Threads(why) => out.write_str(why),
         }
     }
 }
 
-impl std::error::Error for Error {}
+impl std::error::Error for ClusterConnectError {}
 
-/// The links of this host. They are closed when this is dropped.
+/// This host's connections to all hosts of a distributed search. Dropping it closes them.
 #[derive(Debug)]
-pub struct Link {
-    /// The hosts, as a search sees them.
-    pub hosts: Arc<Hosts>,
+pub struct ClusterConnection {
+    /// The endpoint through which the model checker exchanges messages with the hosts of the
+    /// distributed search.
+    pub hosts: Arc<DistributedSearchEndpoint>,
     outbox: Outbox,
-    /// A channel that closes when all messages have left.
-    ended: Receiver<()>,
-    /// The address stays taken, so that the next process on this machine takes another.
+    /// A channel that closes when all outgoing messages have been sent.
+    flushed: Receiver<()>,
+    /// Keeps the address bound, so that another process on this machine picks a different one.
     _listener: TcpListener,
 }
 
-/// A message with its receiver; `None` closes the links.
-type Outgoing = Option<(usize, Vec<u8>)>;
+/// An item of the send queue: the index of the receiving host and the message's bytes, or `None` to
+/// close the connections.
+type OutgoingMessage = Option<(usize, Vec<u8>)>;
 
 #[derive(Clone, Debug)]
-struct Outbox(Sender<Outgoing>, Thread);
+struct Outbox(Sender<OutgoingMessage>, Thread);
 
 impl Outbox {
-    fn put(&self, outgoing: Outgoing) {
+    fn put(&self, outgoing: OutgoingMessage) {
         let _ = self.0.send(outgoing);
         self.1.unpark();
     }
 }
 
-impl Drop for Link {
+impl Drop for ClusterConnection {
     fn drop(&mut self) {
         self.outbox.put(None);
         if !self.hosts.is_lost() {
-            let _ = self.ended.recv_timeout(SILENCE);
+            let _ = self.flushed.recv_timeout(FAILURE_TIMEOUT);
         }
     }
 }
 
-impl Link {
-    /// Connects to all hosts, of which there are at most 256. This one has an index among the
-    /// addresses, and listens there. All must have the same digest of their `question`.
+impl ClusterConnection {
+    /// Connects to all hosts, at most 256. This host is `addresses[index]`, where `listener` must
+    /// be bound. All hosts must pass the same `question` digest.
     ///
     /// # Errors
-    /// If a host does not join within two minutes, or asks something else.
+    /// Fails if a host does not join within two minutes or has a different question, or if the
+    /// transport threads cannot be started.
     pub fn connect(
         addresses: &[SocketAddr],
         (index, listener): (usize, TcpListener),
         question: &[u8; 32],
-    ) -> Result<Self, Error> {
-        let greeting = [MAGIC, &[index as u8][..], question].concat();
-        let sockets = meet(addresses, (index, &listener), &greeting)?;
-        let ((sender, outgoing), (alive, ended), (give, given)) = (channel(), channel(), channel());
-        let carrier = start_carrier(sockets, index, given).map_err(Error::Threads)?;
-        let outbox = Outbox(sender, carrier);
+    ) -> Result<Self, ClusterConnectError> {
+        let hello = [MAGIC, &[index as u8][..], question].concat();
+        let sockets = connect_mesh(addresses, (index, &listener), &hello)?;
+        let ((sender, outgoing), (alive, flushed), (handles_tx, handles_rx)) =
+            (channel(), channel(), channel());
+        let transport =
+            start_transport(sockets, index, handles_rx).map_err(ClusterConnectError::Threads)?;
+        let outbox = Outbox(sender, transport);
         let post = outbox.clone();
         let send = move |to, bytes| post.put(Some((to, bytes)));
-        let hosts = Arc::new(Hosts::new(index, addresses.len(), send));
-        let _ = give.send((Arc::clone(&hosts), outgoing, alive));
-        Ok(Self { hosts, outbox, ended, _listener: listener })
+        let hosts = Arc::new(DistributedSearchEndpoint::new(index, addresses.len(), send));
+        let _ = handles_tx.send((Arc::clone(&hosts), outgoing, alive));
+        Ok(Self { hosts, outbox, flushed, _listener: listener })
     }
 }
 
-/// Connects to each earlier host, and then accepts each later one.
-fn meet(
+/// Connects to each host with a lower index, and then accepts each host with a higher one.
+fn connect_mesh(
     addresses: &[SocketAddr],
     (index, listener): (usize, &TcpListener),
-    greeting: &[u8],
-) -> Result<Vec<Option<TcpStream>>, Error> {
+    hello: &[u8],
+) -> Result<Vec<Option<TcpStream>>, ClusterConnectError> {
     let mut sockets: Vec<Option<TcpStream>> = addresses.iter().map(|_| None).collect();
     let began = Instant::now();
     while let Some(next) = (0..sockets.len()).find(|at| *at != index && sockets[*at].is_none()) {
-        if began.elapsed() > STARTING {
-            return Err(Error::Absent(addresses[next]));
+        if began.elapsed() > JOIN_TIMEOUT {
+            return Err(ClusterConnectError::JoinTimeout(addresses[next]));
         }
-        // An earlier host answers only after it has reached those before it.
-        let (socket, patience) = match next < index {
-            true => (TcpStream::connect_timeout(&addresses[next], 2 * HEARTBEAT), STARTING),
-            false => {
-                (listener.set_nonblocking(true).and_then(|()| Ok(listener.accept()?.0)), SILENCE)
-            }
+        // A lower-numbered host answers only after it has connected to all hosts before it.
+        let (socket, timeout) = match next < index {
+            true => (TcpStream::connect_timeout(&addresses[next], 2 * HEARTBEAT), JOIN_TIMEOUT),
+            false => (
+                listener.set_nonblocking(true).and_then(|()| Ok(listener.accept()?.0)),
+                FAILURE_TIMEOUT,
+            ),
         };
-        match socket.and_then(|socket| greet(socket, greeting, patience)) {
+        match socket.and_then(|socket| handshake(socket, hello, timeout)) {
             Ok((socket, theirs)) if theirs.starts_with(MAGIC) => {
-                let place = sockets.get_mut(usize::from(theirs[8]));
-                *place
-                    .filter(|_| theirs[9..] == greeting[9..] && theirs != greeting)
-                    .ok_or(Error::OtherQuestion)? = Some(socket);
+                let slot = sockets.get_mut(usize::from(theirs[8]));
+                *slot
+                    .filter(|_| theirs[9..] == hello[9..] && theirs != hello)
+                    .ok_or(ClusterConnectError::ConfigMismatch)? = Some(socket);
             }
             _ => thread::sleep(Duration::from_millis(20)),
         }
@@ -141,25 +162,26 @@ fn meet(
     Ok(sockets)
 }
 
-fn greet(
+fn handshake(
     mut socket: TcpStream,
     own: &[u8],
-    patience: Duration,
+    timeout: Duration,
 ) -> io::Result<(TcpStream, Vec<u8>)> {
     let mut theirs = vec![0; own.len()];
     socket.set_nonblocking(false)?;
     socket.set_nodelay(true)?;
-    socket.set_read_timeout(Some(patience))?;
+    socket.set_read_timeout(Some(timeout))?;
     socket.write_all(own)?;
     socket.read_exact(&mut theirs)?;
     socket.set_read_timeout(None)?;
     Ok((socket, theirs))
 }
 
-/// A message, whose last byte is its sender. Without other bytes it is a sign of life.
-struct Packet(Vec<u8>);
+/// A packet between two hosts of a distributed search: a payload followed by one byte for the
+/// sender's index. An empty payload is a heartbeat.
+struct TransportPacket(Vec<u8>);
 
-impl Bytesable for Packet {
+impl Bytesable for TransportPacket {
     fn from_bytes(bytes: timely_bytes::arc::Bytes) -> Self {
         Self(bytes.to_vec())
     }
@@ -169,33 +191,34 @@ impl Bytesable for Packet {
     }
 
     fn into_bytes<W: Write>(&self, writer: &mut W) {
-        // The writer is memory of this length.
+        // The writer is a memory buffer of exactly this length, so the write cannot fail.
         let _ = writer.write_all(&self.0);
     }
 }
 
-/// The ends that the carrier holds: of the search, of its outbox, and of [`Link::ended`].
-type Ends = (Arc<Hosts>, Receiver<Outgoing>, Sender<()>);
+/// The handles passed to the transport thread: the search endpoint, the outgoing queue, and the
+/// sender for [`ClusterConnection::flushed`].
+type TransportHandles = (Arc<DistributedSearchEndpoint>, Receiver<OutgoingMessage>, Sender<()>);
 
-/// Starts the worker of timely that carries all messages.
-fn start_carrier(
+/// Starts the timely worker thread that sends and receives all messages.
+fn start_transport(
     sockets: Vec<Option<TcpStream>>,
     index: usize,
-    ends: Receiver<Ends>,
+    handles: Receiver<TransportHandles>,
 ) -> Result<Thread, String> {
     let hooks = Hooks::default();
     let own = ProcessBuilder::new_typed_vector(1, hooks.refill.clone(), None);
     let (builders, links) = initialize_networking_from_sockets(own, sockets, index, 1, hooks)
         .map_err(|error| error.to_string())?;
-    // To drop the links waits for the other hosts.
-    let given = Mutex::new(Some((ends, ManuallyDrop::new(links))));
+    // Dropping the links blocks on the other hosts, so it is done only after a clean shutdown.
+    let startup = Mutex::new(Some((handles, ManuallyDrop::new(links))));
     let carry = move |channels| {
-        let (ends, links) = given.lock().ok()?.take()?;
-        let (hosts, outgoing, _alive) = ends.recv().ok()?;
+        let (handles, links) = startup.lock().ok()?.take()?;
+        let (hosts, outgoing, _alive) = handles.recv().ok()?;
         // Timely reports a lost connection by a panic. `Program::run` does not print it.
         match catch_unwind(AssertUnwindSafe(|| exchange(channels, &hosts, &outgoing))) {
             Ok(Some(())) => drop(ManuallyDrop::into_inner(links)),
-            _ => hosts.lose(),
+            _ => hosts.mark_lost(),
         }
         Some(())
     };
@@ -204,19 +227,23 @@ fn start_carrier(
     Ok(workers.guards().first().ok_or("timely has started no worker")?.thread().clone())
 }
 
-/// Carries messages until the links are closed; `None` if a host is lost.
-fn exchange(mut channels: Allocator, hosts: &Hosts, outgoing: &Receiver<Outgoing>) -> Option<()> {
-    let (mut senders, mut receiver) = channels.allocate::<Packet>(0);
+/// Relays messages and heartbeats until the links are closed. Returns `None` if a host is lost.
+fn exchange(
+    mut channels: Allocator,
+    hosts: &DistributedSearchEndpoint,
+    outgoing: &Receiver<OutgoingMessage>,
+) -> Option<()> {
+    let (mut senders, mut receiver) = channels.allocate::<TransportPacket>(0);
     let me = channels.index() as u8;
-    // A host that this one has met may still wait for others, and is silent until it has them.
-    let (mut deadlines, mut beat) =
-        (vec![Instant::now() + STARTING; senders.len()], Instant::now());
+    // A connected host may still be waiting for others, and sends nothing until they have joined.
+    let (mut deadlines, mut next_heartbeat) =
+        (vec![Instant::now() + JOIN_TIMEOUT; senders.len()], Instant::now());
     loop {
         channels.receive();
         channels.events().borrow_mut().clear();
-        while let Some(Packet(mut bytes)) = receiver.recv() {
+        while let Some(TransportPacket(mut bytes)) = receiver.recv() {
             let from = usize::from(bytes.pop()?);
-            *deadlines.get_mut(from)? = Instant::now() + SILENCE;
+            *deadlines.get_mut(from)? = Instant::now() + FAILURE_TIMEOUT;
             if !bytes.is_empty() {
                 hosts.receive(from, bytes);
             }
@@ -225,9 +252,9 @@ fn exchange(mut channels: Allocator, hosts: &Hosts, outgoing: &Receiver<Outgoing
         if hosts.is_lost() || deadlines.iter().any(|deadline| *deadline < now) {
             return None;
         }
-        if now >= beat {
-            beat = now + HEARTBEAT;
-            senders.iter_mut().for_each(|sender| sender.send(Packet(vec![me])));
+        if now >= next_heartbeat {
+            next_heartbeat = now + HEARTBEAT;
+            senders.iter_mut().for_each(|sender| sender.send(TransportPacket(vec![me])));
         }
         for next in outgoing.try_iter() {
             let Some((to, mut bytes)) = next else {
@@ -235,7 +262,7 @@ fn exchange(mut channels: Allocator, hosts: &Hosts, outgoing: &Receiver<Outgoing
                 return Some(());
             };
             bytes.push(me);
-            senders[to].send(Packet(bytes));
+            senders[to].send(TransportPacket(bytes));
         }
         channels.release();
         channels.await_events(Some(HEARTBEAT));

@@ -1,21 +1,21 @@
-//! The codes for data of any width.
+//! Encoding and decoding of data of any width with each of the codes.
 
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::{Decoded, crc32, parity, secded, tmr};
+use crate::{DecodeOutcome, crc32, parity, secded, tmr};
 
-/// The number of bits of data that share the check bits of a word.
+/// The number of data bits per word, for the codes that protect each word separately.
 const WORD_BITS: u32 = 64;
 
-/// A code for data of any width.
+/// An error-detecting or error-correcting code for data of any width.
 ///
 /// The order of bits in a codeword: with parity and SECDED, each word of 64 bits of data is
 /// followed by its check bits, and the last word may be shorter. With CRC, all data come first.
 /// With triple modular redundancy, one copy follows the other.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub enum Code {
-    /// The data alone.
+pub enum ErrorControlCode {
+    /// No protection: the codeword is the data.
     #[default]
     Plain,
     /// One parity bit for each word of 64 bits: see [`parity`].
@@ -28,23 +28,25 @@ pub enum Code {
     Tmr,
 }
 
-/// The effect on the data when bits of their codeword flip.
+/// The effect on the decoded data of flipping bits of its codeword.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Effect {
-    /// Nothing: the decoder hands out the right data.
+pub enum CorruptionOutcome {
+    /// Despite the flipped bits, the decoder returns the correct data.
     None,
-    /// The decoder reports an error and hands out nothing.
+    /// The decoder notices the flipped bits and reports an uncorrectable error.
     Detected,
-    /// The decoder hands out data in which these bits are wrong, in ascending order.
+    /// Silent corruption: the decoder returns data in which these bits, in ascending order, are
+    /// wrong.
     Unnoticed(Vec<u32>),
 }
 
-impl Code {
-    /// All codes, from none to the most check bits.
+impl ErrorControlCode {
+    /// All error-control codes, starting with no protection and ending with triple modular
+    /// redundancy.
     pub const ALL: [Self; 5] = [Self::Plain, Self::Parity, Self::Crc, Self::Secded, Self::Tmr];
 
-    /// The word for it.
-    pub fn word(self) -> &'static str {
+    /// Returns the name that selects this error-control code on the command line.
+    pub fn name(self) -> &'static str {
         match self {
             Self::Plain => "none",
             Self::Parity => "parity",
@@ -54,7 +56,7 @@ impl Code {
         }
     }
 
-    /// The number of flipped bits of a codeword that it corrects wherever they are.
+    /// Returns the number of bit flips that the code always corrects, wherever they are.
     pub fn corrects(self) -> u32 {
         match self {
             Self::Plain | Self::Parity | Self::Crc => 0,
@@ -62,7 +64,7 @@ impl Code {
         }
     }
 
-    /// The number of check bits of a word, where words have their own.
+    /// Returns the number of check bits per word, for the codes that protect each word separately.
     fn word_checks(self) -> Option<u32> {
         match self {
             Self::Parity => Some(1),
@@ -71,7 +73,7 @@ impl Code {
         }
     }
 
-    /// The number of bits of a codeword for so many bits of data. No data need no codeword.
+    /// Returns the length in bits of the codeword for `width` data bits; 0 if `width` is 0.
     pub fn length(self, width: u32) -> u32 {
         match self {
             _ if width == 0 => 0,
@@ -83,7 +85,7 @@ impl Code {
         }
     }
 
-    /// The codeword of some data.
+    /// Returns the codeword for `data`.
     pub fn encode(self, data: &[bool]) -> Vec<bool> {
         match self {
             _ if data.is_empty() => Vec::new(),
@@ -104,24 +106,24 @@ impl Code {
         }
     }
 
-    /// Decodes what was received.
-    pub fn decode(self, received: &[bool]) -> Decoded<Vec<bool>> {
+    /// Decodes a possibly corrupted codeword.
+    pub fn decode(self, received: &[bool]) -> DecodeOutcome<Vec<bool>> {
         match self {
-            _ if received.is_empty() => Decoded::Intact(Vec::new()),
-            Self::Plain => Decoded::Intact(received.to_vec()),
+            _ if received.is_empty() => DecodeOutcome::Intact(Vec::new()),
+            Self::Plain => DecodeOutcome::Intact(received.to_vec()),
             Self::Crc => {
                 let (data, check) = received.split_at(received.len() - u32::BITS as usize);
                 match u64::from(crc_of(data)) == number(check) {
-                    true => Decoded::Intact(data.to_vec()),
-                    false => Decoded::Damaged,
+                    true => DecodeOutcome::Intact(data.to_vec()),
+                    false => DecodeOutcome::Damaged,
                 }
             }
-            Self::Tmr => voted(received),
+            Self::Tmr => decode_tmr(received),
             Self::Parity | Self::Secded => self.decode_words(received),
         }
     }
 
-    fn decode_words(self, received: &[bool]) -> Decoded<Vec<bool>> {
+    fn decode_words(self, received: &[bool]) -> DecodeOutcome<Vec<bool>> {
         let checks = self.word_checks().unwrap_or(0);
         let mut data = Vec::with_capacity(received.len());
         let mut corrected = false;
@@ -133,15 +135,15 @@ impl Code {
                 Self::Parity => parity::decode(word, check == 1),
                 _ => secded::decode(word, check as u8, width),
             };
-            corrected |= matches!(decoded, Decoded::Corrected(_));
-            let Some(word) = decoded.data() else { return Decoded::Damaged };
+            corrected |= matches!(decoded, DecodeOutcome::Corrected(_));
+            let Some(word) = decoded.data() else { return DecodeOutcome::Damaged };
             data.extend(bits(word, width));
         }
-        if corrected { Decoded::Corrected(data) } else { Decoded::Intact(data) }
+        if corrected { DecodeOutcome::Corrected(data) } else { DecodeOutcome::Intact(data) }
     }
 
-    /// The bits of a codeword that change if these bits of its `width` bits of data do.
-    pub fn change(self, width: u32, data_bits: &[u32]) -> Vec<u32> {
+    /// Returns the codeword bits that change when `data_bits` of `width` bits of data are inverted.
+    pub fn codeword_difference(self, width: u32, data_bits: &[u32]) -> Vec<u32> {
         let none = alloc::vec![false; width as usize];
         let mut data = none.clone();
         for bit in data_bits {
@@ -152,8 +154,8 @@ impl Code {
         each.filter(|(_, (before, after))| before != after).map(|(bit, _)| bit).collect()
     }
 
-    /// The `count` bits from `first` on that lie side by side in memory. Copies lie apart from each
-    /// other, so that there are fewer at the end of one.
+    /// Returns the codeword bits hit by a burst of `count` physically adjacent bits from `first`.
+    /// TMR copies are stored apart, so a burst stops at the end of a copy.
     pub fn neighbours(self, width: u32, first: u32, count: u32) -> Range<u32> {
         let end = match self {
             Self::Tmr => (first / width.max(1) + 1) * width,
@@ -162,23 +164,23 @@ impl Code {
         first..first.saturating_add(count).min(end)
     }
 
-    /// The effect on `width` bits of data if these bits of their codeword flip, each named once.
-    /// Bits beyond the codeword are ignored.
-    pub fn effect(self, width: u32, flipped: &[u32]) -> Effect {
-        // The code is linear: zeros stand for all data.
+    /// Returns the effect on `width` bits of data of flipping these distinct codeword bits. Bits
+    /// beyond the codeword are ignored.
+    pub fn effect(self, width: u32, flipped: &[u32]) -> CorruptionOutcome {
+        // The code is linear, so all-zero data is representative.
         let mut received = self.encode(&alloc::vec![false; width as usize]);
         for bit in flipped {
             if let Some(bit) = received.get_mut(*bit as usize) {
                 *bit = !*bit;
             }
         }
-        let Some(data) = self.decode(&received).data() else { return Effect::Detected };
+        let Some(data) = self.decode(&received).data() else { return CorruptionOutcome::Detected };
         let wrong: Vec<u32> = (0..).zip(data).filter_map(|(at, bit)| bit.then_some(at)).collect();
-        if wrong.is_empty() { Effect::None } else { Effect::Unnoticed(wrong) }
+        if wrong.is_empty() { CorruptionOutcome::None } else { CorruptionOutcome::Unnoticed(wrong) }
     }
 }
 
-fn voted(received: &[bool]) -> Decoded<Vec<bool>> {
+fn decode_tmr(received: &[bool]) -> DecodeOutcome<Vec<bool>> {
     let width = received.len() / 3;
     let copy = |at: usize| &received[at * width..][..width];
     let words = |at: usize| copy(at).chunks(WORD_BITS as usize);
@@ -188,23 +190,23 @@ fn voted(received: &[bool]) -> Decoded<Vec<bool>> {
     };
     let data: Vec<bool> = each.flat_map(vote).collect();
     match (0..3).all(|at| copy(at) == data) {
-        true => Decoded::Intact(data),
-        false => Decoded::Corrected(data),
+        true => DecodeOutcome::Intact(data),
+        false => DecodeOutcome::Corrected(data),
     }
 }
 
-/// The CRC of bits, filled up with zeros to whole bytes.
+/// Returns the CRC of a bit string, padded with zeros to whole bytes.
 fn crc_of(data: &[bool]) -> u32 {
     let bytes: Vec<u8> = data.chunks(8).map(|byte| number(byte) as u8).collect();
     crc32(&bytes)
 }
 
-/// Up to 64 bits as a number, the first as the lowest.
+/// Packs up to 64 bits into a number, least significant first.
 fn number(bits: &[bool]) -> u64 {
     bits.iter().rev().fold(0, |number, bit| number << 1 | u64::from(*bit))
 }
 
-/// The lowest bits of a number.
+/// Unpacks the lowest `width` bits of a number, least significant first.
 fn bits(number: u64, width: u32) -> Vec<bool> {
     (0..width).map(|bit| number >> bit & 1 == 1).collect()
 }

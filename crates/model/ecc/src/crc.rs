@@ -10,7 +10,7 @@ use crc::{CRC_32_ISCSI, Crc};
 
 static CRC: Crc<u32> = Crc::<u32>::new(&CRC_32_ISCSI);
 
-/// The check bits of some bytes.
+/// Returns the CRC-32C checksum of `data`.
 pub fn crc32(data: &[u8]) -> u32 {
     CRC.checksum(data)
 }

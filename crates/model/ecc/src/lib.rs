@@ -1,4 +1,4 @@
-//! Codes against flipped bits in memory, on links and on disks.
+//! Error-detecting and error-correcting codes against bit flips in memory, on links and on disks.
 //!
 //! | code | check bits | one flipped bit | two |
 //! | - | - | - | - |
@@ -7,17 +7,18 @@
 //! | [`secded`] | 8 for 64 | corrected | detected |
 //! | [`tmr`] | two more copies | corrected | unnoticed if they hit two copies of one bit |
 //!
-//! [`Code`] has all of them for data of any width. They are linear: what a decoder makes of flipped
-//! bits depends on which bits of the codeword flip, and not on the data. So [`Code::effect`] can
-//! say what becomes of a pattern of flipped bits once and for all, and [`Code::effects`] lists what
-//! becomes of every pattern.
+//! [`ErrorControlCode`] applies any of them to data of any width. The codes are linear, so the
+//! decoder's result depends only on which bits of the codeword flip, not on the data.
+//! [`ErrorControlCode::effect`] gives the result for one error pattern, and
+//! [`ErrorControlCode::effects`] classifies all patterns.
 //!
 //! ```
-//! use quorate_ecc::{Code, Effect};
+//! use quorate_ecc::{ErrorControlCode, CorruptionOutcome};
 //!
-//! assert_eq!(Code::Secded.effect(8, &[3]), Effect::None);
-//! assert_eq!(Code::Secded.effect(8, &[3, 5]), Effect::Detected);
-//! assert_eq!(Code::Parity.effect(8, &[3, 5]), Effect::Unnoticed(vec![3, 5]));
+//! assert_eq!(ErrorControlCode::Secded.effect(8, &[3]), CorruptionOutcome::None);
+//! assert_eq!(ErrorControlCode::Secded.effect(8, &[3, 5]), CorruptionOutcome::Detected);
+//! let undetected = CorruptionOutcome::Unnoticed(vec![3, 5]);
+//! assert_eq!(ErrorControlCode::Parity.effect(8, &[3, 5]), undetected);
 //! ```
 #![no_std]
 
@@ -25,28 +26,28 @@ extern crate alloc;
 
 mod code;
 mod crc;
-mod effects;
+mod error_patterns;
 pub mod parity;
 pub mod secded;
 pub mod tmr;
 
-pub use code::{Code, Effect};
+pub use code::{CorruptionOutcome, ErrorControlCode};
 pub use crc::crc32;
-pub use effects::{Class, patterns};
+pub use error_patterns::{ErrorPatternClass, patterns};
 
 /// The result of decoding a codeword.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Decoded<T> {
+pub enum DecodeOutcome<T> {
     /// The data of a codeword without a visible error.
     Intact(T),
     /// The data of a codeword with an error that was corrected.
     Corrected(T),
-    /// An error that cannot be corrected.
+    /// The decoder detected an error in the codeword and cannot correct it.
     Damaged,
 }
 
-impl<T> Decoded<T> {
-    /// The data, if the decoder hands any out.
+impl<T> DecodeOutcome<T> {
+    /// Returns the decoded data, or `None` if the error could not be corrected.
     pub fn data(self) -> Option<T> {
         match self {
             Self::Intact(data) | Self::Corrected(data) => Some(data),

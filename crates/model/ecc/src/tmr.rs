@@ -4,7 +4,7 @@
 //! reliability", IBM Journal 6(2), 1962. The vote corrects any number of flipped bits as long as no
 //! two of them are copies of the same bit. It detects nothing.
 
-/// The bits that at least two of three copies have.
+/// Returns the bitwise majority of three copies.
 pub fn vote(copies: [u64; 3]) -> u64 {
     let [a, b, c] = copies;
     a & b | a & c | b & c

@@ -1,4 +1,4 @@
-//! The bits and the named fields of states and messages.
+//! Bit-level access to states and messages for injecting bit flips, and field access for display.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -11,20 +11,19 @@ use core::marker::PhantomData;
 use crate::coded::zero;
 use crate::{Coded, Domain, Process, ProcessSet, Renamed, Value};
 
-/// Data as bits in memory or on a wire, so that a single event upset can flip one of them.
+/// A bit-level view of data in memory or in transit, for injecting single event upsets (bit flips).
 ///
-/// The encoding is the plain one: a value takes the bits of its domain, a set of values one bit
-/// a member, a flag one bit, a count sixteen. A flip may produce a value outside the domain; a
-/// protocol must treat that as garbage.
+/// A value takes the width of its domain, a set of values one bit per possible member, a `bool` one
+/// bit, and an integer its own width. A flip may produce a value outside the domain, which a
+/// protocol must treat as invalid.
 pub trait Bits: Renamed {
-    /// The number of bits.
+    /// Returns the number of bits that can be flipped.
     fn bits(&self, domain: Domain) -> u32;
 
     /// Flips bit number `bit`, which is below [`Bits::bits`].
     fn flip(&mut self, bit: u32, domain: Domain);
 
-    /// The number of bits that a set of these takes: those of its members, if nothing better is
-    /// known.
+    /// Returns the number of bits in a set of this type. The default is the sum over its members.
     fn set_bits(set: &BTreeSet<Self>, domain: Domain) -> u32
     where
         Self: Ord + Clone,
@@ -32,7 +31,7 @@ pub trait Bits: Renamed {
         set.iter().map(|member| member.bits(domain)).sum()
     }
 
-    /// Flips a bit of a set of these.
+    /// Flips bit number `bit` in a set of this type.
     fn set_flip(set: &mut BTreeSet<Self>, bit: u32, domain: Domain)
     where
         Self: Ord + Clone,
@@ -43,7 +42,8 @@ pub trait Bits: Renamed {
     }
 }
 
-/// The named fields of a state, in the order in which a table shows them.
+/// Gives access to the named fields of a process state, in the order in which the table of a run
+/// shows them.
 pub trait Fields {
     /// Calls `each` with the name and the content of every field.
     fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug));
@@ -120,7 +120,7 @@ impl<T> Bits for PhantomData<T> {
     fn flip(&mut self, _: u32, _: Domain) {}
 }
 
-/// The seven lowest bits: whichever of them flips, it is a character still.
+/// Only the seven lowest bits can flip, so that the result is always a valid `char`.
 impl Bits for char {
     fn bits(&self, _: Domain) -> u32 {
         7
@@ -133,13 +133,13 @@ impl Bits for char {
 
 impl Bits for String {
     fn bits(&self, domain: Domain) -> u32 {
-        self.chars().map(|letter| letter.bits(domain)).sum()
+        self.chars().map(|character| character.bits(domain)).sum()
     }
 
     fn flip(&mut self, bit: u32, domain: Domain) {
-        let mut letters: Vec<char> = self.chars().collect();
-        letters.flip(bit, domain);
-        *self = letters.into_iter().collect();
+        let mut characters: Vec<char> = self.chars().collect();
+        characters.flip(bit, domain);
+        *self = characters.into_iter().collect();
     }
 }
 
@@ -153,7 +153,7 @@ impl Bits for Process {
     }
 }
 
-/// As many bits as the largest member needs; a flip puts a process in or takes it out.
+/// A bitmap up to the largest member: a flip adds or removes one process.
 impl Bits for ProcessSet {
     fn bits(&self, _: Domain) -> u32 {
         self.iter().last().map_or(1, |last| u32::from(last.0) + 1)
@@ -167,7 +167,7 @@ impl Bits for ProcessSet {
     }
 }
 
-/// One bit says that there is a value. If it flips to 1, all other bits are 0.
+/// Bit 0 is the presence flag. Flipping it on `None` yields the value whose encoding is all zeros.
 impl<T: Bits + Coded> Bits for Option<T> {
     fn bits(&self, domain: Domain) -> u32 {
         1 + self.as_ref().map_or(0, |inner| inner.bits(domain))

@@ -1,9 +1,9 @@
-//! Data as bytes, for a wire between processes and for a disk.
+//! Canonical binary encoding for the network and the disk.
 //!
-//! The encoding is the plain one: numbers in groups of seven bits, the lowest first; a variant, a
-//! length and whether there is something as a number before what follows. Each datum has one
-//! encoding, so that whatever is decoded is encoded to the same bytes. Nothing tells where a datum
-//! begins, what it is or whether it is whole: that is a frame's business.
+//! Integers are LEB128 varints: groups of seven bits, least significant first. Enum tags, lengths
+//! and `Option` flags are varint prefixes. Each value has exactly one encoding, so decoding and
+//! re-encoding yields the same bytes. The encoding has no delimiters, type tags or checksums; the
+//! framing layer provides those.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -16,46 +16,46 @@ use core::fmt::{self, Debug, Display};
 use core::marker::PhantomData;
 use core::ops::Range;
 
-use crate::{Notary, Process, ProcessSet, Value};
+use crate::{Process, ProcessSet, SignatureScheme, Value};
 
-/// Bytes are not the encoding of what was wanted.
+/// The error returned when bytes are not a valid encoding of the expected type.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Garbled;
+pub struct DecodeError;
 
-impl Display for Garbled {
+impl Display for DecodeError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str("the bytes are not what should be there")
+        out.write_str("the bytes are not a valid encoding")
     }
 }
 
-impl core::error::Error for Garbled {}
+impl core::error::Error for DecodeError {}
 
 /// Data that can be written as bytes and read back.
 pub trait Coded: Sized {
-    /// Writes it.
+    /// Appends the encoding of `self` to the writer.
     fn encode(&self, to: &mut Writer<'_>);
 
-    /// Reads it.
+    /// Decodes a value from the reader.
     ///
     /// # Errors
-    /// If the bytes are not its encoding, or name a process that there is not.
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled>;
+    /// If the bytes are not a valid encoding, or name a process outside the group.
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError>;
 }
 
-/// Reads data whose type only a configuration knows.
-pub trait Decoder {
-    /// Reads what a place is for: an `Option` of a type of [`any`](crate::any). It is left empty if
-    /// the protocol has nothing of that kind.
+/// Decodes type-erased data, whose concrete type only the protocol's configuration knows.
+pub trait ErasedDataDecoder {
+    /// Decodes a value into `slot`, which is an `Option` of one of the types of
+    /// [`any`](crate::any). Leaves it `None` if the protocol has no data of that kind.
     ///
     /// # Errors
-    /// If the bytes are not its encoding.
-    fn decode(&self, from: &mut Reader<'_>, place: &mut dyn Any) -> Result<(), Garbled>;
+    /// If the bytes are not a valid encoding.
+    fn decode(&self, from: &mut Reader<'_>, slot: &mut dyn Any) -> Result<(), DecodeError>;
 }
 
-/// The output of an encoding.
+/// The byte buffer that `Coded::encode` appends to, with an optional signature scheme.
 pub struct Writer<'a> {
     pub(crate) bytes: &'a mut Vec<u8>,
-    pub(crate) notary: Option<&'a mut dyn Notary>,
+    pub(crate) scheme: Option<&'a mut dyn SignatureScheme>,
 }
 
 impl Debug for Writer<'_> {
@@ -65,7 +65,7 @@ impl Debug for Writer<'_> {
 }
 
 impl Writer<'_> {
-    /// Writes a number.
+    /// Writes an unsigned integer as a varint.
     #[inline]
     pub fn number(&mut self, mut number: u64) {
         while number >= 0x80 {
@@ -75,34 +75,37 @@ impl Writer<'_> {
         self.bytes.push(number as u8);
     }
 
-    /// Writes bytes as they are: whoever reads them has to know how many.
+    /// Writes bytes without a length prefix; the reader must know the length.
     pub fn raw(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
     }
 
-    /// Writes how many there are, and all of them.
+    /// Writes a length prefix followed by the items.
     pub fn all<'b, T: Coded + 'b>(&mut self, all: impl ExactSizeIterator<Item = &'b T>) {
         self.number(all.len() as u64);
         all.for_each(|one| one.encode(self));
     }
 
-    /// Writes the signatures of a chain under what was written at a place.
+    /// Appends a signature chain over the bytes already written at `statement`, if there is a
+    /// signature scheme.
     pub(crate) fn signatures(&mut self, statement: Range<usize>, signers: &[Process]) {
-        let Some(notary) = &mut self.notary else { return };
+        let Some(scheme) = &mut self.scheme else { return };
         let statement = self.bytes[statement].to_vec();
         for count in 1..=signers.len() {
-            notary.sign(&statement, &signers[..count], self.bytes);
+            scheme.sign(&statement, &signers[..count], self.bytes);
         }
     }
 }
 
-/// The input of a decoding.
+/// The byte cursor that `Coded::decode` reads from, with the group size and an optional signature
+/// scheme.
 pub struct Reader<'a> {
     pub(crate) bytes: &'a [u8],
     pub(crate) n: u16,
-    pub(crate) notary: Option<&'a mut dyn Notary>,
-    /// Reads what has no type here.
-    pub(crate) decoder: Option<&'a dyn Decoder>,
+    pub(crate) scheme: Option<&'a mut dyn SignatureScheme>,
+    /// The protocol's decoder for messages and records whose type is erased, if the bytes may
+    /// contain any.
+    pub(crate) decoder: Option<&'a dyn ErasedDataDecoder>,
 }
 
 impl Debug for Reader<'_> {
@@ -112,109 +115,113 @@ impl Debug for Reader<'_> {
 }
 
 impl<'a> Reader<'a> {
-    /// Reads a number.
+    /// Reads a varint.
     ///
     /// # Errors
-    /// If there is none, or it is written longer than it has to be.
+    /// If it is truncated, overflows 64 bits or is not minimally encoded.
     #[inline]
-    pub fn number(&mut self) -> Result<u64, Garbled> {
+    pub fn number(&mut self) -> Result<u64, DecodeError> {
         let mut number = 0;
         for at in 0..10 {
-            let [byte, rest @ ..] = self.bytes else { return Err(Garbled) };
+            let [byte, rest @ ..] = self.bytes else { return Err(DecodeError) };
             self.bytes = rest;
             let part = u64::from(byte & 0x7f);
             if part << (7 * at) >> (7 * at) != part || (*byte == 0 && at > 0) {
-                return Err(Garbled);
+                return Err(DecodeError);
             }
             number |= part << (7 * at);
             if byte & 0x80 == 0 {
                 return Ok(number);
             }
         }
-        Err(Garbled)
+        Err(DecodeError)
     }
 
-    /// Reads bytes as they are.
+    /// Reads `count` raw bytes.
     ///
     /// # Errors
-    /// If there are not so many.
-    pub fn raw(&mut self, count: usize) -> Result<&'a [u8], Garbled> {
-        let (taken, rest) = self.bytes.split_at_checked(count).ok_or(Garbled)?;
+    /// If fewer bytes remain.
+    pub fn raw(&mut self, count: usize) -> Result<&'a [u8], DecodeError> {
+        let (taken, rest) = self.bytes.split_at_checked(count).ok_or(DecodeError)?;
         self.bytes = rest;
         Ok(taken)
     }
 
-    /// Reads how many follow: never more than there are bytes, each taking at least one.
+    /// Reads the length prefix of a sequence whose items take at least one byte each.
     ///
     /// # Errors
-    /// If there cannot be so many.
-    pub fn length(&mut self) -> Result<usize, Garbled> {
-        let length = usize::try_from(self.number()?).map_err(|_| Garbled)?;
-        if length > self.bytes.len() { Err(Garbled) } else { Ok(length) }
+    /// If the length exceeds the number of remaining bytes.
+    pub fn length(&mut self) -> Result<usize, DecodeError> {
+        let length = usize::try_from(self.number()?).map_err(|_| DecodeError)?;
+        if length > self.bytes.len() { Err(DecodeError) } else { Ok(length) }
     }
 
-    /// Reads how many there are, and all of them.
+    /// Reads a length-prefixed sequence.
     ///
     /// # Errors
-    /// If one of them is garbled.
-    pub fn all<T: Coded>(&mut self) -> Result<Vec<T>, Garbled> {
+    /// If the length or an item is invalid.
+    pub fn all<T: Coded>(&mut self) -> Result<Vec<T>, DecodeError> {
         let length = self.length()?;
         (0..length).map(|_| T::decode(self)).collect()
     }
 
-    /// The number of processes.
+    /// Returns the number of processes, which every decoded process id must be below.
     pub fn n(&self) -> u16 {
         self.n
     }
 
-    /// Reads things of which each is greater than the one before.
+    /// Reads a length-prefixed sequence that is strictly ascending by `key`.
     ///
     /// # Errors
-    /// If one of them is garbled, or not greater.
+    /// If an item is invalid or out of order.
     pub fn ascending<T: Coded, K: Ord>(
         &mut self,
         key: impl Fn(&T) -> K,
-    ) -> Result<Vec<T>, Garbled> {
+    ) -> Result<Vec<T>, DecodeError> {
         let all: Vec<T> = self.all()?;
         let ascend = all.iter().zip(all.iter().skip(1)).all(|(one, next)| key(one) < key(next));
-        if ascend { Ok(all) } else { Err(Garbled) }
+        if ascend { Ok(all) } else { Err(DecodeError) }
     }
 
-    /// Reads something in which there may be data that only another decoder knows.
-    pub(crate) fn with<T: Coded>(&mut self, decoder: Option<&dyn Decoder>) -> Result<T, Garbled> {
-        let notary: Option<&mut dyn Notary> = match &mut self.notary {
-            Some(notary) => Some(&mut **notary),
+    /// Decodes a `T`, using `decoder` for any type-erased data within it.
+    pub(crate) fn with_decoder<T: Coded>(
+        &mut self,
+        decoder: Option<&dyn ErasedDataDecoder>,
+    ) -> Result<T, DecodeError> {
+        let scheme: Option<&mut dyn SignatureScheme> = match &mut self.scheme {
+            Some(scheme) => Some(&mut **scheme),
             None => None,
         };
-        let mut within = Reader { bytes: self.bytes, n: self.n, notary, decoder };
+        let mut within = Reader { bytes: self.bytes, n: self.n, scheme, decoder };
         let read = T::decode(&mut within);
         let left = within.bytes.len();
         self.bytes = &self.bytes[self.bytes.len() - left..];
         read
     }
 
-    /// Reads something whose type only the decoder knows.
-    pub(crate) fn untyped<T: 'static>(&mut self) -> Result<T, Garbled> {
-        let mut place: Option<T> = None;
-        self.decoder.ok_or(Garbled)?.decode(self, &mut place)?;
-        place.ok_or(Garbled)
+    /// Decodes a type-erased message, record or stable storage with the decoder that the protocol's
+    /// configuration provides.
+    pub(crate) fn decode_erased<T: 'static>(&mut self) -> Result<T, DecodeError> {
+        let mut slot: Option<T> = None;
+        self.decoder.ok_or(DecodeError)?.decode(self, &mut slot)?;
+        slot.ok_or(DecodeError)
     }
 
-    /// True if nothing is left.
+    /// Returns true if all bytes have been consumed.
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
     }
 
-    /// Checks the signatures of a chain under a statement.
+    /// Consumes and verifies a signature chain over `statement`, if there is a signature scheme.
     pub(crate) fn signatures(
         &mut self,
         statement: &[u8],
         signers: &[Process],
-    ) -> Result<(), Garbled> {
-        let Some(notary) = &mut self.notary else { return Ok(()) };
+    ) -> Result<(), DecodeError> {
+        let Some(scheme) = &mut self.scheme else { return Ok(()) };
         for count in 1..=signers.len() {
-            let verified = notary.verify(statement, &signers[..count], self.bytes);
-            self.bytes = verified.and_then(|taken| self.bytes.get(taken..)).ok_or(Garbled)?;
+            let verified = scheme.verify(statement, &signers[..count], self.bytes);
+            self.bytes = verified.and_then(|taken| self.bytes.get(taken..)).ok_or(DecodeError)?;
         }
         Ok(())
     }
@@ -222,7 +229,7 @@ impl<'a> Reader<'a> {
 
 /// The value whose encoding is all zeros, if there is one: the first variant, with empty fields.
 pub(crate) fn zero<T: Coded>() -> Option<T> {
-    T::decode(&mut Reader { bytes: &[0; 1024], n: 1, notary: None, decoder: None }).ok()
+    T::decode(&mut Reader { bytes: &[0; 1024], n: 1, scheme: None, decoder: None }).ok()
 }
 
 macro_rules! numbers {
@@ -235,8 +242,8 @@ macro_rules! numbers {
                 }
 
                 #[inline]
-                fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
-                    from.number()?.try_into().map_err(|_| Garbled)
+                fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
+                    from.number()?.try_into().map_err(|_| DecodeError)
                 }
             }
         )*
@@ -250,8 +257,8 @@ impl Coded for usize {
         to.number(*self as u64);
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
-        from.number()?.try_into().map_err(|_| Garbled)
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        from.number()?.try_into().map_err(|_| DecodeError)
     }
 }
 
@@ -265,9 +272,10 @@ macro_rules! signed {
                     to.number((number << 1 ^ number >> 63) as u64);
                 }
 
-                fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+                fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
                     let number = from.number()?;
-                    ((number >> 1) as i64 ^ -((number & 1) as i64)).try_into().map_err(|_| Garbled)
+                    let signed = (number >> 1) as i64 ^ -((number & 1) as i64);
+                    signed.try_into().map_err(|_| DecodeError)
                 }
             }
         )*
@@ -281,8 +289,8 @@ impl Coded for char {
         u32::from(*self).encode(to);
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
-        Self::from_u32(u32::decode(from)?).ok_or(Garbled)
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Self::from_u32(u32::decode(from)?).ok_or(DecodeError)
     }
 }
 
@@ -292,9 +300,9 @@ impl Coded for String {
         to.raw(self.as_bytes());
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let length = from.length()?;
-        str::from_utf8(from.raw(length)?).map(Into::into).map_err(|_| Garbled)
+        str::from_utf8(from.raw(length)?).map(Into::into).map_err(|_| DecodeError)
     }
 }
 
@@ -303,11 +311,11 @@ impl Coded for bool {
         to.number((*self).into());
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         match from.number()? {
             0 => Ok(false),
             1 => Ok(true),
-            _ => Err(Garbled),
+            _ => Err(DecodeError),
         }
     }
 }
@@ -317,8 +325,8 @@ impl Coded for () {
         to.number(0);
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
-        if from.number()? == 0 { Ok(()) } else { Err(Garbled) }
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        if from.number()? == 0 { Ok(()) } else { Err(DecodeError) }
     }
 }
 
@@ -327,15 +335,15 @@ impl Coded for Infallible {
         match *self {}
     }
 
-    fn decode(_: &mut Reader<'_>) -> Result<Self, Garbled> {
-        Err(Garbled)
+    fn decode(_: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Err(DecodeError)
     }
 }
 
 impl<T> Coded for PhantomData<T> {
     fn encode(&self, _: &mut Writer<'_>) {}
 
-    fn decode(_: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(_: &mut Reader<'_>) -> Result<Self, DecodeError> {
         Ok(Self)
     }
 }
@@ -345,7 +353,7 @@ impl Coded for Value {
         self.0.encode(to);
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         u16::decode(from).map(Self)
     }
 }
@@ -355,8 +363,8 @@ impl Coded for Process {
         self.0.encode(to);
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
-        u16::decode(from).ok().filter(|at| *at < from.n).map(Self).ok_or(Garbled)
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        u16::decode(from).ok().filter(|at| *at < from.n).map(Self).ok_or(DecodeError)
     }
 }
 
@@ -366,7 +374,7 @@ impl Coded for ProcessSet {
         self.iter().for_each(|member| member.encode(to));
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         Ok(from.ascending(|member: &Process| *member)?.into_iter().collect())
     }
 }
@@ -379,7 +387,7 @@ impl<T: Coded> Coded for Option<T> {
         }
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         if bool::decode(from)? { T::decode(from).map(Some) } else { Ok(None) }
     }
 }
@@ -389,7 +397,7 @@ impl<T: Coded> Coded for Vec<T> {
         to.all(self.iter());
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         from.all()
     }
 }
@@ -399,7 +407,7 @@ impl<T: Coded> Coded for VecDeque<T> {
         to.all(self.iter());
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         from.all().map(Into::into)
     }
 }
@@ -409,9 +417,9 @@ impl<T: Coded, const N: usize> Coded for [T; N] {
         self.iter().for_each(|one| one.encode(to));
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let all: Result<Vec<T>, _> = (0..N).map(|_| T::decode(from)).collect();
-        all?.try_into().map_err(|_| Garbled)
+        all?.try_into().map_err(|_| DecodeError)
     }
 }
 
@@ -420,7 +428,7 @@ impl<T: Coded> Coded for Box<T> {
         self.as_ref().encode(to);
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         T::decode(from).map(Self::new)
     }
 }
@@ -430,7 +438,7 @@ impl<T: Coded> Coded for Arc<[T]> {
         to.all(self.iter());
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         from.all().map(Into::into)
     }
 }
@@ -440,7 +448,7 @@ impl<T: Coded> Coded for Arc<T> {
         self.as_ref().encode(to);
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         T::decode(from).map(Self::new)
     }
 }
@@ -450,12 +458,13 @@ impl<T: Coded + Ord> Coded for BTreeSet<T> {
         to.all(self.iter());
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let all: Vec<T> = from.all()?;
         if !all.is_sorted_by(|one, next| one < next) {
-            return Err(Garbled);
+            return Err(DecodeError);
         }
-        // One by one: what is collected is sorted first, with a sort compiled for each type.
+        // Insert one by one: `collect` would sort first, instantiating a sort for every element
+        // type.
         let mut set = Self::new();
         set.extend(all);
         Ok(set)
@@ -471,10 +480,10 @@ impl<K: Coded + Ord, T: Coded> Coded for BTreeMap<K, T> {
         }
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let all: Vec<(K, T)> = from.all()?;
         if !all.is_sorted_by(|one, next| one.0 < next.0) {
-            return Err(Garbled);
+            return Err(DecodeError);
         }
         let mut map = Self::new();
         map.extend(all);

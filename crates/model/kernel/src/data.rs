@@ -38,7 +38,7 @@ impl<T: Clone + Eq + Hash + Debug + Send + Sync + 'static> Data for T {}
 pub struct Process(pub u16);
 
 impl Process {
-    /// The position in the group, from 0.
+    /// Returns the position of this process in the group, counted from 0.
     pub fn index(self) -> usize {
         usize::from(self.0)
     }
@@ -56,27 +56,27 @@ impl Display for Process {
     }
 }
 
-/// The symbols of the literature: `n` processes, at most `f` of which are faulty.
+/// The system size: `n` processes, at most `f` of which are faulty.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Group {
     /// The number of processes.
     pub n: u16,
-    /// The number of them that the protocol is built to tolerate as faulty.
+    /// The number of faulty processes that the protocol is configured to tolerate.
     pub f: u16,
 }
 
 impl Group {
-    /// All processes, in order.
+    /// Returns the ids of all `n` processes, in ascending order.
     pub fn processes(self) -> impl DoubleEndedIterator<Item = Process> + Clone {
         (0..self.n).map(Process)
     }
 
-    /// All processes but one, in order.
+    /// Returns all processes except `me`, in order.
     pub fn others(self, me: Process) -> impl DoubleEndedIterator<Item = Process> + Clone {
         self.processes().filter(move |&p| p != me)
     }
 
-    /// `n` as an index bound.
+    /// Returns the number of processes, `n`, as a `usize`.
     pub fn size(self) -> usize {
         usize::from(self.n)
     }
@@ -85,12 +85,13 @@ impl Group {
 /// A set of processes, of any size.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct ProcessSet {
-    /// 64 processes a word; never ends in a zero word, so that equal sets are equal values.
+    /// A bitmap with 64 processes per word. It has no trailing zero word, so the representation is
+    /// canonical.
     words: Vec<u64>,
 }
 
 impl ProcessSet {
-    /// The empty set.
+    /// Returns the empty set of processes.
     pub fn new() -> Self {
         Self::default()
     }
@@ -100,7 +101,7 @@ impl ProcessSet {
         group.processes().collect()
     }
 
-    /// Puts a process in; true if it was not there.
+    /// Adds a process. Returns true if it was not already a member.
     pub fn insert(&mut self, p: Process) -> bool {
         let (word, bit) = (p.index() / 64, 1u64 << (p.index() % 64));
         if self.words.len() <= word {
@@ -111,7 +112,7 @@ impl ProcessSet {
         new
     }
 
-    /// Takes a process out; true if it was there.
+    /// Removes a process. Returns true if it was a member.
     pub fn remove(&mut self, p: Process) -> bool {
         let had = self.contains(p);
         if had {
@@ -133,12 +134,12 @@ impl ProcessSet {
         self.words.iter().map(|word| word.count_ones() as usize).sum()
     }
 
-    /// True if nobody is in the set.
+    /// Returns true if the set is empty.
     pub fn is_empty(&self) -> bool {
         self.words.is_empty()
     }
 
-    /// The members, in order.
+    /// Returns the processes in the set, in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = Process> + '_ {
         self.words.iter().enumerate().flat_map(|(at, &word)| {
             (0..64u16)
@@ -164,18 +165,18 @@ impl Debug for ProcessSet {
     }
 }
 
-/// What processes agree on: a number below the size of the [`Domain`], or [`Value::BOTTOM`].
+/// A proposal or decision value: a number below the size of the [`Domain`], or [`Value::BOTTOM`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Value(pub u16);
 
 impl Value {
-    /// ⊥, "no value": it may be decided where a protocol says so, and never be proposed.
+    /// ⊥, "no value". Some protocols may decide it, but it is never proposed.
     pub const BOTTOM: Self = Self(u16::MAX);
 
     /// The value that the literature calls RETREAT, or simply the default.
     pub const DEFAULT: Self = Self(0);
 
-    /// True if this is ⊥.
+    /// Returns true if this value is ⊥, the special "no value".
     pub fn is_bottom(self) -> bool {
         self == Self::BOTTOM
     }
@@ -183,7 +184,8 @@ impl Value {
 
 impl Debug for Value {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (open, close) = if out.precision() == Some(MARKING) { MARKS } else { ("", "") };
+        let (open, close) =
+            if out.precision() == Some(MARKER_PRECISION) { MARKERS } else { ("", "") };
         match self.is_bottom() {
             true => out.write_str("⊥"),
             false => write!(out, "{open}{}{close}", self.0),
@@ -191,29 +193,32 @@ impl Debug for Value {
     }
 }
 
-/// A precision that asks values, however deep in a structure, to print themselves between marks.
-const MARKING: usize = 9_999;
-const MARKS: (&str, &str) = ("\u{2}", "\u{3}");
+/// A sentinel format precision that makes every nested `Value` print itself between markers.
+const MARKER_PRECISION: usize = 9_999;
+const MARKERS: (&str, &str) = ("\u{2}", "\u{3}");
 
-/// Text in which every value stands between marks, so that [`named`] can put names in.
-pub fn marked(thing: &dyn Debug) -> String {
-    format!("{thing:.MARKING$?}")
+/// Formats `item` with `Debug`, enclosing each `Value` in markers so that [`substitute_names`] can
+/// replace it with its name.
+pub fn debug_with_markers(item: &dyn Debug) -> String {
+    format!("{item:.MARKER_PRECISION$?}")
 }
 
-/// A time in a marked text, so that [`timed`] can put it in a reader's unit.
-pub fn moment(ticks: u64) -> String {
-    format!("{}{MOMENT}{ticks}{}", MARKS.0, MARKS.1)
+/// Formats a time between markers, so that [`substitute_times`] can later render it in a display
+/// unit.
+pub fn time_marker(ticks: u64) -> String {
+    format!("{}{TIME_PREFIX}{ticks}{}", MARKERS.0, MARKERS.1)
 }
 
-/// What a time between marks begins with; a value there is a number alone.
-const MOMENT: char = 't';
+/// The prefix that distinguishes a time from a proposal value when either is embedded, between
+/// marker characters, in a text to be formatted later.
+const TIME_PREFIX: char = 't';
 
-/// Marked text with every time in a reader's unit.
-pub fn timed(text: &str, show: &dyn Fn(u64) -> String) -> String {
+/// Replaces every time that `time_marker` embedded in `text` with `show(ticks)`.
+pub fn substitute_times(text: &str, show: &dyn Fn(u64) -> String) -> String {
     let mut out = String::with_capacity(text.len());
-    let opening = format!("{}{MOMENT}", MARKS.0);
+    let opening = format!("{}{TIME_PREFIX}", MARKERS.0);
     for (at, part) in text.split(&*opening).enumerate() {
-        match part.split_once(MARKS.1).filter(|_| at > 0) {
+        match part.split_once(MARKERS.1).filter(|_| at > 0) {
             Some((ticks, rest)) => {
                 out.push_str(&ticks.parse().map_or_else(|_| ticks.into(), show));
                 out.push_str(rest);
@@ -224,14 +229,15 @@ pub fn timed(text: &str, show: &dyn Fn(u64) -> String) -> String {
     out
 }
 
-/// Marked text with the name of every value in its place; times are left as they are.
-pub fn named(text: &str, name: &dyn Fn(Value) -> String) -> String {
+/// Replaces every proposal value that `debug_with_markers` marked in `text` with its display name.
+/// Marked times become plain tick counts.
+pub fn substitute_names(text: &str, name: &dyn Fn(Value) -> String) -> String {
     let mut out = String::with_capacity(text.len());
-    for (at, part) in text.split(MARKS.0).enumerate() {
-        match part.split_once(MARKS.1).filter(|_| at > 0) {
+    for (at, part) in text.split(MARKERS.0).enumerate() {
+        match part.split_once(MARKERS.1).filter(|_| at > 0) {
             Some((number, rest)) => {
                 let value = number.parse().map(Value);
-                let time = || number.trim_start_matches(MOMENT).into();
+                let time = || number.trim_start_matches(TIME_PREFIX).into();
                 out.push_str(&value.map_or_else(|_| time(), name));
                 out.push_str(rest);
             }
@@ -247,25 +253,25 @@ impl Display for Value {
     }
 }
 
-/// A round, ballot, term or view number. Round 0 comes before the first.
+/// A round, ballot, term or view number. Round 0 precedes the first round.
 ///
-/// A search can shift all rounds of a state together, and so finds runs that come back with higher
-/// rounds: see [`Protocol::ROUND_INVARIANT`](crate::Protocol::ROUND_INVARIANT).
+/// The model checker can shift all rounds in a state by the same amount, to find cycles that recur
+/// with higher round numbers: see [`Protocol::ROUND_INVARIANT`](crate::Protocol::ROUND_INVARIANT).
 #[derive(Clone, Copy, Default, Data)]
 #[data(except(Debug, Renamed, Message))]
 pub struct Round(pub u32);
 
 impl Round {
-    /// Round 1.
+    /// The first round, number 1.
     pub const FIRST: Self = Self(1);
 
-    /// The process that leads this round if all take turns, p0 in the first.
+    /// Returns the leader of this round under round-robin rotation, with p0 leading round 1.
     pub fn leader(self, group: Group) -> Process {
         Process((self.0.saturating_sub(1) % u32::from(group.n)) as u16)
     }
 }
 
-/// So many rounds later; the last round stays.
+/// Advances the round, saturating at `u32::MAX`.
 impl Add<u32> for Round {
     type Output = Self;
 
@@ -280,7 +286,7 @@ impl AddAssign<u32> for Round {
     }
 }
 
-/// So many rounds earlier; round 0 stays.
+/// Lowers the round, saturating at round 0.
 impl Sub<u32> for Round {
     type Output = Self;
 
@@ -304,25 +310,25 @@ impl Display for Round {
 /// The values that may be proposed: 0, 1, ..., `size` - 1.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Domain {
-    /// The number of values; at least 2, at most 65,534.
+    /// The number of distinct values that may be proposed; at least 2, at most 65,534.
     pub size: u16,
 }
 
 impl Domain {
-    /// The two values of the classical statements.
+    /// The domain {0, 1} of binary consensus.
     pub const BINARY: Self = Self { size: 2 };
 
-    /// Every value, in order.
+    /// Returns every value that may be proposed, in ascending order.
     pub fn values(self) -> impl DoubleEndedIterator<Item = Value> + Clone {
         (0..self.size).map(Value)
     }
 
-    /// True if `value` may be proposed; anything else on a wire is garbage.
+    /// Returns true if `value` may be proposed. Any other value in a message is invalid.
     pub fn contains(self, value: Value) -> bool {
         value.0 < self.size
     }
 
-    /// The number of bits that one value takes on a wire.
+    /// Returns the number of bits needed to send one value of this domain.
     #[inline]
     pub fn width(self) -> u32 {
         u16::BITS - (self.size.max(2) - 1).leading_zeros()
@@ -336,10 +342,13 @@ mod tests {
     use alloc::vec;
 
     #[test]
-    fn names_stand_where_values_are_and_nowhere_else() {
-        let thing = (Process(1), 1u16, vec![Some(Value(1)), None], Value::BOTTOM);
+    fn names_are_substituted_for_values_only() {
+        let item = (Process(1), 1u16, vec![Some(Value(1)), None], Value::BOTTOM);
         let name = |value: Value| if value.0 == 1 { "4pm".to_string() } else { "?".to_string() };
-        assert_eq!(named(&marked(&thing), &name), "(p1, 1, [Some(4pm), None], ⊥)");
-        assert_eq!(format!("{thing:?}"), "(p1, 1, [Some(1), None], ⊥)");
+        assert_eq!(
+            substitute_names(&debug_with_markers(&item), &name),
+            "(p1, 1, [Some(4pm), None], ⊥)"
+        );
+        assert_eq!(format!("{item:?}"), "(p1, 1, [Some(1), None], ⊥)");
     }
 }

@@ -1,43 +1,45 @@
-//! For engines only: the powers that a protocol must never reach for.
+//! Privileged operations for engines, such as creating signing keys and running handlers. Protocols
+//! must not use them.
 //!
 //! `cargo xtask tidy` fails if a file of the protocols crate names this module.
 
 use alloc::vec::Vec;
 
 use crate::{
-    Coded, Context, Effects, Garbled, Group, Inbox, InputOf, Margin, Notary, Oracle, Outgoing, Pen,
-    Process, Protocol, Reader, Renamed, Renaming, RoundInput, RoundOutput, Rounds, Value, View,
-    Writer,
+    Annotations, Coded, Context, DecodeError, Effects, Group, Inbox, InputOf, Outgoing, Process,
+    Protocol, Randomness, Reader, Renamed, Renaming, RoundInput, RoundOutput, Rounds,
+    SignatureScheme, SigningKey, Value, View, Writer,
 };
 
-/// What can happen to a process.
+/// An event that triggers one of a process's handlers.
 #[derive(Debug)]
-pub enum Occurrence<P: Protocol> {
-    /// It boots, for the first time or after a crash.
+pub enum HandlerEvent<P: Protocol> {
+    /// The process boots, for the first time or after a crash.
     Boot,
-    /// It is asked something.
+    /// The process receives an input.
     Input(InputOf<P>),
-    /// A message arrives.
+    /// A message from the given sender arrives at the process.
     Message(Process, P::Message),
-    /// A timer goes off.
+    /// The process's timer with this id fires.
     Timer(P::Timer),
 }
 
-/// What a step has changed, for properties of states. A boot and a crash are steps too.
+/// The effect of one step on the global state, for checking state properties. Boots and crashes are
+/// steps too.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Step<P: Protocol> {
-    /// The message that it took out of the network, with its sender.
+    /// The message that the step consumed, with its sender.
     pub received: Option<(Process, P::Message)>,
-    /// The messages that it put into the network, with their receivers.
+    /// The messages that the step sent, with their receivers.
     pub sent: Vec<(Process, P::Message)>,
-    /// The state after it; `None` if the process is down or Byzantine.
+    /// The process state after the step; `None` if the process is down or Byzantine.
     pub state: Option<P>,
-    /// The stable state after it; `None` if the process is Byzantine.
+    /// The stable storage after the step; `None` if the process is Byzantine.
     pub stable: Option<P::Stable>,
 }
 
 impl<P: Protocol> Step<P> {
-    /// The boot of a Byzantine process, of which nothing is seen.
+    /// Returns the boot step of a Byzantine process, whose state is hidden from properties.
     pub fn hidden() -> Self {
         Self { received: None, sent: Vec::new(), state: None, stable: None }
     }
@@ -52,85 +54,91 @@ impl<P: Protocol> Renamed for Step<P> {
     }
 }
 
-/// The pen of a process. An engine gives each process its own, and a traitor those of traitors.
-pub fn pen(who: Process) -> Pen {
-    Pen::of(who)
+/// Returns the signing key of a process. An engine gives each process its own key, and a traitor
+/// the keys of all traitors.
+pub fn signing_key(who: Process) -> SigningKey {
+    SigningKey::of(who)
 }
 
-/// The view of one process in a run that ends after round `last`.
+/// Creates the view (own id, group and configuration) that is passed to one process of a
+/// synchronous run that ends after round `last`.
 pub fn view<'a, C>(
-    pen: &'a Pen,
+    signing_key: &'a SigningKey,
     group: Group,
     config: &'a C,
     last: u16,
-    margin: &'a Margin,
+    annotations: &'a Annotations,
 ) -> View<'a, C> {
-    View::of(pen, group, config, last, margin)
+    View::of(signing_key, group, config, last, annotations)
 }
 
-/// The context of one step of one process.
+/// Creates the context through which a handler sends, persists and sets timers during one step of
+/// one process.
 #[inline]
 pub fn context<'a, P: Protocol>(
     who: (Process, Group, &'a P::Config),
     stable: &'a mut P::Stable,
     effects: &'a mut Effects<P>,
-    oracle: &'a mut dyn Oracle,
-    margin: &'a Margin,
+    oracle: &'a mut dyn Randomness,
+    annotations: &'a Annotations,
 ) -> Context<'a, P> {
-    Context::of(who, stable, effects, oracle, margin)
+    Context::of(who, stable, effects, oracle, annotations)
 }
 
-/// The renaming that calls the k-th process by the k-th name here, and likewise each value. It can
-/// rename who signed, so that no protocol may have one of its own.
+/// Returns the permutation that maps the k-th process to `processes[k]` and the k-th value to
+/// `values[k]`. It can rewrite signers, so protocols must not be able to construct one.
 pub fn renaming(processes: Vec<Process>, values: Vec<Value>) -> Renaming {
     Renaming::of(processes, values)
 }
 
-/// The renaming that lowers every round by so much, or raises it if negative.
-pub fn lowered(by: i64) -> Renaming {
+/// Returns the renaming that subtracts `by` from every round; a negative `by` raises them.
+pub fn round_shift(by: i64) -> Renaming {
     Renaming::lowered(by)
 }
 
-/// The lowest round but 0 of whatever `look` renames; it changes nothing there.
-pub fn lowest(look: impl FnMut(&Renaming)) -> Option<u32> {
-    Renaming::lowest(look)
+/// Returns the lowest non-zero round in the data to which `visit` applies the renaming. The data is
+/// left unchanged.
+pub fn lowest_round(visit: impl FnMut(&Renaming)) -> Option<u32> {
+    Renaming::lowest(visit)
 }
 
-/// One step of one process: its handler, on a state that is `None` before it boots.
+/// Executes one step of one process by calling the handler for the event. `state` is `None` before
+/// boot.
 ///
-/// If the margin says that a rule is left out, and the step followed it, the step has no effect.
+/// If the annotations omit a rule (a mutant) and the step fires that rule, the step has no effect,
+/// except that a boot still creates the process's state.
 #[inline(always)]
 pub fn step<P: Protocol>(
     who: (Process, Group, &P::Config),
     state: &mut Option<P>,
-    occurrence: Occurrence<P>,
+    occurrence: HandlerEvent<P>,
     stable: &mut P::Stable,
     effects: &mut Effects<P>,
-    oracle: &mut dyn Oracle,
-    margin: &Margin,
+    oracle: &mut dyn Randomness,
+    annotations: &Annotations,
 ) {
-    if margin.leaves_out() {
-        return step_without(who, state, occurrence, stable, effects, oracle, margin);
+    if annotations.omits_rule() {
+        return step_omitting_rule(who, state, occurrence, stable, effects, oracle, annotations);
     }
-    handle(who, state, occurrence, stable, effects, oracle, margin);
+    handle(who, state, occurrence, stable, effects, oracle, annotations);
 }
 
-/// A step that has no effect if it followed the rule that is left out.
+/// Executes a step and undoes it if it fired the rule that the mutant omits.
 #[cold]
 #[inline(never)]
-fn step_without<P: Protocol>(
+fn step_omitting_rule<P: Protocol>(
     who: (Process, Group, &P::Config),
     state: &mut Option<P>,
-    occurrence: Occurrence<P>,
+    occurrence: HandlerEvent<P>,
     stable: &mut P::Stable,
     effects: &mut Effects<P>,
-    oracle: &mut dyn Oracle,
-    margin: &Margin,
+    oracle: &mut dyn Randomness,
+    annotations: &Annotations,
 ) {
-    let omission = margin.omission();
+    let omission = annotations.omitted_rule();
     let before = (state.clone(), stable.clone());
-    handle(who, state, occurrence, stable, effects, oracle, margin);
-    if omission.is_some_and(|omission| margin.followed(&omission)) {
+    handle(who, state, occurrence, stable, effects, oracle, annotations);
+    if omission.is_some_and(|omission| annotations.followed(&omission)) {
         effects.clear();
         *stable = before.1;
         if before.0.is_some() {
@@ -139,53 +147,55 @@ fn step_without<P: Protocol>(
     }
 }
 
-// There is one copy of it for each protocol, into which its handlers can be inlined.
+// Not inlined, so that each protocol has a single copy, into which its handlers can be inlined.
 #[inline(never)]
 fn handle<P: Protocol>(
     who: (Process, Group, &P::Config),
     state: &mut Option<P>,
-    occurrence: Occurrence<P>,
+    occurrence: HandlerEvent<P>,
     stable: &mut P::Stable,
     effects: &mut Effects<P>,
-    oracle: &mut dyn Oracle,
-    margin: &Margin,
+    oracle: &mut dyn Randomness,
+    annotations: &Annotations,
 ) {
-    let mut cx = context(who, stable, effects, oracle, margin);
+    let mut cx = context(who, stable, effects, oracle, annotations);
     match (occurrence, state) {
-        (Occurrence::Boot, state) => *state = Some(P::start(&mut cx)),
-        (Occurrence::Input(input), Some(state)) => state.on_input(input, &mut cx),
-        (Occurrence::Message(from, message), Some(state)) => {
+        (HandlerEvent::Boot, state) => *state = Some(P::start(&mut cx)),
+        (HandlerEvent::Input(input), Some(state)) => state.on_input(input, &mut cx),
+        (HandlerEvent::Message(from, message), Some(state)) => {
             state.on_message(from, message, &mut cx);
         }
-        (Occurrence::Timer(timer), Some(state)) => state.on_timer(timer, &mut cx),
+        (HandlerEvent::Timer(timer), Some(state)) => state.on_timer(timer, &mut cx),
         (_, None) => {}
     }
 }
 
-/// The state of one process before round 1; see [`step`] for what a rule left out does.
+/// Returns the state of one process before round 1. See [`step`] for the effect of an omitted rule.
 pub fn start<R: Rounds>(input: Option<RoundInput<R>>, view: &View<'_, R::Config>) -> R {
-    let Some(omission) = view.margin_ref().omission() else { return R::start(input, view) };
+    let Some(omission) = view.annotations().omitted_rule() else { return R::start(input, view) };
     let state = R::start(input, view);
-    if view.margin_ref().followed(&omission) {
+    if view.annotations().followed(&omission) {
         let state = R::start(None, view);
-        view.margin_ref().followed(&omission);
+        view.annotations().followed(&omission);
         return state;
     }
     state
 }
 
-/// What one process sends in a round; see [`step`] for what a rule left out does.
+/// Returns the messages that one process sends in a round. See [`step`] for the effect of an
+/// omitted rule.
 #[inline]
 pub fn send<R: Rounds>(state: &R, round: u16, view: &View<'_, R::Config>) -> Outgoing<R::Message> {
-    let omission = view.margin_ref().omission();
+    let omission = view.annotations().omitted_rule();
     let outgoing = state.send(round, view);
     match omission {
-        Some(omission) if view.margin_ref().followed(&omission) => Outgoing::Nothing,
+        Some(omission) if view.annotations().followed(&omission) => Outgoing::Nothing,
         _ => outgoing,
     }
 }
 
-/// What one process does with what came in a round; see [`step`] for what a rule left out does.
+/// Delivers a round's messages to one process and returns its output. See [`step`] for the effect
+/// of an omitted rule.
 #[inline]
 pub fn receive<R: Rounds>(
     state: &mut R,
@@ -193,51 +203,58 @@ pub fn receive<R: Rounds>(
     inbox: &Inbox<'_, R::Message>,
     view: &View<'_, R::Config>,
 ) -> Option<RoundOutput<R>> {
-    let Some(omission) = view.margin_ref().omission() else {
+    let Some(omission) = view.annotations().omitted_rule() else {
         return state.receive(round, inbox, view);
     };
     let before = state.clone();
     let output = state.receive(round, inbox, view);
-    if view.margin_ref().followed(&omission) {
+    if view.annotations().followed(&omission) {
         *state = before;
         return None;
     }
     output
 }
 
-/// Appends the encoding of a datum.
-pub fn encode<'a, T: Coded>(datum: &T, bytes: &'a mut Vec<u8>, notary: Option<&'a mut dyn Notary>) {
-    datum.encode(&mut Writer { bytes, notary });
+/// Appends the binary encoding of `datum` to `bytes`. Signed parts get real signatures if a
+/// signature `scheme` is given.
+pub fn encode<'a, T: Coded>(
+    datum: &T,
+    bytes: &'a mut Vec<u8>,
+    scheme: Option<&'a mut dyn SignatureScheme>,
+) {
+    datum.encode(&mut Writer { bytes, scheme });
 }
 
-/// The datum of a protocol with this configuration that these bytes are, all of them, in a group of
-/// `n`.
+/// Decodes all of `bytes` as a `T`, for a protocol with configuration `config` in a group of `n`
+/// processes.
 ///
-/// Whoever decodes signatures without a notary takes them for what they say: only where the bytes
-/// come from somebody who is trusted.
+/// Without a signature scheme, signatures are accepted unverified, so omit it only for trusted
+/// input.
 ///
 /// # Errors
-/// If they are no encoding of it.
+/// If the bytes are not exactly one valid encoding.
 pub fn decode_for<'a, P: Protocol, T: Coded>(
     config: &'a P::Config,
     bytes: &'a [u8],
     n: u16,
-    notary: Option<&'a mut dyn Notary>,
-) -> Result<T, Garbled> {
-    let mut from = Reader { bytes, n, notary, decoder: P::decoder(config) };
-    T::decode(&mut from).and_then(|datum| if from.is_empty() { Ok(datum) } else { Err(Garbled) })
+    scheme: Option<&'a mut dyn SignatureScheme>,
+) -> Result<T, DecodeError> {
+    let mut from = Reader { bytes, n, scheme, decoder: P::decoder(config) };
+    T::decode(&mut from)
+        .and_then(|datum| if from.is_empty() { Ok(datum) } else { Err(DecodeError) })
 }
 
-/// The datum that these bytes are, all of them, in a group of `n`, if its type says which protocol
-/// it is of; see [`decode_for`].
+/// Decodes all of `bytes` as a `T` in a group of `n` processes. For type-erased data use
+/// [`decode_for`].
 ///
 /// # Errors
-/// If they are no encoding of it.
+/// If the bytes are not exactly one valid encoding.
 pub fn decode<'a, T: Coded>(
     bytes: &'a [u8],
     n: u16,
-    notary: Option<&'a mut dyn Notary>,
-) -> Result<T, Garbled> {
-    let mut from = Reader { bytes, n, notary, decoder: None };
-    T::decode(&mut from).and_then(|datum| if from.is_empty() { Ok(datum) } else { Err(Garbled) })
+    scheme: Option<&'a mut dyn SignatureScheme>,
+) -> Result<T, DecodeError> {
+    let mut from = Reader { bytes, n, scheme, decoder: None };
+    T::decode(&mut from)
+        .and_then(|datum| if from.is_empty() { Ok(datum) } else { Err(DecodeError) })
 }

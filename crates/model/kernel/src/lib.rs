@@ -1,19 +1,25 @@
-//! What a protocol is.
+//! The public API for writing protocols: the traits and data types that all engines execute.
 //!
 //! A protocol is written once, against the traits of this crate, as a pure state machine. The
-//! synchronous engine, the exhaustive search, the simulator and the runtime
-//! all execute that same code.
+//! synchronous engine, the model checker, the simulator and the runtime all execute that same code.
 //!
-//! - [`Rounds`] is the synchronous model in the textbook's form: send, receive, decide.
-//! - [`Protocol`] is the general form: inputs, messages, timers, and records that survive a crash.
-//! - [`Lockstep`] makes any `Rounds` a `Protocol`.
-//! - [`Coded`] is data as bytes, for a wire and a disk.
-//! - [`Problem`] is what is to be solved: the types at its border and the requirements there.
-//! - [`Description`] is what is said of a protocol: its name, its model and its promises.
-//! - [`Data`](macro@Data) derives the rest: [`Bits`] says which bits can flip, and [`Renamed`]
-//!   where processes and values are named.
+//! - [`Rounds`] is the textbook model of synchronous rounds: send, receive, decide.
+//! - [`Protocol`] is the general model: inputs, messages, timers and stable storage.
+//! - [`Lockstep`] runs any `Rounds` as a `Protocol`.
+//! - [`Coded`] is the binary encoding for the network and the disk.
+//! - [`Problem`] is a specification: the types of inputs and outputs, and requirements on them.
+//! - [`Description`] is a protocol's metadata: its name, its system model and its claims.
+//! - [`Data`](macro@Data) derives the boilerplate, such as [`Bits`] and [`Renamed`].
 //!
-//! This crate knows no clock, socket, thread, file or operating system.
+//! This crate is `no_std`: it has no access to clocks, sockets, threads or files.
+//!
+//! ```
+//! use quorate_kernel::{Bound, Group, Process, Round};
+//!
+//! let group = Group { n: 4, f: 1 };
+//! assert!((Bound::THIRD.admits)(group)); // n > 3f
+//! assert_eq!(Round::FIRST.leader(group), Process(0));
+//! ```
 #![no_std]
 
 extern crate alloc;
@@ -24,44 +30,51 @@ pub mod any;
 mod bits;
 mod coded;
 mod data;
-mod description;
 pub mod engine;
-mod flaws;
+mod humanise;
+mod lie_space;
 mod lockstep;
-mod model;
-mod notary;
-mod part;
+mod mutation;
 mod problem;
 mod protocol;
-mod renamed;
+mod protocol_description;
 mod rounds;
 mod rules;
 mod setup;
+mod signature_scheme;
 mod signed;
-mod traitor;
-mod tuples;
-mod words;
+mod sub_protocol;
+mod symmetry_renaming;
+mod system_model;
+mod tuple_impls;
 
 pub use bits::{Bits, Fields};
-pub use coded::{Coded, Decoder, Garbled, Reader, Writer};
+pub use coded::{Coded, DecodeError, ErasedDataDecoder, Reader, Writer};
 pub use data::{
-    Data, Domain, Group, Process, ProcessSet, Round, Value, marked, moment, named, timed,
+    Data, Domain, Group, Process, ProcessSet, Round, Value, debug_with_markers, substitute_names,
+    substitute_times, time_marker,
 };
-pub use description::{Bound, Claim, Cost, Description, Request, Search, Tail, Weaker};
-pub use flaws::{Flaw, Mutant};
+pub use humanise::{humanise, simplify_debug};
+pub use lie_space::LieSpace;
 pub use lockstep::{InRound, Lockstep, LockstepConfig};
-pub use model::{Faults, Links, Timing};
-pub use notary::Notary;
-pub use part::Part;
-pub use problem::{Breach, Class, End, Judge, Ledger, Problem, Requirement, Seen};
-pub use protocol::{
-    Context, Effects, InputOf, LedgerOf, OWN_MESSAGES_MAX, Oracle, OutputOf, Protocol, RecordOf,
-    Released, Stable, Stored, TimerAsk, Turncoat,
+pub use mutation::{Mutant, Mutation};
+pub use problem::{
+    Monitor, Observation, Observations, Problem, Requirement, RequirementClass, RunEnd, Violation,
 };
-pub use renamed::{Renamed, Renaming};
-pub use rounds::{Gathered, Inbox, Liar, Message, Outgoing, RoundInput, RoundOutput, Rounds, View};
-pub use rules::{Cite, Margin, Note, Rule};
+pub use protocol::{
+    ByzantineContext, Context, Effects, InputOf, OWN_MESSAGES_MAX, ObservationsOf, OutputOf,
+    Protocol, Randomness, RecordOf, ReleasedEffects, Stable, Stored, TimerCommand,
+};
+pub use protocol_description::{
+    Bound, Claim, Cost, DefaultSearch, Description, Request, TailProbability, WeakerAssumption,
+};
+pub use rounds::{
+    ByzantineView, Inbox, Message, Outgoing, RoundInput, RoundOutput, Rounds, TypedBroadcasts, View,
+};
+pub use rules::{Accusation, Annotations, Rule, RuleId};
 pub use setup::{Parameter, Setup};
-pub use signed::{Pen, Signed};
-pub use traitor::Vocabulary;
-pub use words::{plain, worded};
+pub use signature_scheme::SignatureScheme;
+pub use signed::{Signed, SigningKey};
+pub use sub_protocol::SubProtocol;
+pub use symmetry_renaming::{Renamed, Renaming};
+pub use system_model::{Faults, Links, Timing};

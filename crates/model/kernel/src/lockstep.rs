@@ -1,4 +1,5 @@
-//! Rounds over timers: any synchronous protocol as a general one.
+//! Simulates synchronous rounds with timers, so that any `Rounds` protocol runs as a
+//! message-passing `Protocol`.
 
 use alloc::format;
 use alloc::string::String;
@@ -6,18 +7,18 @@ use alloc::vec::Vec;
 use core::fmt::Debug;
 
 use crate::{
-    Bits, Context, Data, Decoder, Domain, Fields, Group, Inbox, InputOf, LedgerOf, Liar, Message,
-    Outgoing, Pen, Process, Protocol, Renamed, Renaming, Requirement, Rounds, Turncoat, Value,
-    View, Vocabulary, engine,
+    Bits, ByzantineContext, ByzantineView, Context, Data, Domain, ErasedDataDecoder, Fields, Group,
+    Inbox, InputOf, LieSpace, Message, ObservationsOf, Outgoing, Process, Protocol, Renamed,
+    Renaming, Requirement, Rounds, SigningKey, Value, View, engine,
 };
 
 /// A message of the synchronous protocol, with the round in which it was sent.
 #[derive(Clone, Data)]
 #[data(except(Bits, Renamed, Message))]
 pub struct InRound<M> {
-    /// The round.
+    /// The synchronous round in which the message was sent.
     pub round: u16,
-    /// The message.
+    /// The message of the wrapped synchronous protocol.
     pub message: M,
 }
 
@@ -55,37 +56,38 @@ impl<M: Message> Message for InRound<M> {
     }
 }
 
-/// What does not change in a lockstep run.
+/// The configuration of a synchronous protocol that is run over timers by `Lockstep`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct LockstepConfig<C> {
-    /// The synchronous protocol's own.
+    /// The configuration of the wrapped synchronous protocol.
     pub rounds: C,
-    /// The number of ticks that a round lasts: more than the largest delay of a message.
+    /// The length of a round in ticks. It must exceed the maximum message delay.
     pub round_ticks: u64,
-    /// The number of rounds to run.
+    /// The number of synchronous rounds that each process runs.
     pub last: u16,
 }
 
-/// One process of a synchronous protocol, driven by a timer that goes off at the end of each round.
+/// One process of a synchronous protocol, driven by a timer that fires at the end of each round.
 ///
 /// If every message arrives within `round_ticks` and clocks agree, this is exactly the synchronous
-/// model. A message that comes later than its round is dropped and counted as late: the model's
-/// assumption is broken, and the picture must say so.
+/// model. A message that arrives after its round is dropped, counted as late and reported as a
+/// violated timing assumption.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Lockstep<R: Rounds> {
     state: Option<R>,
-    /// The round that is under way; 0 before the input came.
+    /// The current round; 0 before the process has started.
     round: u16,
-    /// What came in this round, by sender.
+    /// The messages received for the current round, indexed by sender.
     inbox: Vec<Option<R::Message>>,
-    /// What came for the next round already: the sender's clock is a little ahead of ours.
+    /// The messages already received for the next round, from senders whose clocks are slightly
+    /// ahead.
     next: Vec<Option<R::Message>>,
-    /// The number of messages that came after their round was over, or more than one round ahead of
-    /// it.
+    /// The number of messages that arrived after their round, or more than one round early.
     late: u16,
 }
 
-/// The bits of the synchronous protocol's state; rounds and inboxes are the engine's.
+/// Only the wrapped protocol's state can be flipped; the round number and inboxes count as part of
+/// the engine.
 impl<R: Rounds> Bits for Lockstep<R> {
     fn bits(&self, domain: Domain) -> u32 {
         self.state.as_ref().map_or(0, |state| state.bits(domain))
@@ -119,13 +121,13 @@ impl<R: Rounds> Fields for Lockstep<R> {
 }
 
 impl<R: Rounds> Lockstep<R> {
-    /// The number of messages that came after their round was over, or more than one round ahead of
-    /// it: each shows that delays or clocks are not what the model assumes.
+    /// Returns the number of messages that arrived after their round, or more than one round early.
+    /// Each one shows that delays or clocks violate the synchronous model.
     pub fn late(&self) -> u16 {
         self.late
     }
 
-    /// The synchronous protocol's state, once it has one.
+    /// Returns the state of the wrapped synchronous protocol, or `None` before round 1 starts.
     pub fn state(&self) -> Option<&R> {
         self.state.as_ref()
     }
@@ -134,7 +136,7 @@ impl<R: Rounds> Lockstep<R> {
         let state = cx.with_view(|view| engine::start(input, view));
         self.state = Some(state);
         self.round = 1;
-        // Whoever began an instant before us may have been heard already.
+        // Round 1 messages from processes that started slightly earlier may already be buffered.
         let empty = alloc::vec![None; cx.group.size()];
         self.inbox = core::mem::replace(&mut self.next, empty);
         self.send(cx);
@@ -158,8 +160,8 @@ impl<R: Rounds> Lockstep<R> {
 
 impl<R: Rounds> Context<'_, Lockstep<R>> {
     fn with_view<T>(&mut self, run: impl FnOnce(&View<'_, R::Config>) -> T) -> T {
-        let pen = Pen::of(self.me);
-        run(&View::of(&pen, self.group, &self.config.rounds, self.config.last, self.margin_ref()))
+        let key = SigningKey::of(self.me);
+        run(&View::of(&key, self.group, &self.config.rounds, self.config.last, self.annotations()))
     }
 }
 
@@ -176,15 +178,15 @@ impl<R: Rounds> Protocol for Lockstep<R> {
         R::is_signed(&config.rounds)
     }
 
-    fn ledger(config: &Self::Config, group: Group) -> LedgerOf<Self> {
-        R::ledger(&config.rounds, group)
+    fn observations(config: &Self::Config, group: Group) -> ObservationsOf<Self> {
+        R::observations(&config.rounds, group)
     }
 
     fn requirements(config: &Self::Config) -> Vec<Requirement<R::Problem>> {
         R::requirements(&config.rounds)
     }
 
-    fn decoder(config: &Self::Config) -> Option<&dyn Decoder> {
+    fn decoder(config: &Self::Config) -> Option<&dyn ErasedDataDecoder> {
         R::decoder(&config.rounds)
     }
 
@@ -192,15 +194,16 @@ impl<R: Rounds> Protocol for Lockstep<R> {
         R::domain(&config.rounds)
     }
 
-    /// The number of rounds that are over: what is decided at the end of a round is decided in it.
+    /// Returns the number of completed rounds, so that a decision at the end of round k is
+    /// attributed to round k.
     fn round(&self) -> u32 {
         u32::from(self.round.saturating_sub(1))
     }
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
         let empty = alloc::vec![None; cx.group.size()];
-        // Every process must run its rounds, whether it has something to propose or not: timer 0
-        // gives an input one instant to come first.
+        // Every process must run its rounds, even without an input. The zero-length timer lets an
+        // input at the same instant arrive first.
         cx.set_timer(0, 0);
         Self { state: None, round: 0, inbox: empty.clone(), next: empty, late: 0 }
     }
@@ -213,21 +216,21 @@ impl<R: Rounds> Protocol for Lockstep<R> {
     }
 
     fn on_message(&mut self, from: Process, message: Self::Message, cx: &mut Context<'_, Self>) {
-        let lane = if message.round == self.round {
+        let buffer = if message.round == self.round {
             &mut self.inbox
         } else if message.round == self.round.saturating_add(1) {
             &mut self.next
         } else {
             self.late = self.late.saturating_add(1);
             let (sent, now) = (message.round, self.round);
-            cx.broken(|| match sent < now {
+            cx.report_broken_assumption(|| match sent < now {
                 true => format!("a message of round {sent} from {from} came in round {now}"),
                 false => format!("a message of round {sent} from {from} came before its round"),
             });
             return;
         };
-        if let Some(place) = lane.get_mut(from.index()) {
-            place.get_or_insert(message.message);
+        if let Some(slot) = buffer.get_mut(from.index()) {
+            slot.get_or_insert(message.message);
         }
     }
 
@@ -239,11 +242,12 @@ impl<R: Rounds> Protocol for Lockstep<R> {
             return;
         }
         let empty = alloc::vec![None; cx.group.size()];
-        let came = core::mem::replace(&mut self.inbox, core::mem::replace(&mut self.next, empty));
+        let received =
+            core::mem::replace(&mut self.inbox, core::mem::replace(&mut self.next, empty));
         let round = self.round;
         let Some(state) = &mut self.state else { return };
         let output =
-            cx.with_view(|view| engine::receive(state, round, &Inbox::new(&came, &[]), view));
+            cx.with_view(|view| engine::receive(state, round, &Inbox::new(&received, &[]), view));
         if let Some(output) = output {
             cx.output(output);
         }
@@ -254,47 +258,48 @@ impl<R: Rounds> Protocol for Lockstep<R> {
     }
 
     fn lies<'a>(
-        liar: Turncoat<'a, Self>,
+        liar: ByzantineContext<'a, Self>,
         to: Process,
         honest: Option<&Self::Message>,
-    ) -> Vocabulary<'a, Self::Message> {
+    ) -> LieSpace<'a, Self::Message> {
         let round = honest.map_or(liar.state.round, |message| message.round);
         if round == 0 {
-            // Whoever has not begun can be told as well once it has.
-            return Vocabulary::none();
+            // No lies before round 1: the same lies can be sent once the receiver has started.
+            return LieSpace::none();
         }
         let seen: Vec<R::Message> =
-            liar.seen.iter().map(|message| message.message.clone()).collect();
+            liar.received.iter().map(|message| message.message.clone()).collect();
         let (digits, silence) = {
-            let within = inner(&liar, &seen);
-            let words = R::vocabulary(within, round, to);
-            if words.size() == Some(0) {
-                return Vocabulary::none();
+            let view = byzantine_view(&liar, &seen);
+            let lies = R::lies(view, round, to);
+            if lies.size() == Some(0) {
+                return LieSpace::none();
             }
-            (words.digits().to_vec(), words.silence_is_a_word())
+            (lies.radices().to_vec(), lies.includes_silence())
         };
-        // The words borrow from the traitor inside, so they are made anew each time.
-        let words = Vocabulary::odometer(digits, move |reading| {
-            let within = inner(&liar, &seen);
-            let word = R::vocabulary(within, round, to).word(reading);
-            let message = word.expect("the reading fits the digits of this very vocabulary");
+        // The inner lie space borrows the `ByzantineView`, so it is rebuilt for each lie.
+        let lies = LieSpace::mixed_radix(digits, move |index| {
+            let view = byzantine_view(&liar, &seen);
+            let lie = R::lies(view, round, to).lie(index);
+            let message = lie.expect("the index comes from this lie space");
             InRound { round, message }
         });
-        if silence { words.with_silence() } else { words }
+        if silence { lies.with_silence() } else { lies }
     }
 }
 
-/// The traitor as the synchronous protocol sees it.
-fn inner<'a, R: Rounds>(
-    liar: &'a Turncoat<'a, Lockstep<R>>,
+/// Converts a Byzantine process's context to the view that the wrapped synchronous protocol
+/// expects.
+fn byzantine_view<'a, R: Rounds>(
+    liar: &'a ByzantineContext<'a, Lockstep<R>>,
     seen: &'a [R::Message],
-) -> Liar<'a, R> {
-    Liar {
+) -> ByzantineView<'a, R> {
+    ByzantineView {
         me: liar.me,
         group: liar.group,
         config: &liar.config.rounds,
         last: liar.config.last,
-        pens: liar.pens,
-        seen,
+        keys: liar.keys,
+        received: seen,
     }
 }

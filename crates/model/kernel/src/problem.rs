@@ -1,4 +1,5 @@
-//! Problems: the types at a protocol's border, and what a solution must satisfy there.
+//! Problem specifications: the types of inputs and outputs, and the requirements that a solution
+//! must satisfy.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -8,39 +9,41 @@ use core::fmt::{self, Debug};
 
 use crate::{Data, Group, Process, ProcessSet, Renamed};
 
-/// What is to be solved.
+/// The specification of a distributed problem, such as consensus: its inputs, outputs and
+/// requirements.
 pub trait Problem: Data + Sized {
-    /// Its name in the literature.
+    /// The problem's name in the literature.
     const NAME: &'static str;
-    /// What a process is given.
+    /// An input to a process, such as a proposal.
     type Input: Data + Ord + Renamed;
-    /// What a process hands out.
+    /// An output of a process, such as a decision.
     type Output: Data + Ord + Renamed;
-    /// What an observer at the border remembers of a run.
-    type Ledger: Ledger<Self>;
+    /// The summary of a run's inputs and outputs on which the requirements are checked.
+    type Observations: Observations<Self>;
 
-    /// True if a requirement asks if messages were lost: then an engine must keep count.
+    /// Whether a requirement depends on message loss, in which case engines must track it.
     const COUNTS_LOSSES: bool = false;
 
-    /// True if the ledger looks at crashes or restarts. If it does not, a search can leave out
-    /// the moment of a crash, and has fewer states.
+    /// Whether the problem's requirements depend on recording crashes or restarts. If not, the
+    /// model checker can abstract from the moment of a crash, which reduces the state space.
     const WATCHES_CRASHES: bool = true;
 
-    /// True for the problems of the catalogue, whose requirements keep three more rules. A
-    /// violation of safety is still there at the end of the run, so a simulator judges only there.
-    /// Times do not matter in a search, which passes 0 for them. The ledger accepts any output, so
-    /// the test for vacuity can invent some. Leave it false for a problem of your own.
+    /// Whether this is a catalogue problem, whose requirements obey three extra rules. A safety
+    /// violation persists to the end of the run, so the simulator checks only there. Times are
+    /// irrelevant in a search, which passes 0 for them. The observations accept any output, so the
+    /// vacuity check can invent outputs. Leave it false for your own problem.
     const STANDARD: bool = false;
 
-    /// Every requirement that somebody has stated for this problem, in the order of reporting.
+    /// Returns all known requirements of this problem, in reporting order.
     fn requirements() -> &'static [Requirement<Self>];
 
-    /// An output, for people.
+    /// Formats an output for display, using `name` to print values.
     fn show(output: &Self::Output, name: &dyn Fn(crate::Value) -> String) -> String {
-        crate::worded(output, name)
+        crate::humanise(output, name)
     }
 
-    /// True if an output stands for a panic of a handler. Only [`crate::any`] has such outputs.
+    /// Returns true if the output represents a panic in a handler. Only [`crate::any`] has such
+    /// outputs.
     #[doc(hidden)]
     fn is_panic(output: &Self::Output) -> bool {
         let _ = output;
@@ -48,147 +51,159 @@ pub trait Problem: Data + Sized {
     }
 }
 
-/// Something seen at the border of one process.
+/// An externally visible event of one process: an input or an output.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Seen<'a, P: Problem> {
-    /// It was given this.
+pub enum Observation<'a, P: Problem> {
+    /// The process received this input.
     Input(&'a P::Input),
-    /// It handed out this.
+    /// The process produced this output.
     Output(&'a P::Output),
 }
 
-/// What an observer remembers of the border: no more than the requirements need.
-pub trait Ledger<P: Problem>: Data + Ord + Renamed {
-    /// The ledger before anything happened.
+/// A summary of the externally visible events of a run. It should keep only what the requirements
+/// need.
+pub trait Observations<P: Problem>: Data + Ord + Renamed {
+    /// Returns the initial summary of inputs and outputs, for a run in which nothing has happened
+    /// yet.
     fn open(group: Group) -> Self;
 
-    /// Enters what was seen at `who`, at time or in round `at`.
+    /// Records an input or output of process `who` at time or round `at`.
     ///
-    /// In a search on a network `at` is a logical clock: it orders steps and measures nothing. A
-    /// ledger that keeps times has more states, and no finite number if outputs never end.
-    fn observe(&mut self, who: Process, at: u64, seen: Seen<'_, P>);
+    /// When a message-passing protocol is model-checked, `at` is a logical clock that only orders
+    /// steps. Observations that store times enlarge the state space, and make it infinite if
+    /// outputs never end.
+    fn observe(&mut self, who: Process, at: u64, observation: Observation<'_, P>);
 
-    /// Enters that `who` crashed.
+    /// Records that process `who` crashed.
     fn crashed(&mut self, who: Process, at: u64) {
         let _ = (who, at);
     }
 
-    /// Enters that `who` is up again, with what it had stored.
+    /// Records that process `who` restarted from stable storage.
     fn restarted(&mut self, who: Process, at: u64) {
         let _ = (who, at);
     }
 
-    /// Enters a [`Step`](crate::engine::Step) on a network, or the states after a round as a
-    /// `Vec<Option<_>>`. Engines call it only for a ledger that judges states.
+    /// Records a [`Step`](crate::engine::Step) of a message-passing protocol, or the states after a
+    /// round as a `Vec<Option<_>>`. Engines call it only when state properties are checked.
     #[doc(hidden)]
     fn stepped(&mut self, who: Process, step: &dyn Any) {
         let _ = (who, step);
     }
 
-    /// True if everybody who is owed something has all that will ever be owed to it: then a run
-    /// may end. A problem with no such moment says no.
-    fn complete(&self, owed: &dyn Fn(Process) -> bool) -> bool {
-        let _ = owed;
+    /// Returns true if every process selected by `required` has met all its liveness obligations,
+    /// present and future, so that the run may end. A problem without such a point returns false.
+    fn complete(&self, required: &dyn Fn(Process) -> bool) -> bool {
+        let _ = required;
         false
     }
 
-    /// What `who` handed out first, and when, for the table of a report.
+    /// Returns the output of process `who` that the table in a report shows, and its time. For most
+    /// problems it is the first output, but for some, such as leader election, it is the latest.
     fn decision(&self, who: Process) -> Option<(P::Output, u64)> {
         let _ = who;
         None
     }
 }
 
-/// How a run ended.
+/// The facts about a run that requirement checks need besides its inputs and outputs: faulty
+/// processes, GST and end time.
 #[derive(Clone, Debug)]
-pub struct End {
-    /// The group.
+pub struct RunEnd {
+    /// The number of processes and of tolerated faults.
     pub group: Group,
-    /// The processes that failed in any way: all others are correct in the sense of the literature.
+    /// The processes that failed in any way. All others are correct.
     pub faulty: ProcessSet,
-    /// Those of them that may have lied: what they hand out means nothing.
-    pub liars: ProcessSet,
-    /// True if all that is owed must have come by now.
-    pub settled: bool,
-    /// When the protocol promised to be done, given how many really failed; the largest number
-    /// if it promised nothing of the kind.
+    /// The faulty processes that are Byzantine, and whose outputs are therefore unconstrained.
+    pub byzantine: ProcessSet,
+    /// Whether the run is complete, so that all liveness obligations are due.
+    pub complete: bool,
+    /// The round or time by which the protocol promises to terminate, given the actual number of
+    /// failures; `u64::MAX` if it promises none.
     pub deadline: u64,
-    /// From when on nothing failed and every bound held: round 0, or a time in ticks.
-    pub calm_from: u64,
+    /// The global stabilisation time, from which nothing failed and all timing bounds held: round
+    /// 0, or a time in ticks.
+    pub gst: u64,
     /// The end of the run: the last round, or a time in ticks.
-    pub over_at: u64,
+    pub end_time: u64,
     /// Whether a message between two correct processes was lost. It is `None` unless the problem
     /// declares [`Problem::COUNTS_LOSSES`]. A search knows of a loss only once the run is complete.
     pub lost: Option<bool>,
 }
 
-impl End {
+impl RunEnd {
     /// True if a process was correct in the whole run.
     pub fn correct(&self, p: Process) -> bool {
         !self.faulty.contains(p)
     }
 }
 
-/// What kind of promise a requirement is; decides the exit code.
+/// The class of a requirement: safety, validity, liveness or persistence. It determines the exit
+/// code.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Class {
-    /// Nothing bad happens.
+pub enum RequirementClass {
+    /// A safety property: nothing bad ever happens.
     Safety,
-    /// What is decided has to do with what was proposed.
+    /// A validity property: it relates the decisions to the proposals.
     Validity,
-    /// Whoever waits is served in the end: a leads-to property, as termination. The judge objects
-    /// while somebody waits and [`End::settled`] is true, and names the waiting as witnesses.
-    /// Others may wait again and again for ever.
+    /// A leads-to property, such as termination: every pending obligation is eventually met. The
+    /// monitor reports a violation if an obligation is pending while [`RunEnd::complete`] is true,
+    /// and names the waiting processes as witnesses. Other obligations may arise infinitely often.
     Liveness,
-    /// From some time on the judge never objects again: "eventually always", as a stable leader
-    /// (Manna, Pnueli 1990). The judge objects only if [`End::settled`] is true.
+    /// An "eventually always" property, such as a stable leader (Manna, Pnueli 1990): from some
+    /// time on the monitor reports no violation. It may report one only if [`RunEnd::complete`] is
+    /// true.
     Persistence,
 }
 
-impl Class {
-    /// True if only a complete or an infinite run can violate it.
+impl RequirementClass {
+    /// Returns true for the classes of requirement that only a complete or an infinite run can
+    /// violate: liveness and persistence.
     pub fn is_liveness(self) -> bool {
         matches!(self, Self::Liveness | Self::Persistence)
     }
 }
 
-/// Tells whether a run broke a requirement.
-pub enum Judge<P: Problem> {
-    /// A function of what was seen and of how the run ended.
-    Plain(fn(&P::Ledger, &End) -> Result<(), Breach>),
-    /// The same, which remembers something else.
-    Shared(Arc<Judging<P>>),
-    /// The same, which keeps the rules of [`Problem::STANDARD`].
+/// The function that decides whether a run violates a requirement.
+pub enum Monitor<P: Problem> {
+    /// A requirement check given as a function pointer, which takes the run's recorded inputs and
+    /// outputs and the facts at its end.
+    Plain(fn(&P::Observations, &RunEnd) -> Result<(), Violation>),
+    /// A requirement check given as a shared closure, which can capture parameters.
+    Shared(Arc<MonitorFn<P>>),
+    /// A requirement check, given as a closure, that obeys the rules of [`Problem::STANDARD`]: a
+    /// safety violation persists, times do not matter in a search, and any output is accepted.
     #[doc(hidden)]
-    Standard(Arc<Judging<P>>),
+    Standard(Arc<MonitorFn<P>>),
 }
 
-/// A function of what was seen and of how the run ended.
-type Judging<P> =
-    dyn Fn(&<P as Problem>::Ledger, &End) -> Result<(), Breach> + Send + Sync + 'static;
+/// A closure that checks one requirement on a run's recorded inputs and outputs and the facts at
+/// its end.
+type MonitorFn<P> =
+    dyn Fn(&<P as Problem>::Observations, &RunEnd) -> Result<(), Violation> + Send + Sync + 'static;
 
-impl<P: Problem> Judge<P> {
-    /// A judge that remembers something.
+impl<P: Problem> Monitor<P> {
+    /// Creates a monitor, the function that checks a requirement on a run, from a closure.
     pub fn shared(
-        judge: impl Fn(&P::Ledger, &End) -> Result<(), Breach> + Send + Sync + 'static,
+        check: impl Fn(&P::Observations, &RunEnd) -> Result<(), Violation> + Send + Sync + 'static,
     ) -> Self {
-        Self::Shared(Arc::new(judge))
+        Self::Shared(Arc::new(check))
     }
 
-    /// Objects if the run broke the requirement.
+    /// Checks the requirement on a run.
     ///
     /// # Errors
-    /// Who shows it, and how.
+    /// The violation, with its witnesses.
     #[inline]
-    pub fn judge(&self, ledger: &P::Ledger, end: &End) -> Result<(), Breach> {
+    pub fn check(&self, observations: &P::Observations, end: &RunEnd) -> Result<(), Violation> {
         match self {
-            Self::Plain(judge) => judge(ledger, end),
-            Self::Shared(judge) | Self::Standard(judge) => judge(ledger, end),
+            Self::Plain(judge) => judge(observations, end),
+            Self::Shared(judge) | Self::Standard(judge) => judge(observations, end),
         }
     }
 }
 
-impl<P: Problem> Clone for Judge<P> {
+impl<P: Problem> Clone for Monitor<P> {
     fn clone(&self) -> Self {
         match self {
             Self::Plain(judge) => Self::Plain(*judge),
@@ -198,21 +213,21 @@ impl<P: Problem> Clone for Judge<P> {
     }
 }
 
-/// One requirement, stated once: its name, its text and source, and the judge.
+/// A correctness requirement of a problem: its name, statement, source and monitor.
 #[derive(Clone)]
 pub struct Requirement<P: Problem> {
-    /// The name, as in the literature.
+    /// The requirement's name in the literature, such as `agreement`.
     pub name: &'static str,
-    /// Other names for exactly the same.
+    /// Other names for the same requirement.
     pub aliases: &'static [&'static str],
-    /// One sentence.
+    /// The statement of the requirement, in one sentence.
     pub text: &'static str,
-    /// The source that states it so.
+    /// The publication that states the requirement in this form.
     pub source: &'static str,
-    /// What kind of promise it is.
-    pub class: Class,
-    /// Objects if the run broke it.
-    pub judge: Judge<P>,
+    /// Whether the requirement is a safety, validity, liveness or persistence property.
+    pub class: RequirementClass,
+    /// The function that checks the requirement on a run.
+    pub monitor: Monitor<P>,
 }
 
 impl<P: Problem> Debug for Requirement<P> {
@@ -222,46 +237,49 @@ impl<P: Problem> Debug for Requirement<P> {
 }
 
 impl<P: Problem> Requirement<P> {
-    /// A requirement with a name, one sentence, and a judge of the ledger.
+    /// Creates a requirement from its name, its one-sentence statement, its class and its monitor
+    /// function.
     pub const fn new(
         name: &'static str,
         text: &'static str,
-        class: Class,
-        judge: fn(&P::Ledger, &End) -> Result<(), Breach>,
+        class: RequirementClass,
+        monitor: fn(&P::Observations, &RunEnd) -> Result<(), Violation>,
     ) -> Self {
-        Self { name, aliases: &[], text, source: "", class, judge: Judge::Plain(judge) }
+        Self { name, aliases: &[], text, source: "", class, monitor: Monitor::Plain(monitor) }
     }
 
-    /// Objects if the run broke it.
+    /// Checks this requirement on a run.
     ///
     /// # Errors
-    /// Who shows it, and how.
+    /// The violation, with its witnesses.
     #[inline]
-    pub fn judge(&self, ledger: &P::Ledger, end: &End) -> Result<(), Breach> {
-        self.judge.judge(ledger, end)
+    pub fn check(&self, observations: &P::Observations, end: &RunEnd) -> Result<(), Violation> {
+        self.monitor.check(observations, end)
     }
 
-    /// True if it keeps the rules of [`Problem::STANDARD`].
+    /// Returns true if the requirement obeys the rules of [`Problem::STANDARD`]: a safety violation
+    /// persists, times do not matter in a search, and any output is accepted.
     pub fn is_standard(&self) -> bool {
-        match self.judge {
-            Judge::Plain(_) => P::STANDARD,
-            Judge::Shared(_) => false,
-            Judge::Standard(_) => true,
+        match self.monitor {
+            Monitor::Plain(_) => P::STANDARD,
+            Monitor::Shared(_) => false,
+            Monitor::Standard(_) => true,
         }
     }
 }
 
-/// A broken requirement: who shows it, and how.
+/// A violation of a requirement: the processes that witness it, and an explanation.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Breach {
-    /// The processes that one must look at to see it; two where two disagree.
+pub struct Violation {
+    /// The processes that exhibit the violation, such as two that disagree.
     pub witnesses: Vec<Process>,
-    /// What they show, in one sentence, values [marked](crate::marked).
+    /// A one-sentence explanation of the violation, with proposal values
+    /// [marked](crate::debug_with_markers) so that their names can be substituted.
     pub text: String,
 }
 
-impl Breach {
-    /// True if `who` is a witness. A breach that names none concerns every process.
+impl Violation {
+    /// Returns true if `who` is a witness. A violation without witnesses concerns every process.
     pub fn concerns(&self, who: Process) -> bool {
         self.witnesses.is_empty() || self.witnesses.contains(&who)
     }

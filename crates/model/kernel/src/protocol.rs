@@ -1,4 +1,5 @@
-//! The general form of a protocol: inputs, messages, timers, and records that survive a crash.
+//! The general model of a protocol: an event-driven state machine with inputs, messages, timers and
+//! stable storage.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -7,154 +8,167 @@ use core::ops::Deref;
 
 use crate::setup::standard_domain;
 use crate::{
-    Bits, Cite, Coded, Cost, Data, Decoder, Description, Domain, Fields, Flaw, Group, Ledger,
-    Margin, Message, Pen, Problem, Process, Renamed, Request, Requirement, Setup, Signed, Tail,
-    Value, Vocabulary,
+    Annotations, Bits, Coded, Cost, Data, Description, Domain, ErasedDataDecoder, Fields, Group,
+    LieSpace, Message, Mutation, Observations, Problem, Process, Renamed, Request, Requirement,
+    RuleId, Setup, Signed, SigningKey, TailProbability, Value,
 };
 
-/// What a process of `P` may be given.
+/// The type of the inputs of protocol `P`.
 pub type InputOf<P> = <<P as Protocol>::Problem as Problem>::Input;
-/// What a process of `P` may hand out.
+/// The type of the outputs of protocol `P`.
 pub type OutputOf<P> = <<P as Protocol>::Problem as Problem>::Output;
-/// What an observer remembers of a run of `P`.
-pub type LedgerOf<P> = <<P as Protocol>::Problem as Problem>::Ledger;
-/// What a process of `P` may store.
+/// The type that summarises the inputs and outputs of a run of protocol `P`, on which its
+/// requirements are checked.
+pub type ObservationsOf<P> = <<P as Protocol>::Problem as Problem>::Observations;
+/// The type of the records that protocol `P` writes to stable storage.
 pub type RecordOf<P> = <<P as Protocol>::Stable as Stable>::Record;
 
-/// The number of messages to itself that a process handles within one step. Further ones are in
-/// flight like any message, so that an endless chain of them is a loop of steps.
+/// The maximum number of self-addressed messages that a process handles within one step. Further
+/// ones travel like any other message, so an infinite chain of them becomes a cycle of steps.
 pub const OWN_MESSAGES_MAX: usize = 32;
 
-/// One process of a protocol: a deterministic state machine, compared and hashed as a value.
+/// One process of a message-passing protocol: a deterministic state machine, compared and hashed as
+/// a value.
 ///
-/// Derive [`Data`](macro@crate::Data) for the state, name five types, and write three handlers.
-/// All else has a safe default: nothing is assumed that could hide a run.
+/// Derive [`Data`](macro@crate::Data) for the state, name five types and write three handlers.
+/// Everything else has a conservative default that cannot hide a run.
 ///
-/// A handler is a function of the state, the event and the engine's answers to
-/// [`Context::choose`] and [`Context::common_coin`]: it reads no clock and keeps nothing
-/// outside the state, so that an engine may run it once for each distinct case.
+/// A handler must be a pure function of the state, the event and the results of [`Context::choose`]
+/// and [`Context::common_coin`]. It must not read a clock or keep data outside the state, because
+/// an engine may memoise it.
 #[allow(unused_variables)]
 pub trait Protocol: Data + Bits + Fields {
-    /// What is to be solved. It has the types of inputs and outputs, and the requirements.
+    /// The problem that the protocol solves, which defines its inputs, outputs and requirements.
     type Problem: Problem;
-    /// What is sent.
+    /// The messages that processes exchange.
     type Message: Message;
-    /// What never changes in a run. Take [`Setup`]; any other type needs [`Protocol::configure`]
-    /// and [`Protocol::domain`].
+    /// The configuration, which is constant during a run. Use [`Setup`]; any other type needs
+    /// [`Protocol::configure`] and [`Protocol::domain`].
     type Config: Data;
-    /// What a timer is told apart by; `()` if there is at most one.
+    /// The timer identifier; `()` if there is at most one timer.
     type Timer: Data + Ord + Renamed;
-    /// What survives a crash: `()`, a [`Stored`] value, or a [`Stable`] of its own.
+    /// The stable storage, which survives a crash: `()`, a [`Stored`] value or a custom [`Stable`].
     type Stable: Stable;
 
-    /// True if messages carry signatures: then a traitor's lies depend on what traitors saw.
+    /// Whether messages carry signatures, so that a traitor's lies depend on the messages that
+    /// traitors have received.
     const SIGNED: bool = false;
 
-    /// True if [`Protocol::is_past`] says so of any message.
-    const PAST: bool = false;
+    /// Whether [`Protocol::is_obsolete`] ever returns true, that is, whether a process may declare
+    /// that it will ignore a message for ever.
+    const HAS_OBSOLETE_MESSAGES: bool = false;
 
-    /// True if handlers do the same when every [`Round`](crate::Round) in states, messages, timers
-    /// and records is higher by a multiple of n. Then a run that comes back with higher rounds
-    /// counts as a loop. A search tests this on each step that it uses, with rounds higher by n and
-    /// by 1,000 n; a bound such as "give up in round 20" escapes that test.
+    /// Whether the handlers behave identically when every [`Round`](crate::Round) in states,
+    /// messages, timers and records is raised by a multiple of n. If so, a run that revisits a
+    /// state with higher rounds counts as a cycle. The model checker tests this on each step that
+    /// it uses, with shifts of n and 1,000 n; a bound such as "give up in round 20" escapes that
+    /// test.
     const ROUND_INVARIANT: bool = false;
 
-    /// First boot and every reboot alike: what survived is in [`Context::stable`].
+    /// Creates the state at first boot and after every restart. The persisted data is in
+    /// [`Context::stable`].
     fn start(cx: &mut Context<'_, Self>) -> Self;
 
-    /// A request from the world outside.
+    /// Handles an input, such as a proposal or a client request.
     fn on_input(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>);
 
-    /// A message from a process, possibly itself.
+    /// Handles a message from a process, possibly this process itself.
     fn on_message(&mut self, from: Process, message: Self::Message, cx: &mut Context<'_, Self>);
 
-    /// A timer that has fired.
+    /// Handles the expiry of a timer.
     fn on_timer(&mut self, timer: Self::Timer, cx: &mut Context<'_, Self>) {}
 
-    /// Name, source, model, promises and rules. By default it has the name of its type, is
-    /// asynchronous, and is held to every requirement of its problem while processes crash.
+    /// Returns the protocol's name, source, system model, claims and rules. By default it is named
+    /// after its type, is asynchronous, and must satisfy every requirement of its problem under
+    /// crash faults.
     fn describe() -> Description {
         Description::of::<Self>()
     }
 
-    /// The configuration for a setup. The default accepts the parameters of the description.
+    /// Builds the configuration from a setup. The default accepts the parameters listed in the
+    /// description.
     ///
     /// # Errors
-    /// A sentence that says what does not fit and what would.
+    /// A sentence that says which setting is invalid and what would be valid.
     fn configure(setup: &Setup) -> Result<Self::Config, String> {
         setup.standard(Self::describe().parameters)
     }
 
-    /// The values that may be proposed, sent and carried.
+    /// Returns the domain of the values that may be proposed and sent.
     fn domain(config: &Self::Config) -> Domain {
         standard_domain(config)
     }
 
-    /// The requests in a run in which processes propose these values, by process. By default each
-    /// is given its value once, at any time. That needs inputs of type [`Value`].
+    /// Turns the proposed values, indexed by process, into the requests of a run. By default each
+    /// process receives its value once, at any time, which requires inputs of type [`Value`].
     fn requests(
         setup: &Setup,
         config: &Self::Config,
         inputs: &[Option<Value>],
     ) -> Vec<Request<InputOf<Self>>> {
-        Request::cast(Request::at_once(inputs.iter().copied()))
+        Request::cast(Request::at_start(inputs.iter().copied()))
     }
 
-    /// All that a traitor may send to `to` in place of `honest`, or at any time if that is `None`.
+    /// Returns the messages that a traitor may send to `to` instead of `honest`, or spontaneously
+    /// if `honest` is `None`.
     ///
-    /// By default a traitor sends what honest processes send in a sample of runs, with any value,
-    /// and nothing is proved against it.
+    /// By default a traitor sends the messages that honest processes send in a sample of runs, with
+    /// any value. A search against such a traitor does not cover every Byzantine behaviour.
     fn lies<'a>(
-        liar: Turncoat<'a, Self>,
+        liar: ByzantineContext<'a, Self>,
         to: Process,
         honest: Option<&Self::Message>,
-    ) -> Vocabulary<'a, Self::Message> {
-        Vocabulary::none()
+    ) -> LieSpace<'a, Self::Message> {
+        LieSpace::none()
     }
 
-    /// The round, ballot or phase that the process is in, for bounds, pictures and statistics; 0 if
+    /// Returns the current round, ballot or phase, for search bounds, diagrams and statistics; 0 if
     /// the protocol has none.
     fn round(&self) -> u32 {
         0
     }
 
-    /// True if this process ignores a message from now on, whatever comes before it: as it does
-    /// with a vote that comes after all were counted. A search need not keep such a message in
-    /// flight; it checks, in every state that it finds, what is said here.
-    fn is_past(&self, from: Process, message: &Self::Message) -> bool {
+    /// Returns true if this process will ignore the message in every future state, like a vote that
+    /// arrives after the count. The model checker may then drop it from the network, and verifies
+    /// this answer in every state that it reaches.
+    fn is_obsolete(&self, from: Process, message: &Self::Message) -> bool {
         false
     }
 
-    /// The process whose multicast a message belongs to, if the protocol has such instances.
+    /// Returns the process whose multicast the message belongs to, if the protocol has one instance
+    /// per sender.
     ///
-    /// A search of one sender's multicasts leaves out the lies about those of the others.
+    /// A search of one sender's multicasts omits lies about those of other senders.
     fn origin(&self, message: &Self::Message) -> Option<Process> {
         None
     }
 
-    /// The requirements that a search may check for one sender at a time (decision 0040).
+    /// Returns the requirements that a search may check for one sender at a time (decision 0040).
     ///
-    /// Name them only if senders are independent: each step reads and changes what belongs to one
-    /// sender's requests, and sends only messages about these. For a protocol of your own, a small
-    /// question is searched without this, and the verdict on a large one says that it was assumed.
+    /// List them only if senders are independent: each step reads and changes only the state of one
+    /// sender's requests, and sends only messages about them. For your own protocol, a small
+    /// question is searched without this reduction, and the verdict on a large one states that it
+    /// was assumed.
     fn per_sender(config: &Self::Config) -> &'static [&'static str] {
         &[]
     }
 
-    /// True if its promises hold only when all are asked before any message arrives. Synchronous
-    /// timing and timed rounds imply that. Otherwise a request can come at any time.
-    fn begins_together(config: &Self::Config) -> bool {
+    /// Returns true if the claims hold only when every process receives its input before any
+    /// message arrives. Synchronous timing and timed rounds imply this. Otherwise a request can
+    /// arrive at any time.
+    fn needs_simultaneous_start(config: &Self::Config) -> bool {
         false
     }
 
-    /// The time after the last fault by which every promise is kept, in ticks: 1,000 are a
-    /// millisecond. By default a run is given up after a second, but not before 5,000 events.
-    fn calm_ticks(group: Group, config: &Self::Config) -> u64 {
-        Setup::CALM_TICKS
+    /// Returns the time after the last fault within which all liveness requirements are met, in
+    /// ticks (1,000 per millisecond). By default a run is abandoned after one second, but not
+    /// before 5,000 events.
+    fn recovery_ticks(group: Group, config: &Self::Config) -> u64 {
+        Setup::RECOVERY_TICKS
     }
 
-    /// The longest time to an answer while all bounds hold, in ticks: the
-    /// [`End::deadline`](crate::End::deadline) of a run in time.
+    /// Returns the maximum response time in ticks while all timing bounds hold. It becomes the
+    /// [`RunEnd::deadline`](crate::RunEnd::deadline) of a timed run.
     fn deadline_ticks(group: Group, config: &Self::Config) -> Option<u64> {
         None
     }
@@ -170,19 +184,20 @@ pub trait Protocol: Data + Bits + Fields {
         None
     }
 
-    /// For a randomised protocol, the probability that a correct process is undecided after `round`
-    /// rounds, if nobody fails and the processes are given these values.
+    /// For a randomised protocol, returns the probability that a correct process is still undecided
+    /// after `round` rounds of a failure-free run with these inputs.
     fn tail(
         group: Group,
         config: &Self::Config,
         inputs: &[Option<Value>],
         round: u32,
-    ) -> Option<Tail> {
+    ) -> Option<TailProbability> {
         None
     }
 
-    // Engines ask the functions below, and not the types. Of a protocol without its type
-    // (`crate::any`), only the configuration knows the answers. No other protocol overrides them.
+    // Engines call the functions below instead of reading associated items, because for a
+    // type-erased protocol (`crate::any`) only the configuration has the answers. No other protocol
+    // overrides them.
 
     #[doc(hidden)]
     #[inline]
@@ -192,8 +207,8 @@ pub trait Protocol: Data + Bits + Fields {
 
     #[doc(hidden)]
     #[inline]
-    fn has_past(config: &Self::Config) -> bool {
-        Self::PAST
+    fn has_obsolete_messages(config: &Self::Config) -> bool {
+        Self::HAS_OBSOLETE_MESSAGES
     }
 
     #[doc(hidden)]
@@ -201,49 +216,52 @@ pub trait Protocol: Data + Bits + Fields {
         Self::ROUND_INVARIANT
     }
 
-    /// What a process has stored before it first boots.
+    /// Returns the contents of stable storage before the first boot.
     #[doc(hidden)]
     #[inline]
-    fn blank(config: &Self::Config) -> Self::Stable {
+    fn initial_stable(config: &Self::Config) -> Self::Stable {
         Self::Stable::default()
     }
 
-    /// The ledger before anything happened.
+    /// Returns the initial summary of inputs and outputs, for a run in which nothing has happened
+    /// yet.
     #[doc(hidden)]
     #[inline]
-    fn ledger(config: &Self::Config, group: Group) -> LedgerOf<Self> {
-        LedgerOf::<Self>::open(group)
+    fn observations(config: &Self::Config, group: Group) -> ObservationsOf<Self> {
+        ObservationsOf::<Self>::open(group)
     }
 
-    /// Every requirement that somebody has stated for the problem.
+    /// Returns all requirements of the protocol's problem.
     #[doc(hidden)]
     fn requirements(config: &Self::Config) -> Vec<Requirement<Self::Problem>> {
         Self::Problem::requirements().to_vec()
     }
 
-    /// The decoder of data whose type is known to the configuration only.
+    /// Returns the decoder for type-erased data, if the protocol has any.
     #[doc(hidden)]
-    fn decoder(config: &Self::Config) -> Option<&dyn Decoder> {
+    fn decoder(config: &Self::Config) -> Option<&dyn ErasedDataDecoder> {
         None
     }
 
-    /// True if the ledger wants to see each [`Step`](crate::engine::Step).
+    /// Returns true if the engine must report the state after every [`Step`](crate::engine::Step),
+    /// because invariants or leads-to properties are being checked.
     #[doc(hidden)]
     #[inline]
-    fn is_observed(config: &Self::Config) -> bool {
+    fn observes_states(config: &Self::Config) -> bool {
         false
     }
 }
 
-/// What survives a crash: the sum of the records that were stored.
+/// Stable storage: the state that survives a crash, obtained by applying all persisted records in
+/// order.
 ///
-/// The engine owns it. A protocol changes it by [`Context::persist`] only, so that replaying the
-/// records gives the same state.
+/// The engine owns it. A protocol changes it only through [`Context::persist`], so that replaying
+/// the records reproduces the same state.
 pub trait Stable: Data + Default + Fields + Renamed + Coded {
-    /// One change.
+    /// One update to stable storage, like an entry of a write-ahead log.
     type Record: Data + Bits + Coded;
 
-    /// Makes one change.
+    /// Applies one record to the stored state.
     fn apply(&mut self, record: &Self::Record);
 }
 
@@ -281,49 +299,52 @@ impl<T: Data + Default + Bits + Coded> Stable for Stored<T> {
     }
 }
 
-/// A change of a timer that a handler asks for.
+/// A handler's request to set or cancel a timer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum TimerAsk<T> {
-    /// Go off after so many ticks; replaces a running timer of the same name.
+pub enum TimerCommand<T> {
+    /// Fires the timer after the given number of ticks, replacing a running timer with the same id.
     Set(T, u64),
-    /// Do not go off.
+    /// Cancels the running timer with this id.
     Cancel(T),
 }
 
-/// The engine's answers to what a protocol leaves open.
-pub trait Oracle {
-    /// A number below `options`, which is at least 1.
+/// The source of a protocol's random choices, provided by the engine.
+pub trait Randomness {
+    /// Returns a number in `0..options`. `options` is at least 1.
     fn choose(&mut self, options: u32) -> u32;
 
-    /// The common coin of this toss: the same at every process, unknown before it is asked for.
+    /// Returns the common coin for `toss`: the same at every process, and unpredictable until
+    /// requested.
     fn common_coin(&mut self, toss: u64) -> bool;
 }
 
-/// What a handler asked for, in the order in which it asked, lane by lane.
+/// The effects of one step: records, messages, timer commands and outputs, each in the order of the
+/// handler's calls.
 ///
-/// Lanes are reused from step to step: a step that asks for nothing allocates nothing. Records
-/// are all that can be had before they are stored; see [`Effects::store`].
+/// The buffers are reused across steps, so a step without effects does not allocate. The type
+/// enforces write-ahead logging: only the records are accessible until they have been stored. See
+/// [`Effects::store`].
 ///
-/// So this is how messages leave:
+/// An engine sends messages like this:
 ///
 /// ```
 /// # use quorate_kernel::{Effects, Process, Protocol, RecordOf};
-/// fn leave<P: Protocol>(effects: &mut Effects<P>, disk: &mut Vec<RecordOf<P>>) {
+/// fn flush<P: Protocol>(effects: &mut Effects<P>, disk: &mut Vec<RecordOf<P>>) {
 ///     let stored = effects.store(|records| {
 ///         disk.extend_from_slice(records);
 ///         Ok::<(), std::io::Error>(())
 ///     });
-///     for (to, message) in stored.expect("a Vec takes everything").sends() {
+///     for (to, message) in stored.expect("writing to a Vec cannot fail").sends() {
 ///         println!("to {to}: {message:?}");
 ///     }
 /// }
 /// ```
 ///
-/// And there is no other way: neither the lanes nor their iterators can be reached before.
+/// Neither the buffers nor their iterators are accessible before that:
 ///
 /// ```compile_fail,E0599
 /// # use quorate_kernel::{Effects, Process, Protocol, RecordOf};
-/// fn leave<P: Protocol>(effects: &mut Effects<P>) {
+/// fn flush<P: Protocol>(effects: &mut Effects<P>) {
 ///     for (to, message) in effects.sends() {
 ///         println!("to {to}: {message:?}");
 ///     }
@@ -332,14 +353,14 @@ pub trait Oracle {
 ///
 /// ```compile_fail,E0616
 /// # use quorate_kernel::{Effects, Process, Protocol, RecordOf};
-/// fn leave<P: Protocol>(effects: &mut Effects<P>) {
+/// fn flush<P: Protocol>(effects: &mut Effects<P>) {
 ///     for (to, message) in effects.sends.drain(..) {
 ///         println!("to {to}: {message:?}");
 ///     }
 /// }
 /// ```
 ///
-/// Nor can what is released be kept until after the next step: it borrows the effects.
+/// The released effects borrow the buffers, so they cannot be held across the next step:
 ///
 /// ```compile_fail,E0499
 /// # use quorate_kernel::{Effects, Protocol};
@@ -352,7 +373,7 @@ pub trait Oracle {
 pub struct Effects<P: Protocol> {
     pub(crate) records: Vec<RecordOf<P>>,
     pub(crate) sends: Vec<(Process, P::Message)>,
-    pub(crate) timers: Vec<TimerAsk<P::Timer>>,
+    pub(crate) timers: Vec<TimerCommand<P::Timer>>,
     pub(crate) outputs: Vec<OutputOf<P>>,
 }
 
@@ -382,16 +403,16 @@ impl<P: Protocol> Effects<P> {
     pub fn store<E>(
         &mut self,
         write: impl FnOnce(&[RecordOf<P>]) -> Result<(), E>,
-    ) -> Result<Released<'_, P>, E> {
+    ) -> Result<ReleasedEffects<'_, P>, E> {
         let stored = write(&self.records);
         self.records.clear();
         if stored.is_err() {
             self.clear();
         }
-        stored.map(|()| Released { effects: self })
+        stored.map(|()| ReleasedEffects { effects: self })
     }
 
-    /// Forgets everything that was asked for, as a crash does.
+    /// Discards all pending effects, as a crash does.
     pub fn clear(&mut self) {
         self.records.clear();
         self.sends.clear();
@@ -400,64 +421,67 @@ impl<P: Protocol> Effects<P> {
     }
 }
 
-/// What may be done now that the records are stored. Dropping it forgets what was not taken.
+/// The messages, timer commands and outputs of a step whose records are durable. Dropping it
+/// discards any that were not taken.
 #[derive(Debug)]
-pub struct Released<'a, P: Protocol> {
+pub struct ReleasedEffects<'a, P: Protocol> {
     effects: &'a mut Effects<P>,
 }
 
-impl<P: Protocol> Released<'_, P> {
-    /// True if there are timers or outputs too: most steps only send.
+impl<P: Protocol> ReleasedEffects<'_, P> {
+    /// Returns true if the step has set or cancelled a timer or produced an output. Most steps do
+    /// neither.
     #[inline]
-    pub fn more_than_sends(&self) -> bool {
+    pub fn has_timers_or_outputs(&self) -> bool {
         !self.effects.timers.is_empty() || !self.effects.outputs.is_empty()
     }
 
-    /// True if there are messages to send: many steps only receive.
+    /// Returns true if the step has messages that have not been taken for sending yet.
     #[inline]
-    pub fn any_sends(&self) -> bool {
+    pub fn has_sends(&self) -> bool {
         !self.effects.sends.is_empty()
     }
 
-    /// Messages to send, in order.
+    /// Drains the messages that the step sends, with their receivers, in order.
     #[inline]
     pub fn sends(&mut self) -> impl Iterator<Item = (Process, P::Message)> + '_ {
         self.effects.sends.drain(..)
     }
 
-    /// Timers to set and cancel, in order.
-    pub fn timers(&mut self) -> impl Iterator<Item = TimerAsk<P::Timer>> + '_ {
+    /// Drains the step's requests to set or cancel timers, in order.
+    pub fn timers(&mut self) -> impl Iterator<Item = TimerCommand<P::Timer>> + '_ {
         self.effects.timers.drain(..)
     }
 
-    /// Outputs to hand out, in order.
+    /// Drains the outputs of the step, such as decisions, in order.
     pub fn outputs(&mut self) -> impl Iterator<Item = OutputOf<P>> + '_ {
         self.effects.outputs.drain(..)
     }
 }
 
-impl<P: Protocol> Drop for Released<'_, P> {
+impl<P: Protocol> Drop for ReleasedEffects<'_, P> {
     #[inline]
     fn drop(&mut self) {
-        // Mostly all was taken, or there was nothing.
-        if self.any_sends() || self.more_than_sends() {
+        // Fast path: usually the buffers are already empty.
+        if self.has_sends() || self.has_timers_or_outputs() {
             self.effects.clear();
         }
     }
 }
 
-/// All that a handler may know and ask for. What it asks for is done after the step.
+/// A handler's interface to the engine: identity, configuration, stable storage and effects.
+/// Effects take place after the step.
 pub struct Context<'a, P: Protocol> {
-    /// The process itself.
+    /// The id of this process.
     pub me: Process,
-    /// How many we are, and how many may fail.
+    /// The number of processes and of tolerated faults.
     pub group: Group,
-    /// The configuration; it never changes.
+    /// The protocol's configuration, which is constant during a run.
     pub config: &'a P::Config,
     pub(crate) stable: &'a mut P::Stable,
     pub(crate) effects: &'a mut Effects<P>,
-    pub(crate) oracle: &'a mut dyn Oracle,
-    pub(crate) margin: &'a Margin,
+    pub(crate) randomness: &'a mut dyn Randomness,
+    pub(crate) annotations: &'a Annotations,
     pub(crate) first_rule: u32,
 }
 
@@ -472,54 +496,55 @@ impl<'a, P: Protocol> Context<'a, P> {
         (me, group, config): (Process, Group, &'a P::Config),
         stable: &'a mut P::Stable,
         effects: &'a mut Effects<P>,
-        oracle: &'a mut dyn Oracle,
-        margin: &'a Margin,
+        randomness: &'a mut dyn Randomness,
+        annotations: &'a Annotations,
     ) -> Self {
-        Self { me, group, config, stable, effects, oracle, margin, first_rule: 0 }
+        Self { me, group, config, stable, effects, randomness, annotations, first_rule: 0 }
     }
 
-    /// What survives a crash, with every record persisted so far in this step.
+    /// Returns the stable storage, including the records persisted so far in this step.
     pub fn stable(&self) -> &P::Stable {
         self.stable
     }
 
-    /// Changes what survives a crash. Nothing asked for in this step leaves before it is stored.
+    /// Writes a record to stable storage. No other effect of this step is released until the record
+    /// is durable.
     #[inline]
     pub fn persist(&mut self, record: RecordOf<P>) {
         self.stable.apply(&record);
         self.effects.records.push(record);
     }
 
-    /// Sends to one process of the group. What it sends to itself it handles next, in order.
+    /// Sends a message to one process of the group. Messages to itself are handled next, in order.
     #[inline]
     pub fn send(&mut self, to: Process, message: P::Message) {
         self.effects.sends.push((to, message));
     }
 
-    /// Sends the same to every process, itself included.
+    /// Sends a message to every process, including this process.
     pub fn broadcast(&mut self, message: P::Message) {
         for to in self.group.processes() {
             self.send(to, message.clone());
         }
     }
 
-    /// Asks for `timer` to go off after `ticks`, of which a thousand are a millisecond. If it runs
-    /// already, it begins anew.
+    /// Sets `timer` to fire after `ticks` (1,000 per millisecond). A running timer with this id is
+    /// restarted.
     pub fn set_timer(&mut self, timer: P::Timer, ticks: u64) {
-        self.effects.timers.push(TimerAsk::Set(timer, ticks));
+        self.effects.timers.push(TimerCommand::Set(timer, ticks));
     }
 
-    /// Asks for `timer` not to go off.
+    /// Cancels `timer` if it is running.
     pub fn cancel_timer(&mut self, timer: P::Timer) {
-        self.effects.timers.push(TimerAsk::Cancel(timer));
+        self.effects.timers.push(TimerCommand::Cancel(timer));
     }
 
-    /// Hands out a result.
+    /// Emits an output, such as a decision.
     pub fn output(&mut self, output: OutputOf<P>) {
         self.effects.outputs.push(output);
     }
 
-    /// Hands out results that are made from what survives a crash.
+    /// Emits the outputs that `outputs` computes from stable storage.
     pub fn output_all<'b, I>(&'b mut self, outputs: impl FnOnce(&'b P::Stable) -> I)
     where
         I: IntoIterator<Item = OutputOf<P>>,
@@ -528,91 +553,97 @@ impl<'a, P: Protocol> Context<'a, P> {
         effects.outputs.extend(outputs(stable));
     }
 
-    /// A number below `options`, picked by the engine: the only local randomness.
+    /// Returns a number in `0..options` chosen by the engine. This is the only source of local
+    /// randomness.
     ///
     /// # Panics
-    /// If `options` is 0, which is a defect of the protocol.
+    /// If `options` is 0, which is a bug in the protocol.
     pub fn choose(&mut self, options: u32) -> u32 {
         assert!(options > 0, "a choice needs at least one option");
-        let chosen = self.oracle.choose(options);
+        let chosen = self.randomness.choose(options);
         assert!(chosen < options, "the engine chose {chosen} of {options} options");
         chosen
     }
 
-    /// The common coin of one toss.
+    /// Returns the common coin for `toss`, which is the same at every process.
     pub fn common_coin(&mut self, toss: u64) -> bool {
-        self.oracle.common_coin(toss)
+        self.randomness.common_coin(toss)
     }
 
-    pub(crate) fn margin_ref(&self) -> &'a Margin {
-        self.margin
+    pub(crate) fn annotations(&self) -> &'a Annotations {
+        self.annotations
     }
 
-    /// True if this is what is wrong with the protocol in this run: asked where it is wrong.
+    /// Returns true if the deliberate bug `mutation` is switched on in this run. A protocol calls
+    /// it on the line that the bug changes.
     #[inline]
-    pub fn is_flawed(&self, flaw: Flaw) -> bool {
-        self.margin.is_flawed(flaw)
+    pub fn has_mutation(&self, mutation: Mutation) -> bool {
+        self.annotations.has_mutation(mutation)
     }
 
-    /// True if what is handed out is judged: if not, what only a judge looks at need not be said.
+    /// Returns true if outputs are checked against requirements. If not, outputs that only monitors
+    /// need may be skipped.
     #[inline]
-    pub fn is_judged(&self) -> bool {
-        self.margin.is_judged()
+    pub fn is_monitored(&self) -> bool {
+        self.annotations.is_monitored()
     }
 
-    /// Notes that a rule fired.
-    pub fn cite(&self, rule: Cite) {
-        self.margin.cite(self.first_rule + u32::from(rule.0));
+    /// Records that a numbered rule of the protocol fired in this step, for traces and rule
+    /// coverage.
+    pub fn cite(&self, rule: RuleId) {
+        self.annotations.cite(self.first_rule + u32::from(rule.0));
     }
 
-    /// Notes that an assumption of the model does not hold: a message came later than its bound.
-    pub fn broken(&self, what: impl FnOnce() -> String) {
-        self.margin.broken(what);
+    /// Reports that an assumption of the system model was violated, such as a message that exceeded
+    /// its delay bound.
+    pub fn report_broken_assumption(&self, describe: impl FnOnce() -> String) {
+        self.annotations.broken(describe);
     }
 
-    /// Notes that `liar` is exposed, and by what evidence.
+    /// Records that this process has detected `liar` as Byzantine, with a description of the
+    /// evidence.
     pub fn expose(&self, liar: Process, evidence: impl FnOnce() -> String) {
-        self.margin.note(liar, evidence);
+        self.annotations.accuse(liar, evidence);
     }
 
-    /// Signs as this process.
+    /// Signs `body` with this process's key, starting a signature chain.
     pub fn sign<T: Data>(&self, body: T) -> Signed<T> {
-        Pen::of(self.me).sign(body)
+        SigningKey::of(self.me).sign(body)
     }
 
-    /// Countersigns as this process.
+    /// Returns the signature chain `signed`, extended by this process's signature.
     pub fn countersign<T: Data>(&self, signed: &Signed<T>) -> Signed<T> {
-        Pen::of(self.me).countersign(signed)
+        SigningKey::of(self.me).countersign(signed)
     }
 }
 
-/// What a traitor has at hand outside the synchronous model.
+/// The knowledge from which a Byzantine process of a message-passing protocol constructs its lies.
 #[derive(Debug)]
-pub struct Turncoat<'a, P: Protocol> {
-    /// The traitor that speaks.
+pub struct ByzantineContext<'a, P: Protocol> {
+    /// The Byzantine process that sends the lie.
     pub me: Process,
-    /// How many we are.
+    /// The number of processes and of tolerated faults.
     pub group: Group,
-    /// The configuration; it never changes.
+    /// The protocol's configuration, which is constant during a run.
     pub config: &'a P::Config,
-    /// For a word in place of another, what the honest machine's state would be, had it received
-    /// what the traitor received. Out of turn, the state of the process that is lied to: the
-    /// adversary sees everything, and times its words by it.
+    /// For a lie that replaces an honest message, the state that an honest process would have after
+    /// receiving the traitor's messages. For a spontaneous lie, the state of the receiver, since
+    /// the adversary is omniscient.
     pub state: &'a P,
-    /// The last round that anybody can enter; a word about later ones matters to nobody.
-    /// The search knows it and a run that is made again does not, so that words about later rounds
-    /// must come after all others: a word is told by its reading.
+    /// The last round that any process can enter; lies about later rounds are irrelevant. A search
+    /// knows this bound but a replay does not, and lies are identified by index, so lies about
+    /// later rounds must be enumerated last.
     pub last: u32,
-    /// The pens of all traitors, who share what they know.
-    pub pens: &'a [Pen],
-    /// Everything that a traitor has been sent. Kept for signed protocols only.
-    pub seen: &'a [P::Message],
+    /// The signing keys of all traitors, who collude.
+    pub keys: &'a [SigningKey],
+    /// All messages that traitors have received. Tracked only for signed protocols.
+    pub received: &'a [P::Message],
 }
 
-impl<P: Protocol> Clone for Turncoat<'_, P> {
+impl<P: Protocol> Clone for ByzantineContext<'_, P> {
     fn clone(&self) -> Self {
         *self
     }
 }
 
-impl<P: Protocol> Copy for Turncoat<'_, P> {}
+impl<P: Protocol> Copy for ByzantineContext<'_, P> {}

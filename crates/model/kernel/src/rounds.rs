@@ -1,4 +1,5 @@
-//! The synchronous model in the textbook's form.
+//! The textbook model of synchronous rounds: in each round every process sends, receives and may
+//! decide.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -7,51 +8,55 @@ use core::any::Any;
 
 use crate::setup::standard_domain;
 use crate::{
-    Bits, Cite, Coded, Cost, Data, Decoder, Description, Domain, Flaw, Group, Ledger, Margin, Pen,
-    Problem, Process, ProcessSet, Requirement, Round, Setup, Signed, Value, Vocabulary, worded,
+    Annotations, Bits, Coded, Cost, Data, Description, Domain, ErasedDataDecoder, Group, LieSpace,
+    Mutation, Observations, Problem, Process, ProcessSet, Requirement, Round, RuleId, Setup,
+    Signed, SigningKey, Value, humanise,
 };
 
-/// What a process may be given to propose.
+/// The input type of the synchronous protocol `R`.
 pub type RoundInput<R> = <<R as Rounds>::Problem as Problem>::Input;
-/// What a process may decide.
+/// The output (decision) type of the synchronous protocol `R`.
 pub type RoundOutput<R> = <<R as Rounds>::Problem as Problem>::Output;
 
-/// The messages that all receive in a round, with the protocol's own types, which only the protocol
-/// can read. The list is made once for all receivers.
-pub type Gathered = Option<alloc::boxed::Box<dyn Any>>;
+/// A round's broadcast messages, downcast to the protocol's own message type. Built once and shared
+/// by all receivers.
+pub type TypedBroadcasts = Option<alloc::boxed::Box<dyn Any>>;
 
-/// A message. [`Data`](macro@crate::Data) derives this with its defaults.
+/// A message of a protocol, with its label in diagrams and its cost. [`Data`](macro@crate::Data)
+/// derives this trait with its defaults.
 pub trait Message: Data + Ord + Bits + Coded {
-    /// What an arrow in a picture says, values by name.
+    /// Returns the label of this message's arrow in a diagram, using `name` to print values.
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
-        worded(self, name)
+        humanise(self, name)
     }
 
-    /// The number of messages of the paper this one stands for when it goes to `to`.
+    /// Returns how many messages of the published protocol this message counts as when sent to
+    /// `to`.
     ///
-    /// More than one where a protocol batches what the paper sends one by one.
+    /// It is more than one if the implementation batches messages that the paper sends separately.
     fn messages(&self, to: Process) -> u64 {
         let _ = to;
         1
     }
 
-    /// The number of values that it carries to `to`.
+    /// Returns the number of values that this message carries to `to`.
     fn items(&self, to: Process) -> u64 {
         self.messages(to)
     }
 
-    /// The number of bits that it takes on the way to `to`, headers and signatures excluded.
+    /// Returns the size in bits of this message when sent to `to`, excluding headers and
+    /// signatures.
     fn cost_bits(&self, to: Process, domain: Domain) -> u64 {
         let _ = to;
         u64::from(self.bits(domain))
     }
 
-    /// The number of messages, values and bits it stands for if it goes to every process but
-    /// `from`.
+    /// Returns the total `[messages, values, bits]` of sending this message to all `n` processes
+    /// except `from`.
     #[inline]
     fn cost_to_all(&self, from: Process, n: u16, domain: Domain) -> [u64; 3] {
         let mut cost = [0; 3];
-        // Those before the sender and those after it: two plain loops, with no test in them.
+        // Two ranges around the sender avoid a branch in the loop.
         let (before, after) = (0..from.0, from.0 + 1..n);
         before.chain(after).map(Process).for_each(|to| {
             cost[0] += self.messages(to);
@@ -85,31 +90,34 @@ impl<T: Data + Ord + Bits + Coded, const N: usize> Message for [T; N] {}
 /// engine's. A state is a value: two processes with equal states behave equally.
 #[allow(unused_variables)]
 pub trait Rounds: Data + Bits + crate::Fields {
-    /// What is to be solved.
+    /// The problem that the protocol solves, which defines its inputs, outputs and requirements.
     type Problem: Problem;
-    /// What never changes in a run. Take [`Setup`]; any other type needs [`Rounds::configure`] and
-    /// [`Rounds::domain`].
+    /// The configuration, which is constant during a run. Use [`Setup`]; any other type needs
+    /// [`Rounds::configure`] and [`Rounds::domain`].
     type Config: Data;
-    /// What is sent.
+    /// The messages that processes exchange.
     type Message: Message;
 
-    /// True if messages carry signatures: then a traitor's words depend on what traitors saw.
+    /// Whether messages carry signatures, so that a traitor's lies depend on the messages that
+    /// traitors have received.
     const SIGNED: bool = false;
 
     /// True if states and messages name no process, so that permuting the processes permutes the
     /// states and changes nothing else.
     const ANONYMOUS: bool = false;
 
-    /// The number of rounds that the protocol asks for.
+    /// Returns the number of synchronous rounds that the protocol needs.
     fn rounds(group: Group, config: &Self::Config) -> u16;
 
-    /// The state at the end of round 0. `input` is `None` at a process that proposes nothing.
+    /// Creates the initial state of a process, before round 1. `input` is `None` at a process that
+    /// proposes nothing.
     fn start(input: Option<RoundInput<Self>>, view: &View<'_, Self::Config>) -> Self;
 
-    /// What this process sends in `round`, from its state at the end of the round before.
+    /// Returns the messages that this process sends in `round`, given its state at the end of the
+    /// previous round.
     fn send(&self, round: u16, view: &View<'_, Self::Config>) -> Outgoing<Self::Message>;
 
-    /// Receives what came in `round`; `Some` is a decision.
+    /// Processes the messages received in `round`. Returns the decision, if the process decides.
     fn receive(
         &mut self,
         round: u16,
@@ -117,36 +125,39 @@ pub trait Rounds: Data + Bits + crate::Fields {
         view: &View<'_, Self::Config>,
     ) -> Option<RoundOutput<Self>>;
 
-    /// Name, source, faults, promises and rules. By default it has the name of its type, and is
-    /// held to every requirement of its problem while processes crash.
+    /// Returns the protocol's name, source, fault model, claims and rules. By default it is named
+    /// after its type and must satisfy every requirement of its problem under crash faults.
     fn describe() -> Description {
         Description::of::<Self>()
     }
 
-    /// The configuration for a setup. The default accepts the parameters of the description.
+    /// Builds the configuration from a setup. The default accepts the parameters listed in the
+    /// description.
     ///
     /// # Errors
-    /// A sentence that says what does not fit and what would.
+    /// A sentence that says which setting is invalid and what would be valid.
     fn configure(setup: &Setup) -> Result<Self::Config, String> {
         setup.standard(Self::describe().parameters)
     }
 
-    /// The values that may be proposed.
+    /// Returns the domain of the values that processes may propose under this configuration.
     fn domain(config: &Self::Config) -> Domain {
         standard_domain(config)
     }
 
-    /// All that a traitor may send to `to` in `round`. Silence is the engine's to add.
+    /// Returns the messages that a traitor may send to `to` in `round`. The engine adds the option
+    /// of sending nothing.
     ///
-    /// For every message that some receiver could tell from all others, it must have one that no
-    /// receiver can tell from that. By default a traitor sends what honest processes send in a
-    /// sample of runs, with any value, and nothing is proved against it.
-    fn vocabulary<'a>(
-        liar: Liar<'a, Self>,
+    /// The lie space must contain a representative of every class of messages that receivers can
+    /// distinguish. By default a traitor sends the messages that honest processes send in a sample
+    /// of runs, with any value. A search against such a traitor does not cover every Byzantine
+    /// behaviour.
+    fn lies<'a>(
+        liar: ByzantineView<'a, Self>,
         round: u16,
         to: Process,
-    ) -> Vocabulary<'a, Self::Message> {
-        Vocabulary::none()
+    ) -> LieSpace<'a, Self::Message> {
+        LieSpace::none()
     }
 
     /// The exact cost of a run without failures, with these inputs; `None` if there is no formula.
@@ -154,20 +165,23 @@ pub trait Rounds: Data + Bits + crate::Fields {
         None
     }
 
-    /// The round by whose end every correct process has decided if `failures` really fail.
+    /// Returns the round by whose end every correct process has decided, given the actual number of
+    /// `failures`.
     fn deadline(group: Group, config: &Self::Config, failures: u16) -> u16 {
         Self::rounds(group, config)
     }
 
-    /// True if two processes play the same part, so that swapping them changes nothing.
+    /// Returns true if two processes have the same role, so that swapping them is a symmetry of the
+    /// protocol.
     ///
-    /// For a protocol of your own, a small question is searched without this and without
-    /// [`Rounds::ANONYMOUS`]. The verdict on a large one says that symmetry was assumed.
-    fn alike(a: Process, b: Process, group: Group, config: &Self::Config) -> bool {
+    /// For your own protocol, a small question is searched without this and without
+    /// [`Rounds::ANONYMOUS`]. The verdict on a large one states that symmetry was assumed.
+    fn are_symmetric(a: Process, b: Process, group: Group, config: &Self::Config) -> bool {
         a == b
     }
 
-    // Engines ask the functions below, and not the types: see the end of `Protocol`.
+    // Engines call the functions below instead of reading associated items, to support type erasure
+    // as in `Protocol`.
 
     #[doc(hidden)]
     #[inline]
@@ -181,65 +195,71 @@ pub trait Rounds: Data + Bits + crate::Fields {
         Self::ANONYMOUS
     }
 
-    /// The ledger before anything happened.
+    /// Returns the initial summary of inputs and outputs, for a run in which nothing has happened
+    /// yet.
     #[doc(hidden)]
-    fn ledger(config: &Self::Config, group: Group) -> <Self::Problem as Problem>::Ledger {
-        <Self::Problem as Problem>::Ledger::open(group)
+    fn observations(
+        config: &Self::Config,
+        group: Group,
+    ) -> <Self::Problem as Problem>::Observations {
+        <Self::Problem as Problem>::Observations::open(group)
     }
 
-    /// Every requirement that somebody has stated for the problem.
+    /// Returns all requirements of the protocol's problem.
     #[doc(hidden)]
     fn requirements(config: &Self::Config) -> Vec<Requirement<Self::Problem>> {
         Self::Problem::requirements().to_vec()
     }
 
     #[doc(hidden)]
-    fn decoder(config: &Self::Config) -> Option<&dyn Decoder> {
+    fn decoder(config: &Self::Config) -> Option<&dyn ErasedDataDecoder> {
         None
     }
 
-    /// What everybody was sent in a round, if the protocol wants to read it with other types.
+    /// Downcasts a round's broadcast messages once for all receivers. Only type-erased protocols
+    /// need this.
     #[doc(hidden)]
     #[inline]
-    fn gather(config: &Self::Config, common: &[Option<Self::Message>]) -> Gathered {
+    fn gather(config: &Self::Config, common: &[Option<Self::Message>]) -> TypedBroadcasts {
         None
     }
 
-    /// True if the ledger wants to see the states after each round.
+    /// Returns true if the engine must report the process states after each round, because
+    /// invariants or leads-to properties are being checked.
     #[doc(hidden)]
     #[inline]
-    fn is_observed(config: &Self::Config) -> bool {
+    fn observes_states(config: &Self::Config) -> bool {
         false
     }
 }
 
-/// What one process sends in one round.
+/// The messages that one process sends in one round.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Outgoing<M> {
-    /// Nothing to anybody.
+    /// The process sends no message in this round.
     Nothing,
-    /// The same to every process, itself included.
+    /// The process sends the same message to every process, including itself.
     All(M),
-    /// To some, each its own; to each at most once.
+    /// The process sends individual messages in this round, at most one per receiver.
     To(Vec<(Process, M)>),
 }
 
 impl<M> Outgoing<M> {
-    /// The message for one process, if there is one. A list must be in order of process, as
-    /// engines make it.
+    /// Returns the message for process `to`, if any. A `To` list must be sorted by receiver, as
+    /// engines keep it.
     pub fn to(&self, to: Process) -> Option<&M> {
         match self {
             Self::Nothing => None,
             Self::All(message) => Some(message),
             Self::To(list) => {
                 debug_assert!(list.is_sorted_by_key(|(p, _)| *p));
-                let place = list.binary_search_by_key(&to, |(p, _)| *p);
-                place.ok().map(|at| &list[at].1)
+                let position = list.binary_search_by_key(&to, |(p, _)| *p);
+                position.ok().map(|at| &list[at].1)
             }
         }
     }
 
-    /// The same letters in other envelopes.
+    /// Applies `wrap` to every message, keeping the receivers.
     pub fn map<N>(self, mut wrap: impl FnMut(M) -> N) -> Outgoing<N> {
         match self {
             Self::Nothing => Outgoing::Nothing,
@@ -248,32 +268,35 @@ impl<M> Outgoing<M> {
         }
     }
 
-    /// `message` if there is one, to all.
+    /// Broadcasts `message` if it is `Some`, and sends nothing otherwise.
     pub fn all_if(message: Option<M>) -> Self {
         message.map_or(Self::Nothing, Self::All)
     }
 }
 
-/// What one process receives in one round: at most one message from each process.
+/// The messages that one process receives in one round, at most one from each sender.
 #[derive(Clone, Copy, Debug)]
 pub struct Inbox<'a, M> {
-    /// What each process sent to everybody, by position.
+    /// The broadcast message of each process, indexed by sender.
     common: &'a [Option<M>],
-    /// What this receiver gets instead from some senders, in order of sender.
+    /// The messages that this receiver gets instead of a sender's broadcast in `common`, sorted by
+    /// sender. `None` means that it gets nothing.
     own: &'a [(Process, Option<M>)],
-    /// See [`Rounds::gather`].
+    /// The round's broadcast messages, already downcast to the protocol's own message type: see
+    /// [`Rounds::gather`].
     typed: Option<&'a dyn Any>,
 }
 
 impl<'a, M> Inbox<'a, M> {
-    /// An inbox; `own` is in order of sender and overrides `common`.
+    /// Creates the inbox of one process for one round. `common` holds each sender's broadcast;
+    /// `own`, sorted by sender, overrides it for this receiver.
     pub fn new(common: &'a [Option<M>], own: &'a [(Process, Option<M>)]) -> Self {
         debug_assert!(own.windows(2).all(|pair| pair[0].0 < pair[1].0));
         Self { common, own, typed: None }
     }
 
-    /// The same, with what [`Rounds::gather`] made of what everybody gets.
-    pub fn gathered(self, typed: &'a Gathered) -> Self {
+    /// Attaches the downcast broadcast messages that [`Rounds::gather`] returned.
+    pub fn gathered(self, typed: &'a TypedBroadcasts) -> Self {
         Self { typed: typed.as_deref(), ..self }
     }
 
@@ -289,7 +312,7 @@ impl<'a, M> Inbox<'a, M> {
         self.typed
     }
 
-    /// What came from one process.
+    /// Returns the message from `sender`, if any.
     pub fn from(&self, sender: Process) -> Option<&'a M> {
         if let Ok(at) = self.own.binary_search_by_key(&sender, |(p, _)| *p) {
             return self.own[at].1.as_ref();
@@ -297,147 +320,152 @@ impl<'a, M> Inbox<'a, M> {
         self.common.get(sender.index()).and_then(Option::as_ref)
     }
 
-    /// All that came, in order of sender.
+    /// Returns the received messages in order of sender.
     pub fn iter(&self) -> impl Iterator<Item = (Process, &'a M)> + '_ {
         let mut own = self.own;
-        // Most receivers get from most senders what everybody gets: one comparison a sender.
-        let place = |own: &[(Process, Option<M>)]| own.first().map_or(usize::MAX, |o| o.0.index());
-        let mut next = place(own);
+        // Overrides are rare, so the common case costs one comparison per sender.
+        let position =
+            |own: &[(Process, Option<M>)]| own.first().map_or(usize::MAX, |o| o.0.index());
+        let mut next = position(own);
         self.common.iter().enumerate().filter_map(move |(at, common)| {
             let mut message = common;
             if at == next {
                 message = &own[0].1;
                 own = &own[1..];
-                next = place(own);
+                next = position(own);
             }
             message.as_ref().map(|m| (Process(at as u16), m))
         })
     }
 
-    /// The number of messages that came.
+    /// Returns the number of messages received.
     pub fn len(&self) -> usize {
         self.iter().count()
     }
 
-    /// True if nothing came.
+    /// Returns true if no message was received.
     pub fn is_empty(&self) -> bool {
         self.iter().next().is_none()
     }
 }
 
-/// All that a process may know besides its state, and the margin in which it cites its rules.
+/// The context of a handler in synchronous rounds: identity, configuration, signing key and trace
+/// annotations.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a, C> {
-    /// The process itself.
+    /// The id of this process.
     pub me: Process,
-    /// How many we are, and how many may fail.
+    /// The number of processes and of tolerated faults.
     pub group: Group,
-    /// The configuration; it never changes.
+    /// The protocol's configuration, which is constant during a run.
     pub config: &'a C,
     /// The round after which this run ends; the protocol's own number unless the user overrides it.
     pub last: u16,
-    pen: &'a Pen,
-    margin: &'a Margin,
-    /// The number of this part's first rule in the list of the whole protocol.
+    key: &'a SigningKey,
+    annotations: &'a Annotations,
+    /// The index of this sub-protocol's first rule in the rule list of the whole protocol.
     first_rule: u32,
 }
 
 impl<'a, C> View<'a, C> {
     pub(crate) fn of(
-        pen: &'a Pen,
+        key: &'a SigningKey,
         group: Group,
         config: &'a C,
         last: u16,
-        margin: &'a Margin,
+        annotations: &'a Annotations,
     ) -> Self {
-        Self { me: pen.owner(), group, config, last, pen, margin, first_rule: 0 }
+        Self { me: key.owner(), group, config, last, key, annotations, first_rule: 0 }
     }
 
-    /// True if this is what is wrong with the protocol in this run: asked where it is wrong.
+    /// Returns true if the deliberate bug `mutation` is switched on in this run. A protocol calls
+    /// it on the line that the bug changes.
     #[inline]
-    pub fn is_flawed(&self, flaw: Flaw) -> bool {
-        self.margin.is_flawed(flaw)
+    pub fn has_mutation(&self, mutation: Mutation) -> bool {
+        self.annotations.has_mutation(mutation)
     }
 
-    pub(crate) fn margin_ref(&self) -> &'a Margin {
-        self.margin
+    pub(crate) fn annotations(&self) -> &'a Annotations {
+        self.annotations
     }
 
-    /// Notes that a rule fired.
-    pub fn cite(&self, rule: Cite) {
-        self.margin.cite(self.first_rule + u32::from(rule.0));
+    /// Records that a numbered rule of the protocol fired in this step, for traces and rule
+    /// coverage.
+    pub fn cite(&self, rule: RuleId) {
+        self.annotations.cite(self.first_rule + u32::from(rule.0));
     }
 
-    /// Notes that `liar` is exposed, and by what evidence.
+    /// Records that this process has detected `liar` as Byzantine, with a description of the
+    /// evidence.
     pub fn expose(&self, liar: Process, evidence: impl FnOnce() -> String) {
-        self.margin.note(liar, evidence);
+        self.annotations.accuse(liar, evidence);
     }
 
-    /// Notes what a step computes and does not keep, such as a count of votes: traces show it
-    /// beside the state. Values in the text are to be [`marked`](crate::marked).
+    /// Records an intermediate result of the step, such as a vote count, which traces show next to
+    /// the state. Format values in the text with [`debug_with_markers`](crate::debug_with_markers).
     pub fn computed(&self, name: &'static str, text: impl FnOnce() -> String) {
-        self.margin.computed(name, text);
+        self.annotations.computed(name, text);
     }
 
-    /// Signs as this process.
+    /// Signs `body` with this process's key, starting a signature chain.
     pub fn sign<T: Data>(&self, body: T) -> Signed<T> {
-        self.pen.sign(body)
+        self.key.sign(body)
     }
 
-    /// Countersigns as this process.
+    /// Returns the signature chain `signed`, extended by this process's signature.
     pub fn countersign<T: Data>(&self, signed: &Signed<T>) -> Signed<T> {
-        self.pen.countersign(signed)
+        self.key.countersign(signed)
     }
 
-    /// The view of a protocol that runs as a part of this one, whose rules stand `after` as many
-    /// of ours, and whose last round is `last` by its own count.
-    pub fn part<'b, D>(&'b self, config: &'b D, after: usize, last: u16) -> View<'b, D> {
+    /// Returns the view for a sub-protocol. `rule_offset` is the number of rules that precede its
+    /// own, and `last` is its last round in its own numbering.
+    pub fn part<'b, D>(&'b self, config: &'b D, rule_offset: usize, last: u16) -> View<'b, D> {
         View {
             me: self.me,
             group: self.group,
             config,
             last,
-            pen: self.pen,
-            margin: self.margin,
-            first_rule: self.first_rule + after as u32,
+            key: self.key,
+            annotations: self.annotations,
+            first_rule: self.first_rule + rule_offset as u32,
         }
     }
 }
 
-/// What a traitor has at hand when it chooses its words.
+/// The knowledge from which a Byzantine process constructs its lies in synchronous rounds.
 #[derive(Debug)]
-pub struct Liar<'a, R: Rounds> {
-    /// The traitor that speaks.
+pub struct ByzantineView<'a, R: Rounds> {
+    /// The Byzantine process that sends the lie.
     pub me: Process,
-    /// How many we are.
+    /// The number of processes and of tolerated faults.
     pub group: Group,
-    /// The configuration; it never changes.
+    /// The protocol's configuration, which is constant during a run.
     pub config: &'a R::Config,
     /// The round after which the run ends.
     pub last: u16,
-    /// The pens of all traitors, who share what they know.
-    pub pens: &'a [Pen],
-    /// Everything that a traitor has been sent, this round included: the adversary is rushing.
-    /// Kept for signed protocols only.
-    pub seen: &'a [R::Message],
+    /// The signing keys of all traitors, who collude.
+    pub keys: &'a [SigningKey],
+    /// All messages that traitors have received, including in this round: the adversary is rushing.
+    /// Tracked only for signed protocols.
+    pub received: &'a [R::Message],
 }
 
-impl<R: Rounds> Clone for Liar<'_, R> {
+impl<R: Rounds> Clone for ByzantineView<'_, R> {
     fn clone(&self) -> Self {
         *self
     }
 }
 
-impl<R: Rounds> Copy for Liar<'_, R> {}
+impl<R: Rounds> Copy for ByzantineView<'_, R> {}
 
-impl<'a, R: Rounds> Liar<'a, R> {
-    /// The same liar inside a protocol that runs as a part of this one.
+impl<'a, R: Rounds> ByzantineView<'a, R> {
+    /// Returns the view of the same Byzantine process within a sub-protocol.
     pub fn part<'b, P: Rounds>(
         &'b self,
         config: &'b P::Config,
         last: u16,
-        seen: &'b [P::Message],
-    ) -> Liar<'b, P> {
-        Liar { me: self.me, group: self.group, config, last, pens: self.pens, seen }
+        received: &'b [P::Message],
+    ) -> ByzantineView<'b, P> {
+        ByzantineView { me: self.me, group: self.group, config, last, keys: self.keys, received }
     }
 }

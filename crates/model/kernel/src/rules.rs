@@ -1,25 +1,26 @@
-//! The numbered rules of a protocol, and the margin in which a step notes those that fired.
+//! The numbered rules of a protocol, and the annotations in which a step records the rules that
+//! fired.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::{Cell, RefCell};
 
-use crate::{Flaw, Process};
+use crate::{Mutation, Process};
 
 /// One rule of a protocol, as the paper numbers it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Rule {
-    /// The number in the paper, or ours where the paper has none.
+    /// The protocol rule's number in the paper, or our own label where the paper has none.
     pub id: &'static str,
-    /// What the rule says, in one sentence.
+    /// The statement of the rule, in one sentence.
     pub text: &'static str,
 }
 
-/// A rule by its place in the protocol's list; made by [`rules!`](crate::rules).
+/// The index of a rule in the protocol's rule list; created by [`rules!`](crate::rules).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Cite(pub u8);
+pub struct RuleId(pub u8);
 
-/// Lists the rules of a protocol once: a constant to cite each of them by, and `RULES`.
+/// Declares the rules of a protocol: one `RuleId` constant for each, and the list `RULES`.
 ///
 /// ```
 /// quorate_kernel::rules! {
@@ -35,147 +36,156 @@ macro_rules! rules {
         enum RuleIndex { $($name),* }
         $(
             #[doc = $text]
-            const $name: $crate::Cite = $crate::Cite(RuleIndex::$name as u8);
+            const $name: $crate::RuleId = $crate::RuleId(RuleIndex::$name as u8);
         )*
         /// The rules of this protocol, in the paper's order.
         pub const RULES: &[$crate::Rule] = &[$($crate::Rule { id: $id, text: $text }),*];
     };
 }
 
-/// What a process found out about another, with its evidence.
+/// A process's report that another process is Byzantine, with the evidence.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Note {
-    /// The process that is exposed.
+pub struct Accusation {
+    /// The process that is accused of being Byzantine.
     pub liar: Process,
-    /// Why, in words.
+    /// A human-readable description of the evidence that the accused process is Byzantine.
     pub evidence: String,
 }
 
-/// The margin of one step: which rules fired, and who was exposed. Engines read and clear it.
+/// The side channel between a step and its engine: the active mutation, the rules that fired,
+/// accusations and violated assumptions. Engines drain it after each step.
 #[derive(Debug, Default)]
-pub struct Margin {
-    flaw: Flaw,
+pub struct Annotations {
+    mutation: Mutation,
     cited: Cell<u64>,
-    listening: Cell<bool>,
-    unjudged: bool,
-    notes: RefCell<Vec<Note>>,
-    /// What was computed on the way, by name: marked text.
+    recording: Cell<bool>,
+    unmonitored: bool,
+    accusations: RefCell<Vec<Accusation>>,
+    /// The intermediate results that a step recorded for the trace, such as a vote count, as (name,
+    /// text) pairs.
     computed: RefCell<Vec<(&'static str, String)>>,
     broken: RefCell<Vec<String>>,
-    /// The number of broken assumptions that were met, kept or not.
+    /// The number of reported violations of model assumptions, counted even when their texts are
+    /// not recorded.
     broken_count: Cell<u32>,
 }
 
-/// A rule that is left out, and the margin as it was before a step.
-pub(crate) struct Omission {
+/// The protocol rule that a mutant omits, with the rules fired and the number of accusations before
+/// the step, so that both can be rolled back.
+pub(crate) struct OmittedRule {
     rule: u64,
     cited: u64,
-    notes: usize,
+    accusations: usize,
 }
 
-impl Margin {
-    /// An empty margin; notes are kept only if `listening`, since they cost an allocation.
-    pub fn new(listening: bool) -> Self {
-        Self { listening: Cell::new(listening), ..Self::default() }
+impl Annotations {
+    /// Creates the empty record of the rules, accusations and violated assumptions that steps
+    /// report. Texts are kept only if `recording` is true, since they allocate.
+    pub fn new(recording: bool) -> Self {
+        Self { recording: Cell::new(recording), ..Self::default() }
     }
 
-    /// The same, of a process whose protocol has a flaw.
-    pub fn flawed(self, flaw: Flaw) -> Self {
-        Self { flaw, ..self }
+    /// Sets the deliberate bug (mutation) that is active in the run.
+    pub fn with_mutation(self, mutation: Mutation) -> Self {
+        Self { mutation, ..self }
     }
 
-    /// The same, in an engine that judges nothing: what is of use to a judge only is left out of
-    /// what is handed out.
-    pub fn unjudged(self) -> Self {
-        Self { unjudged: true, ..self }
+    /// Declares that no requirements are checked, so the protocol may skip outputs that only
+    /// monitors need.
+    pub fn unmonitored(self) -> Self {
+        Self { unmonitored: true, ..self }
     }
 
     #[inline]
-    pub(crate) fn is_judged(&self) -> bool {
-        !self.unjudged
+    pub(crate) fn is_monitored(&self) -> bool {
+        !self.unmonitored
     }
 
-    /// True if this is what is wrong with the protocol.
+    /// Returns true if `mutation` is the active mutation.
     #[inline]
-    pub(crate) fn is_flawed(&self, flaw: Flaw) -> bool {
-        self.flaw != Flaw::None && self.flaw == flaw
+    pub(crate) fn has_mutation(&self, mutation: Mutation) -> bool {
+        self.mutation != Mutation::None && self.mutation == mutation
     }
 
-    /// True if a rule is left out.
+    /// Returns true if the active mutation omits a rule.
     #[inline]
-    pub(crate) fn leaves_out(&self) -> bool {
-        matches!(self.flaw, Flaw::Without(_))
+    pub(crate) fn omits_rule(&self) -> bool {
+        matches!(self.mutation, Mutation::OmitRule(_))
     }
 
-    /// What to look for after a step, if a rule is left out.
+    /// If the active mutant omits a protocol rule, prepares to detect whether the next step fires
+    /// that rule, and returns the rollback point.
     #[inline]
-    pub(crate) fn omission(&self) -> Option<Omission> {
-        let Flaw::Without(place) = self.flaw else { return None };
-        let rule = 1u64.checked_shl(place.into()).unwrap_or(0);
-        let (cited, notes) = (self.cited.get(), self.notes.borrow().len());
+    pub(crate) fn omitted_rule(&self) -> Option<OmittedRule> {
+        let Mutation::OmitRule(index) = self.mutation else { return None };
+        let rule = 1u64.checked_shl(index.into()).unwrap_or(0);
+        let (cited, accusations) = (self.cited.get(), self.accusations.borrow().len());
         self.cited.set(cited & !rule);
-        Some(Omission { rule, cited, notes })
+        Some(OmittedRule { rule, cited, accusations })
     }
 
-    /// True if the step followed the rule that is left out: then its citations are gone.
-    pub(crate) fn followed(&self, omission: &Omission) -> bool {
-        let followed = self.cited.get() & omission.rule != 0;
+    /// Returns true if the step fired the protocol rule that the mutant omits, and then rolls back
+    /// the rules and accusations that the step recorded.
+    pub(crate) fn followed(&self, omitted_rule: &OmittedRule) -> bool {
+        let followed = self.cited.get() & omitted_rule.rule != 0;
         if followed {
-            self.cited.set(omission.cited);
-            self.notes.borrow_mut().truncate(omission.notes);
+            self.cited.set(omitted_rule.cited);
+            self.accusations.borrow_mut().truncate(omitted_rule.accusations);
         }
         followed
     }
 
-    /// Notes that the rule at `place` fired.
-    pub(crate) fn cite(&self, place: u32) {
-        self.cited.set(self.cited.get() | 1u64.checked_shl(place).unwrap_or(0));
+    /// Records that the rule at `index` fired. An index of 64 or more is ignored.
+    pub(crate) fn cite(&self, index: u32) {
+        self.cited.set(self.cited.get() | 1u64.checked_shl(index).unwrap_or(0));
     }
 
-    /// Notes an exposure, if anybody listens.
-    pub(crate) fn note(&self, liar: Process, evidence: impl FnOnce() -> String) {
-        if self.listening.get() {
-            self.notes.borrow_mut().push(Note { liar, evidence: evidence() });
+    /// Records that process `liar` is accused of being Byzantine, with the evidence, if a trace is
+    /// being recorded.
+    pub(crate) fn accuse(&self, liar: Process, evidence: impl FnOnce() -> String) {
+        if self.recording.get() {
+            self.accusations.borrow_mut().push(Accusation { liar, evidence: evidence() });
         }
     }
 
-    /// Notes a number that a step computes and does not keep, if anybody listens.
+    /// Records an intermediate result of a step, if recording is on.
     pub(crate) fn computed(&self, name: &'static str, text: impl FnOnce() -> String) {
-        if self.listening.get() {
+        if self.recording.get() {
             self.computed.borrow_mut().push((name, text()));
         }
     }
 
-    /// Notes that an assumption of the model does not hold.
-    pub(crate) fn broken(&self, what: impl FnOnce() -> String) {
+    /// Records that an assumption of the system model was violated.
+    pub(crate) fn broken(&self, describe: impl FnOnce() -> String) {
         self.broken_count.set(self.broken_count.get().saturating_add(1));
-        if self.listening.get() {
-            self.broken.borrow_mut().push(what());
+        if self.recording.get() {
+            self.broken.borrow_mut().push(describe());
         }
     }
 
-    /// Takes what was said of broken assumptions since the last call.
-    pub fn take_broken(&self) -> Vec<String> {
+    /// Takes the descriptions of the model assumptions violated since the last call. There are none
+    /// unless texts are being recorded.
+    pub fn take_broken_assumptions(&self) -> Vec<String> {
         self.broken.take()
     }
 
-    /// Takes how many broken assumptions were met since the last call.
+    /// Takes the number of violations of model assumptions reported since the last call.
     pub fn take_broken_count(&self) -> u32 {
         self.broken_count.replace(0)
     }
 
-    /// Takes the set of rules cited since the last call: bit k stands for rule k.
+    /// Takes the set of protocol rules that fired since the last call: bit k stands for rule k.
     pub fn take_cited(&self) -> u64 {
         self.cited.replace(0)
     }
 
-    /// Takes the notes made since the last call.
-    pub fn take_notes(&self) -> Vec<Note> {
-        self.notes.take()
+    /// Takes the reports, made since the last call, that some process was detected as Byzantine.
+    pub fn take_accusations(&self) -> Vec<Accusation> {
+        self.accusations.take()
     }
 
-    /// Takes what was computed since the last call: the name of each, and its text, in which every
-    /// value stands between marks.
+    /// Takes the intermediate results, such as vote counts, that steps recorded for the trace since
+    /// the last call, as (name, text) pairs.
     pub fn take_computed(&self) -> Vec<(&'static str, String)> {
         self.computed.take()
     }

@@ -1,4 +1,4 @@
-//! What a protocol is set up with.
+//! The generic configuration of a protocol: group, value domain, delay bound and parameters.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -7,31 +7,33 @@ use core::any::Any;
 
 use crate::{Domain, Group, Process};
 
-/// What a question says about a protocol. It is the configuration of one that needs no other.
+/// The user's settings for a protocol: group size, value domain, delay bound and parameters. Most
+/// protocols use it directly as their configuration.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Setup {
     /// The number of processes, and how many may fail.
     pub group: Group,
     /// The values that may be proposed.
     pub domain: Domain,
-    /// The process that plays the special part.
+    /// The distinguished process, such as the commander or the first leader.
     pub special: Process,
     /// The bound on the delay of a message, in ticks, where timing has one.
     pub delay_ticks: u64,
     /// The number of rounds to run, where the user overrides the protocol's own number.
     pub rounds: Option<u16>,
-    /// The protocol's own parameters, as given.
+    /// The protocol-specific parameters as (key, value), as the user specified them.
     pub settings: Vec<(String, String)>,
 }
 
 impl Setup {
-    /// The bound on the delay of a message unless the user says otherwise: 10 ms of 1,000 ticks.
+    /// The default bound on message delay: 10 ms, at 1,000 ticks per millisecond.
     pub const DELAY_TICKS: u64 = 10_000;
 
-    /// The time that a protocol is given after the last fault if it names none: a second, in ticks.
-    pub const CALM_TICKS: u64 = 1_000_000;
+    /// The default time that a protocol has to make progress after the last fault: one second, in
+    /// ticks.
+    pub const RECOVERY_TICKS: u64 = 1_000_000;
 
-    /// A setup with nothing set: p0 plays the special part.
+    /// Creates a setup with default settings and p0 as the distinguished process.
     pub const fn of(group: Group, domain: Domain) -> Self {
         Self {
             group,
@@ -43,54 +45,58 @@ impl Setup {
         }
     }
 
-    /// The number that one parameter is set to, or `default`.
+    /// Returns the value of the numeric parameter `key`, or `default` if it is not set.
     ///
     /// # Errors
-    /// If it is not a number between `least` and `most`.
-    pub fn number(&self, key: &str, default: u64, least: u64, most: u64) -> Result<u64, String> {
+    /// If the value is not a number in `min..=max`.
+    pub fn number(&self, key: &str, default: u64, min: u64, max: u64) -> Result<u64, String> {
         let Some((_, given)) = self.settings.iter().rev().find(|(set, _)| set == key) else {
             return Ok(default);
         };
-        let number = given.parse().ok().filter(|number| (least..=most).contains(number));
-        number.ok_or_else(|| {
-            format!("{key} cannot be {given:?}; it is a number from {least} to {most}")
-        })
+        let number = given.parse().ok().filter(|number| (min..=max).contains(number));
+        number
+            .ok_or_else(|| format!("{key} cannot be {given:?}; it is a number from {min} to {max}"))
     }
 
-    /// What one parameter is set to, as it was written.
+    /// Returns the unparsed value of parameter `key`, if it is set.
     pub fn text(&self, key: &str) -> Option<&str> {
         let set = self.settings.iter().rev().find(|(set, _)| set == key);
         set.map(|(_, given)| given.as_str())
     }
 
-    /// The word of one parameter: what the user set, or its default.
+    /// Returns the value of an enumerated parameter, or its default if it is not set.
     ///
     /// # Errors
-    /// If the user set a word that the parameter does not have.
-    pub fn word(&self, parameter: &Parameter) -> Result<&'static str, String> {
+    /// If the value is not one of those that the parameter allows.
+    pub fn choice(&self, parameter: &Parameter) -> Result<&'static str, String> {
         let Some((_, given)) = self.settings.iter().rev().find(|(key, _)| key == parameter.key)
         else {
-            return Ok(parameter.words[0]);
+            return Ok(parameter.values[0]);
         };
-        parameter.words.iter().find(|word| *word == given).copied().ok_or_else(|| {
-            let known = parameter.words.join(", ");
+        parameter.values.iter().find(|word| *word == given).copied().ok_or_else(|| {
+            let known = parameter.values.join(", ");
             format!("{} cannot be {given:?}; it can be {known}", parameter.key)
         })
     }
 
-    /// Checks that no parameter is set that the protocol does not have.
+    /// Checks that every setting names one of `parameters`.
     ///
     /// # Errors
-    /// A sentence that lists those it has.
-    pub fn only(&self, parameters: &[Parameter]) -> Result<(), String> {
-        self.only_or(parameters, &[])
+    /// A sentence that names the unknown key and lists the valid ones.
+    pub fn check_known(&self, parameters: &[Parameter]) -> Result<(), String> {
+        self.check_known_with(parameters, &[])
     }
 
-    /// The same, for a protocol that has numbers to set too.
+    /// Checks that every setting names one of `parameters` or one of the numeric parameters
+    /// `numbers`.
     ///
     /// # Errors
-    /// A sentence that lists those it has.
-    pub fn only_or(&self, parameters: &[Parameter], numbers: &[&str]) -> Result<(), String> {
+    /// A sentence that names the unknown key and lists the valid ones.
+    pub fn check_known_with(
+        &self,
+        parameters: &[Parameter],
+        numbers: &[&str],
+    ) -> Result<(), String> {
         let known = |key: &str| {
             parameters.iter().any(|parameter| parameter.key == key) || numbers.contains(&key)
         };
@@ -100,44 +106,47 @@ impl Setup {
                 Err(format!("this protocol has no parameters, so {key:?} cannot be set"))
             }
             Some((key, _)) => {
-                let words = parameters.iter().map(|p| p.key.to_string());
+                let values = parameters.iter().map(|p| p.key.to_string());
                 let keys: Vec<String> =
-                    words.chain(numbers.iter().map(|key| key.to_string())).collect();
+                    values.chain(numbers.iter().map(|key| key.to_string())).collect();
                 Err(format!("{key:?} is no parameter of this protocol; it has {}", keys.join(", ")))
             }
         }
     }
 }
 
-/// A value under another name for its type; `None` if it is of another type.
+/// Casts `value` to `U` if `T` and `U` are the same type, and returns `None` otherwise.
 pub(crate) fn cast<T: 'static, U: 'static>(value: T) -> Option<U> {
     (&mut Some(value) as &mut dyn Any).downcast_mut::<Option<U>>()?.take()
 }
 
 impl Setup {
-    /// The configuration of a protocol that says nothing about it: a [`Setup`] or a [`Domain`].
+    /// Validates the settings and builds the default configuration, which must be a [`Setup`] or a
+    /// [`Domain`].
     pub(crate) fn standard<C: 'static>(&self, parameters: &[Parameter]) -> Result<C, String> {
-        self.only(parameters)?;
-        let mut choices = parameters.iter().filter(|parameter| parameter.words.len() > 1);
-        choices.try_for_each(|parameter| self.word(parameter).map(drop))?;
+        self.check_known(parameters)?;
+        let mut choices = parameters.iter().filter(|parameter| parameter.values.len() > 1);
+        choices.try_for_each(|parameter| self.choice(parameter).map(drop))?;
         let own = || "a protocol whose Config is not Setup needs its own `configure`".into();
         cast(self.clone()).or_else(|| cast(self.domain)).ok_or_else(own)
     }
 }
 
-/// The domain of a configuration that [`Setup::standard`] has made.
+/// Returns the domain of proposal values in a default configuration, which [`Setup::standard`] has
+/// made.
 pub(crate) fn standard_domain(config: &dyn Any) -> Domain {
     let domain = config.downcast_ref().or_else(|| Some(&config.downcast_ref::<Setup>()?.domain));
     *domain.expect("a protocol whose Config is not Setup needs its own `domain`")
 }
 
-/// A parameter of a protocol: `--set KEY=WORD`.
+/// A protocol-specific parameter, set with `--set KEY=VALUE`.
 #[derive(Clone, Copy, Debug)]
 pub struct Parameter {
-    /// The key.
+    /// The parameter's name in `--set KEY=VALUE`.
     pub key: &'static str,
-    /// The values that it may have, the default first. With the default alone, it may have any.
-    pub words: &'static [&'static str],
-    /// What it decides.
+    /// The allowed values, with the default first. If only the default is listed, any value is
+    /// allowed.
+    pub values: &'static [&'static str],
+    /// A description of what this protocol parameter controls.
     pub text: &'static str,
 }

@@ -1,36 +1,36 @@
-//! Signatures that cannot be forged, by construction.
+//! Symbolic signatures that are unforgeable by construction.
 //!
-//! A [`Signed`] value comes into being in two ways only: a [`Pen`] signs a body, or a pen
-//! countersigns what is already signed. A protocol reaches just its own pen, through its view; a
-//! traitor gets the pens of the traitors. So whoever holds a chain with p3's name in it got it,
-//! directly or not, from p3.
+//! A [`Signed`] value is created in only two ways: a [`SigningKey`] signs a body, or countersigns a
+//! signed value. A protocol can reach only its own key, through its view; a traitor gets the keys
+//! of all traitors. A chain that contains p3's signature therefore came, directly or indirectly,
+//! from p3.
 
 use alloc::vec::Vec;
 
-use crate::{Bits, Coded, Data, Domain, Garbled, Process, Reader, Renamed, Renaming, Writer};
+use crate::{Bits, Coded, Data, DecodeError, Domain, Process, Reader, Renamed, Renaming, Writer};
 
-/// The right to sign as one process. Only engines hand it out.
+/// The capability to sign as one process. Only engines can create it.
 #[derive(Debug)]
-pub struct Pen {
+pub struct SigningKey {
     who: Process,
 }
 
-impl Pen {
+impl SigningKey {
     pub(crate) fn of(who: Process) -> Self {
         Self { who }
     }
 
-    /// Whose pen this is.
+    /// Returns the process that this key signs for.
     pub fn owner(&self) -> Process {
         self.who
     }
 
-    /// A body with one signature.
+    /// Signs `body`, starting a signature chain.
     pub fn sign<T: Data>(&self, body: T) -> Signed<T> {
         Signed { body, signers: [self.who].into() }
     }
 
-    /// The same body with one more signature, over it and all signatures before.
+    /// Returns the chain extended by a signature over the body and all earlier signatures.
     pub fn countersign<T: Data>(&self, signed: &Signed<T>) -> Signed<T> {
         let mut signers = signed.signers.clone();
         signers.push(self.who);
@@ -46,12 +46,12 @@ pub struct Signed<T> {
 }
 
 impl<T: Data> Signed<T> {
-    /// What was signed.
+    /// Returns the signed content.
     pub fn body(&self) -> &T {
         &self.body
     }
 
-    /// The signers, first signer first; never empty.
+    /// Returns the processes that signed this chain, in the order of signing; never empty.
     pub fn signers(&self) -> &[Process] {
         &self.signers
     }
@@ -61,19 +61,20 @@ impl<T: Data> Signed<T> {
         self.signers.iter().enumerate().all(|(at, p)| !self.signers[..at].contains(p))
     }
 
-    /// The chain with its first `length` signatures only: who holds the whole holds this too.
+    /// Returns the prefix of the chain with `length` signatures, which any holder of the chain can
+    /// extract.
     ///
-    /// `None` if the chain is shorter, or `length` is 0.
+    /// Returns `None` if the chain is shorter or `length` is 0.
     pub fn first(&self, length: usize) -> Option<Self> {
         let signers = self.signers.get(..length).filter(|kept| !kept.is_empty())?;
         Some(Self { body: self.body.clone(), signers: signers.to_vec() })
     }
 }
 
-/// A flipped bit breaks a signature, whichever bit it is: the receiver must see garbage. A
-/// protocol therefore gives its message a case for that; here only the body's bits are counted.
+/// Any bit flip invalidates a signature, so a protocol's message type needs a variant for a
+/// corrupted message. Only the bits of the body are counted here.
 impl<T: Data + Bits> Signed<T> {
-    /// The number of bits that the body takes; signatures are counted apart.
+    /// Returns the size of the body in bits, excluding signatures.
     pub fn body_bits(&self, domain: Domain) -> u32 {
         self.body.bits(domain)
     }
@@ -95,13 +96,13 @@ impl<T: Coded> Coded for Signed<T> {
         to.signatures(since..until, &self.signers);
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let before = from.bytes;
         let body = T::decode(from)?;
         let statement = &before[..before.len() - from.bytes.len()];
         let signers: Vec<Process> = from.all()?;
         if signers.is_empty() {
-            return Err(Garbled);
+            return Err(DecodeError);
         }
         from.signatures(statement, &signers)?;
         Ok(Self { body, signers })

@@ -4,52 +4,63 @@ use alloc::format;
 use alloc::string::String;
 
 use quorate_kernel::{
-    Breach, Class, End, Group, Judge, Ledger, Problem, Process, Renamed, Renaming, Requirement,
-    Seen, Value, marked,
+    Group, Monitor, Observation, Observations, Problem, Process, Renamed, Renaming, Requirement,
+    RequirementClass, RunEnd, Value, Violation, debug_with_markers,
 };
 
-use crate::OneShot;
-use crate::one_shot::{all_decide, breach, once, same};
+use crate::OneShotObservations;
+use crate::one_shot_problems::{
+    check_agreement, check_irrevocability, check_termination, violation,
+};
 
-/// Every process votes yes (1) or no (0); all commit (1) or all abort (0).
+/// The atomic commitment problem: every process votes yes (1) or no (0), and all commit (1) or all
+/// abort (0).
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct AtomicCommitment;
 
-/// The votes and decisions that were seen, and any crash.
+/// The observations of an atomic commitment run: the votes, the decisions, and whether any process
+/// crashed.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct CommitmentLedger {
-    /// Votes and decisions.
-    pub votes: OneShot<Value, Value>,
-    /// True once a process has crashed, for good or not.
+pub struct CommitmentObservations {
+    /// The vote and the decision of each process.
+    pub votes: OneShotObservations<Value, Value>,
+    /// Whether any process has crashed during the run, even if it restarted.
     pub crashed: bool,
 }
 
-impl Renamed for CommitmentLedger {
+impl Renamed for CommitmentObservations {
     fn rename(&mut self, by: &Renaming) {
         self.votes.rename(by);
     }
 }
 
-impl Ledger<AtomicCommitment> for CommitmentLedger {
+impl Observations<AtomicCommitment> for CommitmentObservations {
     fn open(group: Group) -> Self {
-        let votes = <OneShot<Value, Value> as Ledger<AtomicCommitment>>::open(group);
+        let votes =
+            <OneShotObservations<Value, Value> as Observations<AtomicCommitment>>::open(group);
         Self { votes, crashed: false }
     }
 
-    fn observe(&mut self, who: Process, at: u64, seen: Seen<'_, AtomicCommitment>) {
-        self.votes.observe(who, at, seen);
+    fn observe(&mut self, who: Process, at: u64, observation: Observation<'_, AtomicCommitment>) {
+        self.votes.observe(who, at, observation);
     }
 
     fn crashed(&mut self, _: Process, _: u64) {
         self.crashed = true;
     }
 
-    fn complete(&self, owed: &dyn Fn(Process) -> bool) -> bool {
-        <OneShot<Value, Value> as Ledger<AtomicCommitment>>::complete(&self.votes, owed)
+    fn complete(&self, required: &dyn Fn(Process) -> bool) -> bool {
+        <OneShotObservations<Value, Value> as Observations<AtomicCommitment>>::complete(
+            &self.votes,
+            required,
+        )
     }
 
     fn decision(&self, who: Process) -> Option<(Value, u64)> {
-        <OneShot<Value, Value> as Ledger<AtomicCommitment>>::decision(&self.votes, who)
+        <OneShotObservations<Value, Value> as Observations<AtomicCommitment>>::decision(
+            &self.votes,
+            who,
+        )
     }
 }
 
@@ -65,7 +76,7 @@ impl Problem for AtomicCommitment {
     const STANDARD: bool = true;
     type Input = Value;
     type Output = Value;
-    type Ledger = CommitmentLedger;
+    type Observations = CommitmentObservations;
     const COUNTS_LOSSES: bool = true;
 
     fn requirements() -> &'static [Requirement<Self>] {
@@ -85,83 +96,91 @@ const REQUIREMENTS: &[Requirement<AtomicCommitment>] = &[
         aliases: &["agreement"],
         text: "no two processes decide differently, even if they fail later",
         source: SOURCE,
-        class: Class::Safety,
-        judge: Judge::Plain(decide_alike),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(uniform_agreement),
     },
     Requirement {
         name: "irrevocability",
         aliases: &[],
         text: "a process that has decided never decides anything else",
         source: SOURCE,
-        class: Class::Safety,
-        judge: Judge::Plain(decide_once),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(irrevocability),
     },
     Requirement {
         name: "commit-validity",
         aliases: &[],
         text: "a process commits only if all voted yes",
         source: SOURCE,
-        class: Class::Validity,
-        judge: Judge::Plain(commits_with_all),
+        class: RequirementClass::Validity,
+        monitor: Monitor::Plain(commit_validity),
     },
     Requirement {
         name: "abort-validity",
         aliases: &[],
         text: "if all voted yes, nobody crashed and no message was lost, no process aborts",
         source: SOURCE,
-        class: Class::Validity,
-        judge: Judge::Plain(aborts_with_reason),
+        class: RequirementClass::Validity,
+        monitor: Monitor::Plain(abort_validity),
     },
     Requirement {
         name: "termination",
         aliases: &["non-blocking"],
         text: "every correct process decides",
         source: "Skeen 1981; Guerraoui 1995",
-        class: Class::Liveness,
-        judge: Judge::Plain(decide_all),
+        class: RequirementClass::Liveness,
+        monitor: Monitor::Plain(termination),
     },
 ];
 
-fn decide_alike(ledger: &CommitmentLedger, end: &End) -> Result<(), Breach> {
-    same(&ledger.votes, |p| !end.liars.contains(p))
+fn uniform_agreement(observations: &CommitmentObservations, end: &RunEnd) -> Result<(), Violation> {
+    check_agreement(&observations.votes, |p| !end.byzantine.contains(p))
 }
 
-fn decide_once(ledger: &CommitmentLedger, end: &End) -> Result<(), Breach> {
-    once(&ledger.votes, end)
+fn irrevocability(observations: &CommitmentObservations, end: &RunEnd) -> Result<(), Violation> {
+    check_irrevocability(&observations.votes, end)
 }
 
-fn decide_all(ledger: &CommitmentLedger, end: &End) -> Result<(), Breach> {
-    all_decide(&ledger.votes, end, |p| end.correct(p))
+fn termination(observations: &CommitmentObservations, end: &RunEnd) -> Result<(), Violation> {
+    check_termination(&observations.votes, end, |p| end.correct(p))
 }
 
-/// The first process that decided this.
-fn decided(ledger: &CommitmentLedger, end: &End, value: Value) -> Option<Process> {
-    let honest = |p: Process| !end.liars.contains(p);
-    ledger.votes.decided(honest).find(|(_, decision)| **decision == value).map(|(p, _)| p)
+/// Returns the non-Byzantine process with the lowest id that decided `value`.
+fn first_to_decide(
+    observations: &CommitmentObservations,
+    end: &RunEnd,
+    value: Value,
+) -> Option<Process> {
+    let honest = |p: Process| !end.byzantine.contains(p);
+    observations.votes.decided(honest).find(|(_, decision)| **decision == value).map(|(p, _)| p)
 }
 
-/// The first process that did not vote yes.
-fn against(ledger: &CommitmentLedger, end: &End) -> Option<Process> {
-    let vote = |p: &Process| ledger.votes.inputs[p.index()];
+fn first_without_yes_vote(observations: &CommitmentObservations, end: &RunEnd) -> Option<Process> {
+    let vote = |p: &Process| observations.votes.inputs[p.index()];
     end.group.processes().find(|p| vote(p) != Some(AtomicCommitment::COMMIT))
 }
 
-fn commits_with_all(ledger: &CommitmentLedger, end: &End) -> Result<(), Breach> {
+fn commit_validity(observations: &CommitmentObservations, end: &RunEnd) -> Result<(), Violation> {
     let commit = AtomicCommitment::COMMIT;
-    match (decided(ledger, end, commit), against(ledger, end)) {
-        (Some(p), Some(q)) => {
-            breach(&[p, q], format!("{p} decided {}, and {q} did not vote for it", marked(&commit)))
-        }
+    match (first_to_decide(observations, end, commit), first_without_yes_vote(observations, end)) {
+        (Some(p), Some(q)) => violation(
+            &[p, q],
+            format!("{p} decided {}, and {q} did not vote for it", debug_with_markers(&commit)),
+        ),
         _ => Ok(()),
     }
 }
 
-fn aborts_with_reason(ledger: &CommitmentLedger, end: &End) -> Result<(), Breach> {
-    let failed = ledger.crashed || !end.faulty.is_empty();
-    let excused = end.lost == Some(true) || failed || against(ledger, end).is_some();
+fn abort_validity(observations: &CommitmentObservations, end: &RunEnd) -> Result<(), Violation> {
+    let failed = observations.crashed || !end.faulty.is_empty();
+    let excused =
+        end.lost == Some(true) || failed || first_without_yes_vote(observations, end).is_some();
     let abort = AtomicCommitment::ABORT;
-    match decided(ledger, end, abort).filter(|_| !excused) {
+    match first_to_decide(observations, end, abort).filter(|_| !excused) {
         None => Ok(()),
-        Some(p) => breach(&[p], format!("all voted yes, and {p} decided {}", marked(&abort))),
+        Some(p) => violation(
+            &[p],
+            format!("all voted yes, and {p} decided {}", debug_with_markers(&abort)),
+        ),
     }
 }

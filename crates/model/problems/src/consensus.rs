@@ -3,16 +3,22 @@
 use alloc::format;
 use alloc::string::String;
 
-use quorate_kernel::{Breach, Class, End, Judge, Problem, Process, Requirement, Value, marked};
+use quorate_kernel::{
+    Monitor, Problem, Process, Requirement, RequirementClass, RunEnd, Value, Violation,
+    debug_with_markers,
+};
 
-use crate::OneShot;
-use crate::one_shot::{all_decide, breach, in_time, once, same};
+use crate::OneShotObservations;
+use crate::one_shot_problems::{
+    check_agreement, check_deadline, check_irrevocability, check_termination, violation,
+};
 
-/// Every process proposes a value; the correct ones must decide, and decide the same.
+/// The consensus problem: every process proposes a value, and the correct ones must all decide the
+/// same value.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Consensus;
 
-type Border = OneShot<Value, Value>;
+type ConsensusObservations = OneShotObservations<Value, Value>;
 
 impl Problem for Consensus {
     const NAME: &'static str = "consensus";
@@ -20,7 +26,7 @@ impl Problem for Consensus {
     const WATCHES_CRASHES: bool = false;
     type Input = Value;
     type Output = Value;
-    type Ledger = Border;
+    type Observations = ConsensusObservations;
 
     fn requirements() -> &'static [Requirement<Self>] {
         REQUIREMENTS
@@ -37,41 +43,47 @@ const REQUIREMENTS: &[Requirement<Consensus>] = &[
         aliases: &[],
         text: "no two correct processes decide differently",
         source: "Coulouris et al. 2012, 15.5.1; Lynch 1996, 6.1",
-        class: Class::Safety,
-        judge: Judge::Plain(|ledger, end| same(ledger, |p| end.correct(p))),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(|observations, end| {
+            check_agreement(observations, |p| end.correct(p))
+        }),
     },
     Requirement {
         name: "uniform-agreement",
         aliases: &[],
         text: "no two processes decide differently, whether they are correct or fail later",
         source: "Hadzilacos, Toueg 1993; Charron-Bost, Schiper 2004",
-        class: Class::Safety,
-        judge: Judge::Plain(|ledger, end| same(ledger, |p| !end.liars.contains(p))),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(|observations, end| {
+            check_agreement(observations, |p| !end.byzantine.contains(p))
+        }),
     },
     Requirement {
         name: "irrevocability",
         aliases: &[],
         text: "a process that has decided never decides anything else",
         source: "Lynch 1996, 6.1",
-        class: Class::Safety,
-        judge: Judge::Plain(once),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(check_irrevocability),
     },
     Requirement {
         name: "integrity",
         aliases: &["byzantine-integrity", "validity-correct", "strong-unanimity"],
         text: "if all correct processes propose the same value, no correct process decides another",
         source: "Coulouris et al. 2012, 15.5.1; Neiger 1994",
-        class: Class::Validity,
-        judge: Judge::Plain(|ledger, end| unanimity(ledger, end, |p| end.correct(p))),
+        class: RequirementClass::Validity,
+        monitor: Monitor::Plain(|observations, end| {
+            unanimity(observations, end, |p| end.correct(p))
+        }),
     },
     Requirement {
         name: "weak-integrity",
         aliases: &["validity-correct-proposed"],
         text: "a value that a correct process decides was proposed by a correct process",
         source: "Neiger 1994 (strong consensus); the course's weak integrity",
-        class: Class::Validity,
-        judge: Judge::Plain(|ledger, end| {
-            proposed(ledger, end, "a correct process", |p| end.correct(p))
+        class: RequirementClass::Validity,
+        monitor: Monitor::Plain(|observations, end| {
+            decisions_were_proposed(observations, end, "a correct process", |p| end.correct(p))
         }),
     },
     Requirement {
@@ -79,74 +91,82 @@ const REQUIREMENTS: &[Requirement<Consensus>] = &[
         aliases: &["unanimity"],
         text: "if all processes propose the same value, no correct process decides another",
         source: "Fischer, Lynch, Paterson 1985; Lynch 1996, 6.2",
-        class: Class::Validity,
-        judge: Judge::Plain(|ledger, end| unanimity(ledger, end, |_| true)),
+        class: RequirementClass::Validity,
+        monitor: Monitor::Plain(|observations, end| unanimity(observations, end, |_| true)),
     },
     Requirement {
         name: "validity-proposed",
         aliases: &["validity"],
         text: "a value that a correct process decides was proposed by some process",
         source: "Chandra, Toueg 1996; Lynch 1996, 6.2.1",
-        class: Class::Validity,
-        judge: Judge::Plain(|ledger, end| proposed(ledger, end, "any process", |_| true)),
+        class: RequirementClass::Validity,
+        monitor: Monitor::Plain(|observations, end| {
+            decisions_were_proposed(observations, end, "any process", |_| true)
+        }),
     },
     Requirement {
         name: "termination",
         aliases: &[],
         text: "every correct process decides",
         source: "Coulouris et al. 2012, 15.5.1",
-        class: Class::Liveness,
-        judge: Judge::Plain(|ledger, end| all_decide(ledger, end, |p| end.correct(p))),
+        class: RequirementClass::Liveness,
+        monitor: Monitor::Plain(|observations, end| {
+            check_termination(observations, end, |p| end.correct(p))
+        }),
     },
     Requirement {
         name: "deadline",
         aliases: &[],
         text: "every correct process decides by the round that the protocol promises for the number of processes that really fail",
         source: "Dolev, Reischuk, Strong 1990; Charron-Bost, Schiper 2004",
-        class: Class::Liveness,
-        judge: Judge::Plain(in_time),
+        class: RequirementClass::Liveness,
+        monitor: Monitor::Plain(check_deadline),
     },
 ];
 
-/// If all whose proposal counts propose v, every correct process that decides decides v.
-fn unanimity(ledger: &Border, end: &End, counts: impl Fn(Process) -> bool) -> Result<(), Breach> {
+/// Checks that if all proposals of the processes selected by `counts` are the same value, no
+/// correct process decides another. It holds if none of those processes proposes.
+fn unanimity(
+    observations: &ConsensusObservations,
+    end: &RunEnd,
+    counts: impl Fn(Process) -> bool,
+) -> Result<(), Violation> {
     let mut inputs = end
         .group
         .processes()
         .filter(|&p| counts(p))
-        .filter_map(|p| ledger.inputs[p.index()].map(|input| (p, input)));
+        .filter_map(|p| observations.inputs[p.index()].map(|input| (p, input)));
     let Some((first, value)) = inputs.next() else { return Ok(()) };
     if inputs.any(|(_, other)| other != value) {
         return Ok(());
     }
-    match ledger.decided(|p| end.correct(p)).find(|(_, decision)| **decision != value) {
+    match observations.decided(|p| end.correct(p)).find(|(_, decision)| **decision != value) {
         None => Ok(()),
         Some((p, decision)) => {
-            let (value, other) = (marked(&value), marked(decision));
-            let text = if p == first {
-                format!("{p} proposed {value}, as did all who count, and decided {other}")
-            } else {
-                format!("{first} proposed {value}, as did all who count, and {p} decided {other}")
-            };
-            breach(&[first, p], text)
+            let (value, other) = (debug_with_markers(&value), debug_with_markers(decision));
+            let who = if end.group.processes().all(&counts) { "all" } else { "all correct" };
+            let text = format!("{who} processes proposed {value}, but {p} decided {other}");
+            violation(&[first, p], text)
         }
     }
 }
 
-/// Every value that a correct process decides was proposed by somebody who counts.
-fn proposed(
-    ledger: &Border,
-    end: &End,
-    whom: &str,
+/// Checks that every decision of a correct process was proposed by a process selected by `counts`.
+fn decisions_were_proposed(
+    observations: &ConsensusObservations,
+    end: &RunEnd,
+    description: &str,
     counts: impl Fn(Process) -> bool,
-) -> Result<(), Breach> {
-    for (p, decision) in ledger.decided(|p| end.correct(p)) {
-        let known =
-            end.group.processes().any(|q| counts(q) && ledger.inputs[q.index()] == Some(*decision));
+) -> Result<(), Violation> {
+    for (p, decision) in observations.decided(|p| end.correct(p)) {
+        let known = end
+            .group
+            .processes()
+            .any(|q| counts(q) && observations.inputs[q.index()] == Some(*decision));
         if !known {
-            let decision = marked(decision);
-            let text = format!("{p} decided {decision}, which was not proposed by {whom}");
-            return breach(&[p], text);
+            let decision = debug_with_markers(decision);
+            let text = format!("{p} decided {decision}, which was not proposed by {description}");
+            return violation(&[p], text);
         }
     }
     Ok(())

@@ -1,19 +1,24 @@
-//! Coordinated attack: generals who agree over messengers that may be caught.
+//! Coordinated attack (the two generals problem): agreement over lossy links (Gray 1978).
 
 use alloc::format;
 use alloc::string::String;
 
-use quorate_kernel::{Breach, Class, End, Judge, Problem, Process, Requirement, Value, marked};
+use quorate_kernel::{
+    Monitor, Problem, Process, Requirement, RequirementClass, RunEnd, Value, Violation,
+    debug_with_markers,
+};
 
-use crate::OneShot;
-use crate::one_shot::{all_decide, breach, once, same};
+use crate::OneShotObservations;
+use crate::one_shot_problems::{
+    check_agreement, check_irrevocability, check_termination, violation,
+};
 
-/// Every general may be ready to attack (1) or not (0); all attack or none does. Nobody is faulty,
-/// but any message may be lost.
+/// The coordinated attack (two generals) problem: every general is ready to attack (1) or not (0),
+/// and all attack or none does. No process is faulty, but any message may be lost.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct CoordinatedAttack;
 
-type Border = OneShot<Value, Value>;
+type AttackObservations = OneShotObservations<Value, Value>;
 
 const RETREAT: Value = Value(0);
 const ATTACK: Value = Value(1);
@@ -24,7 +29,7 @@ impl Problem for CoordinatedAttack {
     const WATCHES_CRASHES: bool = false;
     type Input = Value;
     type Output = Value;
-    type Ledger = Border;
+    type Observations = AttackObservations;
     const COUNTS_LOSSES: bool = true;
 
     fn requirements() -> &'static [Requirement<Self>] {
@@ -42,34 +47,38 @@ const REQUIREMENTS: &[Requirement<CoordinatedAttack>] = &[
         aliases: &[],
         text: "no two generals decide differently",
         source: "Gray 1978; Lynch 1996, 5.1",
-        class: Class::Safety,
-        judge: Judge::Plain(|ledger, end| same(ledger, |p| end.correct(p))),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(|observations, end| {
+            check_agreement(observations, |p| end.correct(p))
+        }),
     },
     Requirement {
         name: "irrevocability",
         aliases: &[],
         text: "a general who has decided never decides anything else",
         source: "Lynch 1996, 5.1",
-        class: Class::Safety,
-        judge: Judge::Plain(once),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(check_irrevocability),
     },
     Requirement {
         name: "validity-retreat",
         aliases: &[],
         text: "if no general is ready to attack, none attacks",
         source: "Lynch 1996, 5.1, validity 1",
-        class: Class::Validity,
-        judge: Judge::Plain(|ledger, end| decided_only(ledger, end, RETREAT)),
+        class: RequirementClass::Validity,
+        monitor: Monitor::Plain(|observations, end| decided_only(observations, end, RETREAT)),
     },
     Requirement {
         name: "validity-attack",
         aliases: &[],
         text: "if all generals are ready to attack and no message is lost, none retreats",
         source: "Lynch 1996, 5.1, validity 2",
-        class: Class::Validity,
-        judge: Judge::Plain(|ledger, end| match end.lost != Some(true) && end.faulty.is_empty() {
-            true => decided_only(ledger, end, ATTACK),
-            false => Ok(()),
+        class: RequirementClass::Validity,
+        monitor: Monitor::Plain(|observations, end| {
+            match end.lost != Some(true) && end.faulty.is_empty() {
+                true => decided_only(observations, end, ATTACK),
+                false => Ok(()),
+            }
         }),
     },
     Requirement {
@@ -77,22 +86,28 @@ const REQUIREMENTS: &[Requirement<CoordinatedAttack>] = &[
         aliases: &[],
         text: "every general decides",
         source: "Lynch 1996, 5.1",
-        class: Class::Liveness,
-        judge: Judge::Plain(|ledger, end| all_decide(ledger, end, |p| end.correct(p))),
+        class: RequirementClass::Liveness,
+        monitor: Monitor::Plain(|observations, end| {
+            check_termination(observations, end, |p| end.correct(p))
+        }),
     },
 ];
 
-/// If all generals were given this, no correct one decides anything else.
-fn decided_only(ledger: &Border, end: &End, value: Value) -> Result<(), Breach> {
-    let given = |p: Process| ledger.inputs[p.index()] == Some(value);
+/// Checks that if every general's input is `value`, no correct general decides otherwise.
+fn decided_only(
+    observations: &AttackObservations,
+    end: &RunEnd,
+    value: Value,
+) -> Result<(), Violation> {
+    let given = |p: Process| observations.inputs[p.index()] == Some(value);
     if !end.group.processes().all(given) {
         return Ok(());
     }
-    match ledger.decided(|p| end.correct(p)).find(|(_, decision)| **decision != value) {
+    match observations.decided(|p| end.correct(p)).find(|(_, decision)| **decision != value) {
         None => Ok(()),
         Some((p, decision)) => {
-            let (value, other) = (marked(&value), marked(decision));
-            breach(&[p], format!("all were given {value}, and {p} decided {other}"))
+            let (value, other) = (debug_with_markers(&value), debug_with_markers(decision));
+            violation(&[p], format!("all were given {value}, and {p} decided {other}"))
         }
     }
 }

@@ -7,43 +7,43 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Breach, Class, End, Group, Judge, Ledger, Problem, Process, Renamed, Renaming, Requirement,
-    Seen, Value, marked,
+    Group, Monitor, Observation, Observations, Problem, Process, Renamed, Renaming, Requirement,
+    RequirementClass, RunEnd, Value, Violation, debug_with_markers,
 };
 
-use crate::one_shot::breach;
+use crate::one_shot_problems::violation;
 
-/// Every process proposes values, one after the other, and decides larger and larger sets of them.
-/// Of any two sets that are decided, one contains the other.
+/// The lattice agreement problem: every process proposes values, one after the other, and decides
+/// larger and larger sets of them. Of any two sets that are decided, one contains the other.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct LatticeAgreement;
 
-/// What each process proposed and decided.
+/// The observations of a lattice agreement run: each process's proposals and decided sets.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Sets {
+pub struct LatticeObservations {
     /// The values that each process proposed.
     pub proposed: Vec<BTreeSet<Value>>,
     /// The sets that each process decided, in order, and when.
     pub decided: Vec<Vec<(BTreeSet<Value>, u64)>>,
 }
 
-impl Renamed for Sets {
+impl Renamed for LatticeObservations {
     fn rename(&mut self, by: &Renaming) {
         by.by_process(&mut self.proposed);
         by.by_process(&mut self.decided);
     }
 }
 
-impl Ledger<LatticeAgreement> for Sets {
+impl Observations<LatticeAgreement> for LatticeObservations {
     fn open(group: Group) -> Self {
         let size = group.size();
         Self { proposed: vec![BTreeSet::new(); size], decided: vec![Vec::new(); size] }
     }
 
-    fn observe(&mut self, who: Process, at: u64, seen: Seen<'_, LatticeAgreement>) {
-        match seen {
-            Seen::Input(value) => _ = self.proposed[who.index()].insert(*value),
-            Seen::Output(set) => self.decided[who.index()].push((set.clone(), at)),
+    fn observe(&mut self, who: Process, at: u64, observation: Observation<'_, LatticeAgreement>) {
+        match observation {
+            Observation::Input(value) => _ = self.proposed[who.index()].insert(*value),
+            Observation::Output(set) => self.decided[who.index()].push((set.clone(), at)),
         }
     }
 
@@ -52,10 +52,13 @@ impl Ledger<LatticeAgreement> for Sets {
     }
 }
 
-impl Sets {
-    /// The sets that correct processes decided, each with its process.
-    fn all(&self, end: &End) -> impl Iterator<Item = (Process, &BTreeSet<Value>)> + Clone {
-        let correct = end.group.processes().filter(|p| !end.liars.contains(*p));
+impl LatticeObservations {
+    /// Returns the sets decided by non-Byzantine processes, each with its process.
+    fn decided_sets(
+        &self,
+        end: &RunEnd,
+    ) -> impl Iterator<Item = (Process, &BTreeSet<Value>)> + Clone {
+        let correct = end.group.processes().filter(|p| !end.byzantine.contains(*p));
         let correct: Vec<Process> = correct.collect();
         correct
             .into_iter()
@@ -69,7 +72,7 @@ impl Problem for LatticeAgreement {
     const WATCHES_CRASHES: bool = false;
     type Input = Value;
     type Output = BTreeSet<Value>;
-    type Ledger = Sets;
+    type Observations = LatticeObservations;
 
     fn requirements() -> &'static [Requirement<Self>] {
         REQUIREMENTS
@@ -87,85 +90,92 @@ const REQUIREMENTS: &[Requirement<LatticeAgreement>] = &[
         aliases: &[],
         text: "of any two sets that are decided, one contains the other",
         source: "Attiya, Herlihy, Rachman 1995",
-        class: Class::Safety,
-        judge: Judge::Plain(comparability),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(comparability),
     },
     Requirement {
         name: "stability",
         aliases: &[],
         text: "a process decides no set that lacks a value of one that it decided before",
         source: "Faleiro et al. 2012",
-        class: Class::Safety,
-        judge: Judge::Plain(stability),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(stability),
     },
     Requirement {
         name: "validity-proposed",
         aliases: &["non-triviality"],
         text: "every value of a set that is decided was proposed",
         source: "Faleiro et al. 2012",
-        class: Class::Validity,
-        judge: Judge::Plain(proposed),
+        class: RequirementClass::Validity,
+        monitor: Monitor::Plain(proposed),
     },
     Requirement {
         name: "termination",
         aliases: &["inclusivity"],
         text: "every value that a correct process proposes is in a set that it decides",
         source: "Faleiro et al. 2012",
-        class: Class::Liveness,
-        judge: Judge::Plain(included),
+        class: RequirementClass::Liveness,
+        monitor: Monitor::Plain(inclusivity),
     },
 ];
 
-fn comparability(ledger: &Sets, end: &End) -> Result<(), Breach> {
-    for (p, one) in ledger.all(end) {
-        let apart =
+fn comparability(observations: &LatticeObservations, end: &RunEnd) -> Result<(), Violation> {
+    for (p, one) in observations.decided_sets(end) {
+        let incomparable =
             |(_, other): &(_, &BTreeSet<Value>)| !one.is_subset(other) && !one.is_superset(other);
-        if let Some((q, other)) = ledger.all(end).find(apart) {
-            let (one, other) = (marked(one), marked(other));
-            return breach(&[p, q], format!("{p} decided {one} and {q} decided {other}"));
+        if let Some((q, other)) = observations.decided_sets(end).find(incomparable) {
+            let (one, other) = (debug_with_markers(one), debug_with_markers(other));
+            return violation(&[p, q], format!("{p} decided {one} and {q} decided {other}"));
         }
     }
     Ok(())
 }
 
-fn stability(ledger: &Sets, end: &End) -> Result<(), Breach> {
-    for p in end.group.processes().filter(|p| !end.liars.contains(*p)) {
-        for pair in ledger.decided[p.index()].windows(2) {
+fn stability(observations: &LatticeObservations, end: &RunEnd) -> Result<(), Violation> {
+    for p in end.group.processes().filter(|p| !end.byzantine.contains(*p)) {
+        for pair in observations.decided[p.index()].windows(2) {
             if let [(before, _), (after, _)] = pair
                 && !before.is_subset(after)
             {
-                let (before, after) = (marked(before), marked(after));
-                return breach(&[p], format!("{p} decided {before}, and then {after}"));
+                let (before, after) = (debug_with_markers(before), debug_with_markers(after));
+                return violation(&[p], format!("{p} decided {before}, and then {after}"));
             }
         }
     }
     Ok(())
 }
 
-fn proposed(ledger: &Sets, end: &End) -> Result<(), Breach> {
-    if !end.liars.is_empty() {
+fn proposed(observations: &LatticeObservations, end: &RunEnd) -> Result<(), Violation> {
+    if !end.byzantine.is_empty() {
         return Ok(());
     }
-    let is_known = |value: &Value| ledger.proposed.iter().any(|all| all.contains(value));
-    for (p, set) in ledger.all(end) {
+    let is_known =
+        |value: &Value| observations.proposed.iter().any(|proposals| proposals.contains(value));
+    for (p, set) in observations.decided_sets(end) {
         if let Some(value) = set.iter().find(|value| !is_known(value)) {
-            let value = marked(value);
-            return breach(&[p], format!("{p} decided a set with {value}, which nobody proposed"));
+            let value = debug_with_markers(value);
+            return violation(
+                &[p],
+                format!("{p} decided a set with {value}, which nobody proposed"),
+            );
         }
     }
     Ok(())
 }
 
-fn included(ledger: &Sets, end: &End) -> Result<(), Breach> {
-    if !end.settled {
+fn inclusivity(observations: &LatticeObservations, end: &RunEnd) -> Result<(), Violation> {
+    if !end.complete {
         return Ok(());
     }
     for p in end.group.processes().filter(|p| end.correct(*p)) {
-        let last = ledger.decided[p.index()].last();
+        let last = observations.decided[p.index()].last();
         let lacks = |value: &&Value| !last.is_some_and(|(set, _)| set.contains(value));
-        if let Some(value) = ledger.proposed[p.index()].iter().find(lacks) {
-            let value = marked(value);
-            return breach(&[p], format!("{p} proposed {value}, and has decided no set with it"));
+        if let Some(value) = observations.proposed[p.index()].iter().find(lacks) {
+            let value = debug_with_markers(value);
+            return violation(
+                &[p],
+                format!("{p} proposed {value}, and has decided no set with it"),
+            );
         }
     }
     Ok(())

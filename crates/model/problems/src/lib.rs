@@ -1,37 +1,45 @@
-//! The problem statements.
+//! Specifications of agreement problems: consensus, Byzantine generals, multicast, replicated logs
+//! and others.
 //!
-//! A requirement is stated once, as a judge over what an observer at the border saw: inputs,
-//! outputs, and who failed. It serves every protocol of the problem and every engine. Where the
-//! literature means different things by one word, each meaning is here under a name of its own.
+//! Each requirement is stated once, as a monitor over the externally visible behaviour of a run:
+//! inputs, outputs and failures. It serves every protocol for the problem and every engine. Where
+//! the literature uses one term for different properties, each has its own name here.
+//!
+//! ```
+//! use quorate_kernel::Problem;
+//! use quorate_problems::Consensus;
+//!
+//! assert!(Consensus::requirements().iter().any(|one| one.name == "agreement"));
+//! ```
 #![no_std]
 
 extern crate alloc;
 
 mod atomic_commitment;
+mod byzantine_generals;
 mod consensus;
 mod coordinated_attack;
-mod detector;
-mod election;
-mod generals;
+mod failure_detection;
+mod interactive_consistency;
 mod lattice;
+mod leader_election;
 mod multicast;
-mod one_shot;
+mod one_shot_problems;
 mod replicated_log;
 mod unspecified;
-mod vector;
 
-pub use atomic_commitment::{AtomicCommitment, CommitmentLedger};
+pub use atomic_commitment::{AtomicCommitment, CommitmentObservations};
+pub use byzantine_generals::Generals;
 pub use consensus::Consensus;
 pub use coordinated_attack::CoordinatedAttack;
-pub use detector::{FailureDetection, Opinion, Opinions, Outage};
-pub use election::{Followed, LeaderElection};
-pub use generals::Generals;
-pub use lattice::{LatticeAgreement, Sets};
-pub use multicast::{Delivery, Event, Histories, Multicast};
-pub use one_shot::OneShot;
+pub use failure_detection::{DetectorHistory, DetectorOutput, DowntimeInterval, FailureDetection};
+pub use interactive_consistency::InteractiveConsistency;
+pub use lattice::{LatticeAgreement, LatticeObservations};
+pub use leader_election::{CurrentLeaders, LeaderElection};
+pub use multicast::{Delivery, Multicast, MulticastEvent, MulticastHistories};
+pub use one_shot_problems::OneShotObservations;
 pub use replicated_log::{
-    Aim, Applied, Asker, Call, Change, Line, Lines, LogLedger, LogPosition, Membership, Payload,
-    Refusal, ReplicatedLog,
+    ChangeId, ChangeRefusal, EntrySummaries, EntrySummary, LogObservations, LogOutput, LogPosition,
+    LogRequest, Membership, MembershipChange, Payload, ReplicatedLog, TargetRole,
 };
 pub use unspecified::Unspecified;
-pub use vector::InteractiveConsistency;

@@ -1,4 +1,5 @@
-//! Multicast: what one process sends to the group, the others deliver; perhaps in some order.
+//! The specification of multicast: reliable, FIFO, causal and totally ordered delivery (Hadzilacos,
+//! Toueg 1993).
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -7,13 +8,13 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Breach, Class, End, Group, Judge, Ledger, Problem, Process, Renamed, Renaming, Requirement,
-    Seen, Value, marked,
+    Group, Monitor, Observation, Observations, Problem, Process, Renamed, Renaming, Requirement,
+    RequirementClass, RunEnd, Value, Violation, debug_with_markers,
 };
 
-use crate::one_shot::breach;
+use crate::one_shot_problems::violation;
 
-/// Processes multicast payloads to the group, and deliver what was multicast.
+/// The multicast problem: processes multicast payloads to the group and deliver them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Multicast;
 
@@ -32,14 +33,14 @@ impl Multicast {
     ];
 }
 
-/// A message handed out: whose multicast it is, its number among the sender's, and what it says.
+/// A delivered message: its sender, sequence number and payload.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Delivery {
-    /// The process that multicast it.
+    /// The process that multicast the delivered message.
     pub sender: Process,
-    /// Its number among the sender's multicasts, from 1.
+    /// The sequence number among the sender's multicasts, from 1.
     pub number: u16,
-    /// What it says.
+    /// The application payload of the multicast message.
     pub payload: Value,
 }
 
@@ -60,20 +61,20 @@ impl Delivery {
     }
 
     fn text(&self) -> String {
-        self.show(&marked(&self.payload))
+        self.show(&debug_with_markers(&self.payload))
     }
 }
 
-/// Something that happened at the border of one process.
+/// A multicast or a delivery at one process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Event {
-    /// It multicast this, under the next number.
+pub enum MulticastEvent {
+    /// The process multicast this payload, with its next sequence number.
     Sent(Value),
-    /// It delivered this.
+    /// The process delivered this message.
     Delivered(Delivery),
 }
 
-impl Renamed for Event {
+impl Renamed for MulticastEvent {
     fn rename(&mut self, by: &Renaming) {
         match self {
             Self::Sent(payload) => payload.rename(by),
@@ -82,46 +83,47 @@ impl Renamed for Event {
     }
 }
 
-/// What every process multicast and delivered, in its own order, and when.
+/// The observations of a multicast run: each process's timestamped multicasts and deliveries, in
+/// local order.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Histories {
-    /// The history of each process.
-    pub of: Vec<Vec<(u64, Event)>>,
+pub struct MulticastHistories {
+    /// For each process, its multicasts and deliveries in local order, each with its time.
+    pub by_process: Vec<Vec<(u64, MulticastEvent)>>,
 }
 
-impl Renamed for Histories {
+impl Renamed for MulticastHistories {
     fn rename(&mut self, by: &Renaming) {
-        by.by_process(&mut self.of);
+        by.by_process(&mut self.by_process);
     }
 }
 
-impl Ledger<Multicast> for Histories {
+impl Observations<Multicast> for MulticastHistories {
     fn open(group: Group) -> Self {
-        Self { of: vec![Vec::new(); group.size()] }
+        Self { by_process: vec![Vec::new(); group.size()] }
     }
 
-    fn observe(&mut self, who: Process, at: u64, seen: Seen<'_, Multicast>) {
-        let event = match seen {
-            Seen::Input(payload) => Event::Sent(*payload),
-            Seen::Output(delivery) => Event::Delivered(*delivery),
+    fn observe(&mut self, who: Process, at: u64, observation: Observation<'_, Multicast>) {
+        let event = match observation {
+            Observation::Input(payload) => MulticastEvent::Sent(*payload),
+            Observation::Output(delivery) => MulticastEvent::Delivered(*delivery),
         };
-        self.of[who.index()].push((at, event));
+        self.by_process[who.index()].push((at, event));
     }
 
     fn decision(&self, who: Process) -> Option<(Delivery, u64)> {
-        self.of.get(who.index())?.iter().find_map(|(at, event)| match event {
-            Event::Sent(_) => None,
-            Event::Delivered(delivery) => Some((*delivery, *at)),
+        self.by_process.get(who.index())?.iter().find_map(|(at, event)| match event {
+            MulticastEvent::Sent(_) => None,
+            MulticastEvent::Delivered(delivery) => Some((*delivery, *at)),
         })
     }
 }
 
-impl Histories {
-    /// What a process multicast, in order.
+impl MulticastHistories {
+    /// Returns the messages that a process multicast, in order.
     fn sent(&self, who: Process) -> impl Iterator<Item = Delivery> + '_ {
-        let payloads = self.of[who.index()].iter().filter_map(|(_, event)| match event {
-            Event::Sent(payload) => Some(*payload),
-            Event::Delivered(_) => None,
+        let payloads = self.by_process[who.index()].iter().filter_map(|(_, event)| match event {
+            MulticastEvent::Sent(payload) => Some(*payload),
+            MulticastEvent::Delivered(_) => None,
         });
         (1..=u16::MAX).zip(payloads).map(move |(number, payload)| Delivery {
             sender: who,
@@ -130,11 +132,11 @@ impl Histories {
         })
     }
 
-    /// What a process delivered, in order.
+    /// Returns the messages that a process delivered, in order.
     fn delivered(&self, who: Process) -> impl Iterator<Item = Delivery> + '_ {
-        self.of[who.index()].iter().filter_map(|(_, event)| match event {
-            Event::Sent(_) => None,
-            Event::Delivered(delivery) => Some(*delivery),
+        self.by_process[who.index()].iter().filter_map(|(_, event)| match event {
+            MulticastEvent::Sent(_) => None,
+            MulticastEvent::Delivered(delivery) => Some(*delivery),
         })
     }
 }
@@ -145,7 +147,7 @@ impl Problem for Multicast {
     const WATCHES_CRASHES: bool = false;
     type Input = Value;
     type Output = Delivery;
-    type Ledger = Histories;
+    type Observations = MulticastHistories;
 
     fn requirements() -> &'static [Requirement<Self>] {
         REQUIREMENTS
@@ -156,208 +158,220 @@ impl Problem for Multicast {
     }
 }
 
-/// Agreement and its uniform form say that something comes, and are judged once it must have. By
-/// class they are safety all the same: whoever breaks them disagrees, which is the worst news.
+/// The multicast requirements. Agreement and uniform agreement are checked only on complete runs,
+/// like liveness, but are classed as safety because their violation is a disagreement.
 const REQUIREMENTS: &[Requirement<Multicast>] = &[
     Requirement {
         name: "validity",
         aliases: &[],
         text: "a correct process that multicasts a message delivers it",
         source: "Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.2",
-        class: Class::Liveness,
-        judge: Judge::Plain(own_is_delivered),
+        class: RequirementClass::Liveness,
+        monitor: Monitor::Plain(validity),
     },
     Requirement {
         name: "no-duplication",
         aliases: &[],
-        text: "no process delivers a message twice, where one is told by its sender and number",
+        text: "no process delivers a message twice, as identified by its sender and number",
         source: "Hadzilacos, Toueg 1993; Cachin, Guerraoui, Rodrigues 2011, 3.2",
-        class: Class::Safety,
-        judge: Judge::Plain(once_each),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(no_duplication),
     },
     Requirement {
         name: "integrity",
         aliases: &["no-creation"],
-        text: "what is delivered as a process's message was multicast by it, unless it lies",
+        text: "what is delivered as a process's message was multicast by it, unless it is Byzantine",
         source: "Coulouris et al. 2012, 15.4.2; Cachin, Guerraoui, Rodrigues 2011, 3.2",
-        class: Class::Validity,
-        judge: Judge::Plain(nothing_made_up),
+        class: RequirementClass::Validity,
+        monitor: Monitor::Plain(integrity),
     },
     Requirement {
         name: "agreement",
         aliases: &["reliable-agreement"],
         text: "if a correct process delivers a message, all correct processes deliver it",
         source: "Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.2",
-        class: Class::Safety,
-        judge: Judge::Plain(|ledger, end| all_deliver(ledger, end, |p| end.correct(p))),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(|observations, end| {
+            agreement(observations, end, |p| end.correct(p))
+        }),
     },
     Requirement {
         name: "uniform-agreement",
         aliases: &[],
         text: "if any process delivers a message, even one that fails later, all correct ones do",
         source: "Hadzilacos, Toueg 1993; Cachin, Guerraoui, Rodrigues 2011, 3.4",
-        class: Class::Safety,
-        judge: Judge::Plain(|ledger, end| all_deliver(ledger, end, |p| !end.liars.contains(p))),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(|observations, end| {
+            agreement(observations, end, |p| !end.byzantine.contains(p))
+        }),
     },
     Requirement {
         name: "totality",
         aliases: &[],
         text: "if a correct process delivers some message of a sender under a number, all correct processes deliver some message of that sender under that number",
         source: "Bracha 1987; Cachin, Guerraoui, Rodrigues 2011, 3.10",
-        class: Class::Liveness,
-        judge: Judge::Plain(all_deliver_some),
+        class: RequirementClass::Liveness,
+        monitor: Monitor::Plain(totality),
     },
     Requirement {
         name: "consistency",
         aliases: &[],
         text: "no two correct processes deliver different messages of one sender and number",
         source: "Bracha 1987; Cachin, Guerraoui, Rodrigues 2011, 3.10",
-        class: Class::Safety,
-        judge: Judge::Plain(same_content),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(consistency),
     },
     Requirement {
         name: "fifo",
         aliases: &["fifo-order"],
         text: "a correct process delivers no message of a sender before all earlier ones of it",
         source: "Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.3",
-        class: Class::Safety,
-        judge: Judge::Plain(in_order_of_sending),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(fifo_order),
     },
     Requirement {
         name: "causal",
         aliases: &["causal-order"],
         text: "a correct process delivers no message before all that its sender had multicast or delivered when it multicast it",
         source: "Lamport 1978; Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.3",
-        class: Class::Safety,
-        judge: Judge::Plain(after_its_causes),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(causal_order),
     },
     Requirement {
         name: "total-order",
         aliases: &[],
         text: "if a correct process delivers m before m', every correct process that delivers m' has delivered m before",
         source: "Coulouris et al. 2012, 15.4.3; Hadzilacos, Toueg 1993 ask it of common messages only",
-        class: Class::Safety,
-        judge: Judge::Plain(|ledger, end| one_order(ledger, end, |p| end.correct(p))),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(|observations, end| {
+            total_order(observations, end, |p| end.correct(p))
+        }),
     },
     Requirement {
         name: "uniform-total-order",
         aliases: &[],
         text: "if any process delivers m before m', every process that delivers m' has delivered m before, even if they fail later",
         source: "Hadzilacos, Toueg 1993; Défago, Schiper, Urbán 2004, 2.4",
-        class: Class::Safety,
-        judge: Judge::Plain(|ledger, end| one_order(ledger, end, |p| !end.liars.contains(p))),
+        class: RequirementClass::Safety,
+        monitor: Monitor::Plain(|observations, end| {
+            total_order(observations, end, |p| !end.byzantine.contains(p))
+        }),
     },
 ];
 
-fn correct(end: &End) -> impl Iterator<Item = Process> + Clone + '_ {
+fn correct(end: &RunEnd) -> impl Iterator<Item = Process> + Clone + '_ {
     end.group.processes().filter(|&p| end.correct(p))
 }
 
-fn honest(end: &End) -> impl Iterator<Item = Process> + Clone + '_ {
-    end.group.processes().filter(|&p| !end.liars.contains(p))
+fn honest(end: &RunEnd) -> impl Iterator<Item = Process> + Clone + '_ {
+    end.group.processes().filter(|&p| !end.byzantine.contains(p))
 }
 
-fn own_is_delivered(ledger: &Histories, end: &End) -> Result<(), Breach> {
-    if !end.settled {
+fn validity(observations: &MulticastHistories, end: &RunEnd) -> Result<(), Violation> {
+    if !end.complete {
         return Ok(());
     }
     for p in correct(end) {
-        let delivered: BTreeSet<Delivery> = ledger.delivered(p).collect();
-        if let Some(message) = ledger.sent(p).find(|message| !delivered.contains(message)) {
+        let delivered: BTreeSet<Delivery> = observations.delivered(p).collect();
+        if let Some(message) = observations.sent(p).find(|message| !delivered.contains(message)) {
             let text = format!("{p} multicast {} and has not delivered it", message.text());
-            return breach(&[p], text);
+            return violation(&[p], text);
         }
     }
     Ok(())
 }
 
-fn once_each(ledger: &Histories, end: &End) -> Result<(), Breach> {
+fn no_duplication(observations: &MulticastHistories, end: &RunEnd) -> Result<(), Violation> {
     for p in honest(end) {
         let mut ids = BTreeSet::new();
-        if let Some(again) = ledger.delivered(p).find(|message| !ids.insert(message.id())) {
+        if let Some(again) = observations.delivered(p).find(|message| !ids.insert(message.id())) {
             let (sender, number) = again.id();
-            return breach(&[p], format!("{p} delivered {sender}#{number} twice"));
+            return violation(&[p], format!("{p} delivered {sender}#{number} twice"));
         }
     }
     Ok(())
 }
 
-fn nothing_made_up(ledger: &Histories, end: &End) -> Result<(), Breach> {
-    let sent: BTreeSet<Delivery> = honest(end).flat_map(|p| ledger.sent(p)).collect();
+fn integrity(observations: &MulticastHistories, end: &RunEnd) -> Result<(), Violation> {
+    let sent: BTreeSet<Delivery> = honest(end).flat_map(|p| observations.sent(p)).collect();
     for p in honest(end) {
-        let made_up =
-            |message: &Delivery| !sent.contains(message) && !end.liars.contains(message.sender);
-        if let Some(message) = ledger.delivered(p).find(made_up) {
+        let fabricated =
+            |message: &Delivery| !sent.contains(message) && !end.byzantine.contains(message.sender);
+        if let Some(message) = observations.delivered(p).find(fabricated) {
             let text = format!("{p} delivered {}, which nobody multicast", message.text());
-            return breach(&[p], text);
+            return violation(&[p], text);
         }
     }
     Ok(())
 }
 
-/// What one of those who count delivers, all correct processes deliver.
-fn all_deliver(
-    ledger: &Histories,
-    end: &End,
+/// Checks that every message delivered by a process selected by `counts` is delivered by all
+/// correct processes.
+fn agreement(
+    observations: &MulticastHistories,
+    end: &RunEnd,
     counts: impl Fn(Process) -> bool,
-) -> Result<(), Breach> {
-    every(ledger, end, counts, |message| *message)
+) -> Result<(), Violation> {
+    all_deliver_by_key(observations, end, counts, |message| *message)
 }
 
-fn all_deliver_some(ledger: &Histories, end: &End) -> Result<(), Breach> {
-    every(ledger, end, |p| end.correct(p), Delivery::id)
+fn totality(observations: &MulticastHistories, end: &RunEnd) -> Result<(), Violation> {
+    all_deliver_by_key(observations, end, |p| end.correct(p), Delivery::id)
 }
 
-/// The same, of whatever `part` takes of a message.
-fn every<T: Ord>(
-    ledger: &Histories,
-    end: &End,
+/// Checks that all correct processes deliver what those selected by `counts` deliver, comparing
+/// messages by `key`.
+fn all_deliver_by_key<T: Ord>(
+    observations: &MulticastHistories,
+    end: &RunEnd,
     counts: impl Fn(Process) -> bool,
-    part: impl Fn(&Delivery) -> T,
-) -> Result<(), Breach> {
-    if !end.settled {
+    key: impl Fn(&Delivery) -> T,
+) -> Result<(), Violation> {
+    if !end.complete {
         return Ok(());
     }
     let mut known: BTreeMap<T, (Process, Delivery)> = BTreeMap::new();
     for p in end.group.processes().filter(|&p| counts(p)) {
-        for message in ledger.delivered(p) {
-            known.entry(part(&message)).or_insert((p, message));
+        for message in observations.delivered(p) {
+            known.entry(key(&message)).or_insert((p, message));
         }
     }
     for q in correct(end) {
-        let has: BTreeSet<T> = ledger.delivered(q).map(|message| part(&message)).collect();
+        let has: BTreeSet<T> = observations.delivered(q).map(|message| key(&message)).collect();
         let missing = known.iter().find(|(taken, _)| !has.contains(taken));
         if let Some((_, (p, message))) = missing {
             let text = format!("{p} delivered {}, and {q} has not", message.text());
-            return breach(&[*p, q], text);
+            return violation(&[*p, q], text);
         }
     }
     Ok(())
 }
 
-fn same_content(ledger: &Histories, end: &End) -> Result<(), Breach> {
+fn consistency(observations: &MulticastHistories, end: &RunEnd) -> Result<(), Violation> {
     let mut first: BTreeMap<(Process, u16), (Process, Delivery)> = BTreeMap::new();
     for q in correct(end) {
-        for message in ledger.delivered(q) {
+        for message in observations.delivered(q) {
             let (p, other) = *first.entry(message.id()).or_insert((q, message));
             if other != message {
                 let (other, message) = (other.text(), message.text());
-                return breach(&[p, q], format!("{p} delivered {other} and {q} {message}"));
+                return violation(&[p, q], format!("{p} delivered {other} and {q} {message}"));
             }
         }
     }
     Ok(())
 }
 
-fn in_order_of_sending(ledger: &Histories, end: &End) -> Result<(), Breach> {
+fn fifo_order(observations: &MulticastHistories, end: &RunEnd) -> Result<(), Violation> {
     for p in correct(end) {
         let mut ids = BTreeSet::new();
-        for message in ledger.delivered(p).filter(|message| !end.liars.contains(message.sender)) {
+        for message in
+            observations.delivered(p).filter(|message| !end.byzantine.contains(message.sender))
+        {
             let (sender, number) = message.id();
             let before = number.saturating_sub(1);
             if before > 0 && !ids.contains(&(sender, before)) {
                 let text = format!("{p} delivered {sender}#{number} before {sender}#{before}");
-                return breach(&[p], text);
+                return violation(&[p], text);
             }
             ids.insert((sender, number));
         }
@@ -365,25 +379,26 @@ fn in_order_of_sending(ledger: &Histories, end: &End) -> Result<(), Breach> {
     Ok(())
 }
 
-/// It is enough to look at what came before a multicast at its sender: the causes of the causes
-/// have been looked at when those were delivered.
-fn after_its_causes(ledger: &Histories, end: &End) -> Result<(), Breach> {
-    let multicasts: Vec<usize> = end.group.processes().map(|p| ledger.sent(p).count()).collect();
+/// Checks causal order. It suffices to check the sender's events before each multicast, since
+/// transitive predecessors were checked when those were delivered.
+fn causal_order(observations: &MulticastHistories, end: &RunEnd) -> Result<(), Violation> {
+    let multicasts: Vec<usize> =
+        end.group.processes().map(|p| observations.sent(p).count()).collect();
     for p in correct(end) {
         let mut has = BTreeSet::new();
-        let mut looked_at = vec![Looked::default(); end.group.size()];
-        for message in ledger.delivered(p) {
+        let mut cursors = vec![CausalCursor::default(); end.group.size()];
+        for message in observations.delivered(p) {
             let sender = message.sender;
-            // What its sender never multicast has no causes.
+            // A message that its sender never multicast has no causal predecessors.
             let real =
                 multicasts.get(sender.index()).is_some_and(|&n| usize::from(message.number) <= n);
-            if real && !end.liars.contains(sender) {
-                let history = &ledger.of[sender.index()];
-                let looked = &mut looked_at[sender.index()];
-                if let Some(cause) = looked.missing(sender, history, message.number, &has) {
+            if real && !end.byzantine.contains(sender) {
+                let history = &observations.by_process[sender.index()];
+                let cursor = &mut cursors[sender.index()];
+                if let Some(cause) = cursor.missing(sender, history, message.number, &has) {
                     let (cause, text) = (cause.text(), message.text());
                     let text = format!("{p} delivered {text} before {cause}, which precedes it");
-                    return breach(&[sender, p], text);
+                    return violation(&[sender, p], text);
                 }
             }
             has.insert(message);
@@ -392,28 +407,29 @@ fn after_its_causes(ledger: &Histories, end: &End) -> Result<(), Breach> {
     Ok(())
 }
 
-/// How far the history of a sender is known to have been delivered.
+/// Tracks, while causal order is checked, the prefix of a sender's multicasts and deliveries that a
+/// receiver is known to have delivered.
 #[derive(Clone, Copy, Default)]
-struct Looked {
+struct CausalCursor {
     events: usize,
     sent: u16,
 }
 
-impl Looked {
-    /// What the sender multicast or delivered before its multicast of this number and is not in
-    /// `has`. Histories only grow from one number to the next, so none is looked at twice.
+impl CausalCursor {
+    /// Returns a message that the sender multicast or delivered before its multicast `number` and
+    /// that is not in `has`. The cursor only advances, so each event is examined once.
     fn missing(
         &mut self,
         sender: Process,
-        history: &[(u64, Event)],
+        history: &[(u64, MulticastEvent)],
         number: u16,
         has: &BTreeSet<Delivery>,
     ) -> Option<Delivery> {
         for (_, event) in history.get(self.events..)? {
             let cause = match event {
-                Event::Delivered(delivery) => *delivery,
-                Event::Sent(_) if self.sent.saturating_add(1) >= number => return None,
-                Event::Sent(payload) => {
+                MulticastEvent::Delivered(delivery) => *delivery,
+                MulticastEvent::Sent(_) if self.sent.saturating_add(1) >= number => return None,
+                MulticastEvent::Sent(payload) => {
                     self.sent = self.sent.saturating_add(1);
                     Delivery { sender, number: self.sent, payload: *payload }
                 }
@@ -427,48 +443,52 @@ impl Looked {
     }
 }
 
-/// All who count deliver in one order, without gaps.
-fn one_order(
-    ledger: &Histories,
-    end: &End,
+/// Checks that all processes selected by `counts` deliver in the same order, without gaps.
+fn total_order(
+    observations: &MulticastHistories,
+    end: &RunEnd,
     counts: impl Fn(Process) -> bool,
-) -> Result<(), Breach> {
+) -> Result<(), Violation> {
     let orders: Vec<(Process, Vec<Delivery>)> = end
         .group
         .processes()
         .filter(|&p| counts(p))
         .map(|p| {
-            // A message delivered twice counts where it was first.
+            // A duplicate delivery counts at its first position.
             let mut seen = BTreeSet::new();
-            (p, ledger.delivered(p).filter(|message| seen.insert(*message)).collect())
+            (p, observations.delivered(p).filter(|message| seen.insert(*message)).collect())
         })
         .collect();
     for (q, order) in &orders {
-        let places: BTreeMap<Delivery, usize> =
+        let positions: BTreeMap<Delivery, usize> =
             order.iter().enumerate().rev().map(|(at, message)| (*message, at)).collect();
         for (p, other) in orders.iter().filter(|(p, _)| p != q) {
-            if let Some((first, second)) = torn(other, &places) {
+            if let Some((first, second)) = find_inversion(other, &positions) {
                 let (first, second) = (first.text(), second.text());
                 let text = format!("{p} delivered {first} before {second}, and {q} did not");
-                return breach(&[*p, *q], text);
+                return violation(&[*p, *q], text);
             }
         }
     }
     Ok(())
 }
 
-/// Two messages of an order such that the second has a place and the first none before it.
-fn torn(order: &[Delivery], places: &BTreeMap<Delivery, usize>) -> Option<(Delivery, Delivery)> {
-    // The message so far that is placed last; one without a place comes after all others.
+/// Finds two messages in `order` such that `positions` contains the second but does not have the
+/// first before it.
+fn find_inversion(
+    order: &[Delivery],
+    positions: &BTreeMap<Delivery, usize>,
+) -> Option<(Delivery, Delivery)> {
+    // The message with the highest position so far. A missing message counts as last.
     let mut last: Option<(usize, Delivery)> = None;
     for message in order {
-        let place = places.get(message).copied();
-        if let (Some(place), Some((at, before))) = (place, last)
-            && place < at
+        let position = positions.get(message).copied();
+        if let (Some(position), Some((at, before))) = (position, last)
+            && position < at
         {
             return Some((before, *message));
         }
-        let at = place.unwrap_or(usize::MAX);
+        let at = position.unwrap_or(usize::MAX);
         if last.is_none_or(|(latest, _)| at > latest) {
             last = Some((at, *message));
         }

@@ -7,41 +7,43 @@ use alloc::vec::Vec;
 use core::marker::PhantomData;
 
 use quorate_kernel::{
-    Bits, Class, Coded, Data, Domain, Judge, Problem, Process, Renamed, Renaming, Requirement,
-    Value, marked, named,
+    Bits, Coded, Data, Domain, Monitor, Problem, Process, Renamed, Renaming, Requirement,
+    RequirementClass, Value, debug_with_markers, substitute_names,
 };
 
-mod judges;
-mod ledger;
-mod lines;
-mod logs;
-mod members;
+mod entry_summary;
+mod log_tracker;
+mod membership_changes;
+mod monitors;
+mod observations;
 
-pub use ledger::LogLedger;
-pub use lines::{Line, Lines};
-pub use members::{Aim, Asker, Change, Membership, Refusal};
+pub use entry_summary::{EntrySummaries, EntrySummary};
+pub use membership_changes::{ChangeId, ChangeRefusal, Membership, MembershipChange, TargetRole};
+pub use observations::LogObservations;
 
-/// Every process proposes commands; all apply all of them, once each and in one order.
+/// The replicated log (state machine replication) problem: all processes apply all proposed
+/// commands, exactly once and in the same order.
 ///
-/// The k-th payload that a process is given is its command number k, from 1. The state to which
-/// commands are applied is lost in a crash: a restart begins a new life of it.
+/// The k-th payload given to a process is its command number k, from 1. The state machine is
+/// volatile: a restart begins a new incarnation of it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct ReplicatedLog<C: Payload = Value>(PhantomData<C>);
 
-/// What a command says.
+/// The content of a command in a replicated log.
 pub trait Payload: Data + Ord + Default + Bits + Coded {
-    /// True if it may be proposed; anything else on a wire is garbage.
+    /// Returns true if this command is valid for the given domain of values, so that it may be
+    /// proposed. Any other payload in a message is invalid.
     fn is_in(&self, domain: Domain) -> bool;
 
-    /// The number of small commands that it counts as, in the size of a message and in the length
-    /// of a log; at least 1.
+    /// Returns how many small commands this payload counts as, for message sizes and log lengths;
+    /// at least 1.
     fn weight(&self) -> usize {
         1
     }
 
-    /// It, for people.
+    /// Formats the payload for display, using `name` to print values.
     fn show(&self, name: &dyn Fn(Value) -> String) -> String {
-        named(&marked(self), name)
+        substitute_names(&debug_with_markers(self), name)
     }
 }
 
@@ -55,30 +57,30 @@ impl Payload for Value {
     }
 }
 
-/// What a process is asked for, as a client.
+/// A client request to a process of a replicated log: the invocation of an operation on the state
+/// machine.
 ///
-/// A call is an operation on the state that the log makes: its invocation is this input. A write
-/// responds when the process that was asked hands out [`Applied::Command`] of its own or
-/// [`Applied::Told`], with the number that counts its writes from 1; a read when it hands out
-/// [`Applied::Answer`], with the number that counts its reads of this life. Every response says in
-/// which slot the operation takes effect.
+/// A write responds when the invoked process outputs [`LogOutput::Command`] for its own command, or
+/// [`LogOutput::Acknowledged`], with the write's sequence number (from 1). A read responds with
+/// [`LogOutput::Answer`], with the read's sequence number in this incarnation. Every response names
+/// the slot in which the operation takes effect.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Call<C: Payload = Value> {
-    /// To have a command applied by all.
+pub enum LogRequest<C: Payload = Value> {
+    /// Appends a command, to be applied by all processes.
     Write(C),
-    /// To say what the last command applied is.
+    /// A client request to read the last command applied to the replicated log.
     Read,
-    /// To lead, if the protocol has leaders. Nothing is owed.
+    /// Asks the process to become leader, if the protocol has leaders. No response is required.
     Lead,
-    /// To change the members, if the protocol has them change. A result is owed:
-    /// [`Applied::Changed`].
-    Change(Change),
-    /// The same, whatever change it draws.
+    /// Requests a membership change, if the protocol supports it. The required response is
+    /// [`LogOutput::Changed`].
+    Change(MembershipChange),
+    /// Requests a membership change that the process chooses at random.
     Vary,
 }
 
-impl<C: Payload> Call<C> {
-    /// It, for people.
+impl<C: Payload> LogRequest<C> {
+    /// Formats the request for display, using `name` to print values.
     pub fn show(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
             Self::Write(payload) => payload.show(name),
@@ -90,7 +92,7 @@ impl<C: Payload> Call<C> {
     }
 }
 
-impl<C: Payload> Renamed for Call<C> {
+impl<C: Payload> Renamed for LogRequest<C> {
     fn rename(&mut self, by: &Renaming) {
         match self {
             Self::Write(payload) => payload.rename(by),
@@ -100,116 +102,124 @@ impl<C: Payload> Renamed for Call<C> {
     }
 }
 
-/// What a process did to its state.
+/// An output of a process of a replicated log: a state machine update, a client response or a
+/// protocol event for monitors.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Applied<C: Payload = Value> {
-    /// It applied a command.
+pub enum LogOutput<C: Payload = Value> {
+    /// The process applied a command.
     Command {
         /// The slot of the command in the log, from 1.
         slot: u64,
-        /// The process that proposed it.
+        /// The process that proposed the applied command.
         client: Process,
-        /// The number of the command among those of that process, from 1.
+        /// The sequence number of the applied command among those of the process that proposed it,
+        /// from 1.
         number: u32,
-        /// What the command says.
+        /// The content of the applied command.
         payload: C,
     },
-    /// It passed over a slot that does nothing.
+    /// The process applied a no-op slot.
     Noop {
-        /// Its slot in the log, from 1.
+        /// The slot of the no-op in the log, from 1.
         slot: u64,
     },
-    /// It took over a whole state.
+    /// The process installed a snapshot.
     Installed {
-        /// The last slot that the state contains.
+        /// The last slot that the snapshot includes.
         through: u64,
-        /// Up to which number each process's commands are in it.
+        /// For each process, the highest command number that the snapshot includes.
         applied: Vec<(Process, u32)>,
-        /// The members after it, if a slot in it says so.
+        /// The membership as of the snapshot, if it includes a membership entry.
         members: Option<Arc<Membership>>,
     },
-    /// It answered a read.
+    /// The process answered a read.
     Answer {
-        /// The number of the read in this life of the process, from 1.
+        /// The read's sequence number in this incarnation of the process, from 1.
         number: u32,
-        /// The last slot that it had applied.
+        /// The last log slot that the process had applied when it answered the read.
         slot: u64,
-        /// The last command that it had applied, if there was one.
+        /// The result of the read: the last command that the process had applied, if any.
         value: Option<C>,
     },
-    /// It is told of a command of its own where it was applied, whether it has applied it or not.
-    Told {
+    /// The process learned the slot of one of its own commands, whether or not it has applied that
+    /// slot.
+    Acknowledged {
         /// The slot of the command in the log, from 1.
         slot: u64,
-        /// The number of the command among its own, from 1.
+        /// The command's sequence number among this process's commands, from 1.
         number: u32,
-        /// What the command says.
+        /// The content of the acknowledged command.
         payload: C,
     },
-    /// It leads, and nobody else may in this term.
+    /// The process became leader of a term, which must have no other leader.
     Leads {
-        /// The term, from 1.
+        /// The term of which the process became leader, from 1.
         term: u32,
     },
-    /// Its log has changed, or it is back with it: after this place it is now this, in a protocol
-    /// whose logs match.
+    /// The process's log changed, or was recovered after a restart. Only protocols with the log
+    /// matching property report this.
     Stored {
-        /// The place before the lines.
+        /// The log position (index and term) that precedes the newly stored entries.
         after: LogPosition,
-        /// All that stands after it.
-        lines: Lines,
+        /// Summaries of all log entries that follow the position `after`. They replace any entries
+        /// that were there before.
+        entries: EntrySummaries,
     },
-    /// It knows that its log through this place is committed.
+    /// The process learned that its log is committed through a position.
     Committed {
-        /// The term in which it says so.
+        /// The process's current term when it learned of the new commit index.
         term: u32,
-        /// The last place of what is committed.
+        /// The position (index and term) of the last committed log entry.
         through: LogPosition,
     },
-    /// It applied who the members are; in slot 0, who they are in the beginning, if that is not
-    /// everybody or is to change.
+    /// The process applied a membership entry. Slot 0 gives the initial membership, if that is not
+    /// the whole group or will change.
     Members {
-        /// The slot of the change in the log, from 1.
+        /// The log slot of the applied membership entry, from 1; 0 for the initial membership.
         slot: u64,
-        /// The members.
+        /// The voters, learners and witnesses from this membership entry on.
         members: Arc<Membership>,
     },
-    /// A change of the members that it was asked for is done, or refused.
+    /// A membership change requested from this process has completed or was refused.
     Changed {
-        /// In which life, by its own count.
-        life: u64,
-        /// Its number in this life of the process, from 1.
+        /// The incarnation (boot count) of the process in which the membership change was
+        /// requested.
+        incarnation: u64,
+        /// The membership change's sequence number within the requesting process's incarnation,
+        /// from 1.
         number: u64,
-        /// The reason why it was not made, if it was not.
-        refused: Option<Refusal>,
+        /// The reason why the membership change was refused, or `None` if it was made.
+        refused: Option<ChangeRefusal>,
     },
-    /// It begins anew, with an empty log, and a state to which nothing is applied; or it is back
-    /// after a crash, and has begun so before.
-    Anew {
-        /// For which time, from 1.
+    /// The process was reset to an empty log and an empty state machine, or repeats an earlier
+    /// reset after a restart.
+    Reset {
+        /// The sequence number, from 1, of this reset of the process to an empty log. It is not a
+        /// time.
         time: u64,
     },
 }
 
-impl<C: Payload> Applied<C> {
-    /// True if it says how the protocol gets on, and not what was applied to the state.
-    pub fn is_inner(&self) -> bool {
+impl<C: Payload> LogOutput<C> {
+    /// Returns true if the output reports the protocol's internal progress, as opposed to a state
+    /// machine update or a response.
+    pub fn is_internal(&self) -> bool {
         match self {
             Self::Leads { .. } | Self::Stored { .. } | Self::Committed { .. } => true,
             Self::Members { slot, .. } => *slot == 0,
-            Self::Anew { .. } => true,
+            Self::Reset { .. } => true,
             Self::Command { .. } | Self::Noop { .. } | Self::Installed { .. } => false,
-            Self::Answer { .. } | Self::Told { .. } | Self::Changed { .. } => false,
+            Self::Answer { .. } | Self::Acknowledged { .. } | Self::Changed { .. } => false,
         }
     }
 }
 
-/// A place in a log: the index, from 1, and the term of the entry that stands there.
+/// A position in a log: the index of an entry, from 1, and its term.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct LogPosition {
-    /// The index; 0 before the first entry.
+    /// The index of the log entry; 0 before the first entry.
     pub index: u64,
-    /// The term; 0 before the first entry.
+    /// The term of the log entry; 0 before the first entry.
     pub term: u32,
 }
 
@@ -219,7 +229,7 @@ impl Renamed for LogPosition {
     }
 }
 
-impl<C: Payload> Renamed for Applied<C> {
+impl<C: Payload> Renamed for LogOutput<C> {
     fn rename(&mut self, by: &Renaming) {
         match self {
             Self::Command { client, payload, .. } => {
@@ -233,18 +243,18 @@ impl<C: Payload> Renamed for Applied<C> {
                 members.rename(by);
             }
             Self::Answer { value, .. } => value.rename(by),
-            Self::Told { payload, .. } => payload.rename(by),
+            Self::Acknowledged { payload, .. } => payload.rename(by),
             Self::Leads { term } => term.rename(by),
-            Self::Stored { after, lines } => {
+            Self::Stored { after, entries } => {
                 after.rename(by);
-                lines.rename(by);
+                entries.rename(by);
             }
             Self::Committed { term, through } => {
                 term.rename(by);
                 through.rename(by);
             }
             Self::Members { members, .. } => members.rename(by),
-            Self::Changed { .. } | Self::Anew { .. } => {}
+            Self::Changed { .. } | Self::Reset { .. } => {}
         }
     }
 }
@@ -252,46 +262,46 @@ impl<C: Payload> Renamed for Applied<C> {
 impl<C: Payload> Problem for ReplicatedLog<C> {
     const NAME: &'static str = "replicated-log";
     const STANDARD: bool = true;
-    type Input = Call<C>;
-    type Output = Applied<C>;
-    type Ledger = LogLedger<C>;
+    type Input = LogRequest<C>;
+    type Output = LogOutput<C>;
+    type Observations = LogObservations<C>;
 
     fn requirements() -> &'static [Requirement<Self>] {
         Self::REQUIREMENTS
     }
 
-    fn show(output: &Applied<C>, name: &dyn Fn(Value) -> String) -> String {
+    fn show(output: &LogOutput<C>, name: &dyn Fn(Value) -> String) -> String {
         match output {
-            Applied::Command { slot, client, number, payload } => {
+            LogOutput::Command { slot, client, number, payload } => {
                 format!("slot {slot}: {} ({client}'s command {number})", payload.show(name))
             }
-            Applied::Noop { slot } => format!("slot {slot}: no-op"),
-            Applied::Installed { through, .. } => format!("the state through slot {through}"),
-            Applied::Answer { slot, value: None, .. } => format!("slot {slot}: read nothing"),
-            Applied::Answer { slot, value: Some(value), .. } => {
+            LogOutput::Noop { slot } => format!("slot {slot}: no-op"),
+            LogOutput::Installed { through, .. } => format!("the state through slot {through}"),
+            LogOutput::Answer { slot, value: None, .. } => format!("slot {slot}: read nothing"),
+            LogOutput::Answer { slot, value: Some(value), .. } => {
                 format!("slot {slot}: read {}", value.show(name))
             }
-            Applied::Told { slot, number, payload } => {
+            LogOutput::Acknowledged { slot, number, payload } => {
                 format!("told slot {slot}: {} (command {number})", payload.show(name))
             }
-            Applied::Leads { term } => format!("leads term {term}"),
-            Applied::Stored { after, lines } => match lines.last() {
+            LogOutput::Leads { term } => format!("leads term {term}"),
+            LogOutput::Stored { after, entries } => match entries.last() {
                 None => format!("log to {}", after.index),
                 Some(last) => {
-                    let through = after.index.saturating_add(lines.len() as u64);
+                    let through = after.index.saturating_add(entries.len() as u64);
                     format!("log to {through}, term {}", last.term)
                 }
             },
-            Applied::Committed { through, .. } => format!("committed to {}", through.index),
-            Applied::Members { slot: 0, members } => format!("members {}", members.show()),
-            Applied::Members { slot, members } => {
+            LogOutput::Committed { through, .. } => format!("committed to {}", through.index),
+            LogOutput::Members { slot: 0, members } => format!("members {}", members.show()),
+            LogOutput::Members { slot, members } => {
                 format!("slot {slot}: members {}", members.show())
             }
-            Applied::Changed { number, refused: None, .. } => format!("change {number} is done"),
-            Applied::Changed { number, refused: Some(why), .. } => {
+            LogOutput::Changed { number, refused: None, .. } => format!("change {number} is done"),
+            LogOutput::Changed { number, refused: Some(why), .. } => {
                 format!("change {number} is refused: {}", why.text())
             }
-            Applied::Anew { .. } => "begins anew".into(),
+            LogOutput::Reset { .. } => "starts with an empty log".into(),
         }
     }
 }
@@ -301,86 +311,85 @@ impl<C: Payload> ReplicatedLog<C> {
         Requirement {
             name: "log-agreement",
             aliases: &["state-machine-safety"],
-            text: "no two processes apply different things in the same slot, in any of their lives",
+            text: "no two processes apply different entries in the same slot, in any incarnation",
             source: "Schneider 1990; Ongaro, Ousterhout 2014, state machine safety",
-            class: Class::Safety,
-            judge: Judge::Plain(judges::log_agreement),
+            class: RequirementClass::Safety,
+            monitor: Monitor::Plain(monitors::log_agreement),
         },
         Requirement {
             name: "exactly-once",
             aliases: &[],
-            text: "no command is applied twice to the same state, and who sent it twice is told \
-                where it was applied",
+            text: "no command is applied twice to the same state, and a client that resends one \
+                   learns the slot in which it was applied",
             source: "Ongaro 2014, 6.3",
-            class: Class::Safety,
-            judge: Judge::Plain(judges::exactly_once),
+            class: RequirementClass::Safety,
+            monitor: Monitor::Plain(monitors::exactly_once),
         },
         Requirement {
             name: "in-order",
             aliases: &[],
             text: "a process applies the slots in order and leaves none out",
             source: "Schneider 1990",
-            class: Class::Safety,
-            judge: Judge::Plain(judges::in_order),
+            class: RequirementClass::Safety,
+            monitor: Monitor::Plain(monitors::in_order),
         },
         Requirement {
             name: "election-safety",
             aliases: &[],
             text: "no two processes lead in the same term",
             source: "Ongaro, Ousterhout 2014, figure 3",
-            class: Class::Safety,
-            judge: Judge::Plain(judges::election_safety),
+            class: RequirementClass::Safety,
+            monitor: Monitor::Plain(monitors::election_safety),
         },
         Requirement {
             name: "log-matching",
             aliases: &[],
             text: "two logs with an entry of the same index and term are the same up to it",
             source: "Ongaro, Ousterhout 2014, figure 3",
-            class: Class::Safety,
-            judge: Judge::Plain(judges::log_matching),
+            class: RequirementClass::Safety,
+            monitor: Monitor::Plain(monitors::log_matching),
         },
         Requirement {
             name: "leader-completeness",
             aliases: &[],
-            text: "the log of whoever leads in a term has all that was committed in earlier terms",
+            text: "the log of a term's leader has every entry committed in earlier terms",
             source: "Ongaro, Ousterhout 2014, figure 3",
-            class: Class::Safety,
-            judge: Judge::Plain(judges::leader_completeness),
+            class: RequirementClass::Safety,
+            monitor: Monitor::Plain(monitors::leader_completeness),
         },
         Requirement {
             name: "monotone-commit",
             aliases: &[],
-            text: "what a process takes for committed is in its log, grows in each of its lives, \
-                and is neither cut off nor gone after a restart",
+            text: "a process's commit index lies within its log and never decreases in one \
+                   incarnation, and no committed entry is truncated or lost in a restart",
             source: "Ongaro, Ousterhout 2014, 5.3",
-            class: Class::Safety,
-            judge: Judge::Plain(judges::monotone_commit),
+            class: RequirementClass::Safety,
+            monitor: Monitor::Plain(monitors::monotone_commit),
         },
         Requirement {
             name: "durability",
             aliases: &["no-lost-writes"],
-            text: "a write that was acknowledged to its process is in every state that reaches as \
-                far as its slot",
+            text: "an acknowledged write is in every state that includes its slot",
             source: "Ongaro 2014, 6.3",
-            class: Class::Safety,
-            judge: Judge::Plain(judges::durability),
+            class: RequirementClass::Safety,
+            monitor: Monitor::Plain(monitors::durability),
         },
         Requirement {
             name: "linearizability",
             aliases: &["read-freshness"],
             text: "an operation takes effect after all that had responded when it was invoked, and \
-                a read says what was written last before it",
+                a read returns the last value written before it",
             source: "Herlihy, Wing 1990",
-            class: Class::Safety,
-            judge: Judge::Plain(judges::linearizability),
+            class: RequirementClass::Safety,
+            monitor: Monitor::Plain(monitors::linearizability),
         },
         Requirement {
             name: "integrity",
             aliases: &[],
             text: "what is applied as a process's command was proposed by that process",
             source: "Schneider 1990",
-            class: Class::Validity,
-            judge: Judge::Plain(judges::integrity),
+            class: RequirementClass::Validity,
+            monitor: Monitor::Plain(monitors::integrity),
         },
         Requirement {
             name: "termination",
@@ -388,8 +397,8 @@ impl<C: Payload> ReplicatedLog<C> {
             text: "every command of a correct member is applied by every correct member; members \
                 are those that the log names last, or everybody, without witnesses",
             source: "Schneider 1990",
-            class: Class::Liveness,
-            judge: Judge::Plain(judges::termination),
+            class: RequirementClass::Liveness,
+            monitor: Monitor::Plain(monitors::termination),
         },
         Requirement {
             name: "uniform-agreement",
@@ -397,8 +406,8 @@ impl<C: Payload> ReplicatedLog<C> {
             text: "a write that was acknowledged, to a process that crashed since too, is applied \
                 by every correct member",
             source: "Hadzilacos, Toueg 1994, on uniform broadcast",
-            class: Class::Liveness,
-            judge: Judge::Plain(judges::uniform_agreement),
+            class: RequirementClass::Liveness,
+            monitor: Monitor::Plain(monitors::uniform_agreement),
         },
         Requirement {
             name: "answers",
@@ -406,16 +415,16 @@ impl<C: Payload> ReplicatedLog<C> {
             text: "every read that a correct member was asked for is answered, unless it crashed \
                 since",
             source: "Ongaro 2014, 6.4",
-            class: Class::Liveness,
-            judge: Judge::Plain(judges::answers),
+            class: RequirementClass::Liveness,
+            monitor: Monitor::Plain(monitors::answers),
         },
         Requirement {
             name: "true-refusals",
             aliases: &[],
-            text: "no change of the members is made of which somebody heard that it was refused",
+            text: "no membership change that was reported as refused takes effect",
             source: "Ongaro 2014, 4",
-            class: Class::Safety,
-            judge: Judge::Plain(judges::true_refusals),
+            class: RequirementClass::Safety,
+            monitor: Monitor::Plain(monitors::true_refusals),
         },
         Requirement {
             name: "results",
@@ -423,8 +432,8 @@ impl<C: Payload> ReplicatedLog<C> {
             text: "every change that a correct member was asked for is done or refused, unless it \
                 crashed since",
             source: "Ongaro 2014, 4",
-            class: Class::Liveness,
-            judge: Judge::Plain(judges::results),
+            class: RequirementClass::Liveness,
+            monitor: Monitor::Plain(monitors::results),
         },
     ];
 }

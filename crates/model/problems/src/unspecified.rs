@@ -1,11 +1,14 @@
-//! No problem in particular: for a protocol that is held only to invariants of its own.
+//! A problem without requirements, for protocols that are checked only against their own
+//! invariants.
 
 use core::marker::PhantomData;
 
-use quorate_kernel::{Data, Group, Ledger, Problem, Process, Renamed, Requirement, Seen, Value};
+use quorate_kernel::{
+    Data, Group, Observation, Observations, Problem, Process, Renamed, Requirement, Value,
+};
 
-/// A problem with inputs `I` and outputs `O`, and without a requirement. Nothing of a run is
-/// remembered, so that it adds no state to a search.
+/// A problem with inputs `I` and outputs `O` and no requirements. It observes nothing, so it does
+/// not enlarge the state space.
 #[derive(Clone, Data)]
 pub struct Unspecified<I = Value, O = Value>(PhantomData<fn(I, O)>);
 
@@ -13,7 +16,7 @@ impl<I: Data + Ord + Renamed, O: Data + Ord + Renamed> Problem for Unspecified<I
     const NAME: &'static str = "unspecified";
     type Input = I;
     type Output = O;
-    type Ledger = Self;
+    type Observations = Self;
 
     const WATCHES_CRASHES: bool = false;
 
@@ -22,10 +25,10 @@ impl<I: Data + Ord + Renamed, O: Data + Ord + Renamed> Problem for Unspecified<I
     }
 }
 
-impl<I: Data + Ord + Renamed, O: Data + Ord + Renamed> Ledger<Self> for Unspecified<I, O> {
+impl<I: Data + Ord + Renamed, O: Data + Ord + Renamed> Observations<Self> for Unspecified<I, O> {
     fn open(_: Group) -> Self {
         Self(PhantomData)
     }
 
-    fn observe(&mut self, _: Process, _: u64, _: Seen<'_, Self>) {}
+    fn observe(&mut self, _: Process, _: u64, _: Observation<'_, Self>) {}
 }

@@ -1,17 +1,17 @@
-//! What the protocols of the Paxos family share.
+//! Ballot numbers and majority quorums, shared by the protocols of the Paxos family.
 
 use core::fmt;
 
 use quorate_kernel::{Data, Group, Process, Round};
 
-/// A ballot: a round and whose it is, so that no two proposers share one. The default is smaller
-/// than every ballot in use.
+/// A Paxos ballot number: a round paired with its proposer, so that no two proposers use the same
+/// ballot. The default is smaller than every ballot in use.
 #[derive(Clone, Copy, Default, Data)]
 #[data(except(Debug))]
 pub struct Ballot {
-    /// The round, from 1.
+    /// The ballot's round number, from 1, which is compared before the proposer's id.
     pub round: Round,
-    /// Whose it is.
+    /// The proposer that owns the ballot.
     pub proposer: Process,
 }
 
@@ -30,7 +30,7 @@ impl fmt::Display for Ballot {
     }
 }
 
-/// The least number of processes of which any two sets share one: floor(n/2) + 1.
+/// Returns the size of a majority quorum, floor(n/2) + 1.
 pub(crate) fn majority(group: Group) -> usize {
     group.size() / 2 + 1
 }

@@ -1,11 +1,10 @@
-//! The catalogue: one line for each protocol.
+//! The catalogue: the list of all protocols, and generic dispatch over their types.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{Description, Problem, Protocol, Rounds, Setup, Value};
 
-use crate::card::Card;
 use crate::commitment::three_phase::ThreePhaseCommit;
 use crate::commitment::two_phase::TwoPhaseCommit;
 use crate::consensus::ben_or::BenOr;
@@ -16,99 +15,104 @@ use crate::consensus::early_deciding::EarlyDeciding;
 use crate::consensus::early_stopping::EarlyStopping;
 use crate::consensus::eig::Eig;
 use crate::consensus::flood_set::FloodSet;
-use crate::consensus::lattice::Lattice;
+use crate::consensus::lattice::LatticeAgreementProcess;
 use crate::consensus::min_flood::MinFlood;
-use crate::consensus::mmr::Mmr;
+use crate::consensus::mmr::MmrConsensus;
 use crate::consensus::paxos::Paxos;
 use crate::consensus::phase_king::PhaseKing;
 use crate::consensus::phase_king_3f::PhaseKing3f;
 use crate::consensus::ripple::Ripple;
 use crate::consensus::turpin_coan::TurpinCoan;
 use crate::consensus::wait_for_all::WaitForAll;
+use crate::descriptor::ProtocolDescriptor;
 use crate::detector::bully::Bully;
-use crate::detector::heartbeat::Heartbeat;
+use crate::detector::heartbeat::HeartbeatDetector;
 use crate::generals::dolev_strong::DolevStrong;
-use crate::generals::om::Om;
-use crate::generals::omh::Omh;
-use crate::generals::sm::Sm;
+use crate::generals::om::OralMessages;
+use crate::generals::omh::HybridOralMessages;
+use crate::generals::sm::SignedMessages;
 use crate::log::craq::Craq;
 use crate::log::kafka::Kafka;
 use crate::log::multi_paxos::MultiPaxos;
-use crate::log::paxos_core::PaxosCore;
+use crate::log::paxos_core::MinimalMultiPaxos;
 use crate::log::raft::{self, Raft};
-use crate::log::raft_core::RaftCore;
-use crate::log::viewstamped::Viewstamped;
+use crate::log::raft_core::MinimalRaft;
+use crate::log::viewstamped::ViewstampedReplica;
 use crate::log::zab::Zab;
-use crate::multicast::b_multicast::BMulticast;
-use crate::multicast::bracha::Bracha;
-use crate::multicast::causal::Causal;
-use crate::multicast::fifo::Fifo;
-use crate::multicast::isis::Isis;
-use crate::multicast::reliable::Reliable;
-use crate::multicast::sequencer::Sequencer;
-use crate::multicast::uniform::Uniform;
-use crate::reductions::consensus_from_order::FromOrder;
+use crate::multicast::b_multicast::BasicMulticast;
+use crate::multicast::bracha::BrachaBroadcast;
+use crate::multicast::causal::CausalMulticast;
+use crate::multicast::fifo::FifoMulticast;
+use crate::multicast::isis::IsisMulticast;
+use crate::multicast::reliable::ReliableMulticast;
+use crate::multicast::sequencer::SequencerMulticast;
+use crate::multicast::uniform::UniformReliableMulticast;
+use crate::reductions::consensus_from_order::ConsensusFromTotalOrder;
 use crate::reductions::consensus_from_vector::{ConsensusFromVector, ConsensusFromVectorSigned};
 use crate::reductions::generals_from_consensus::GeneralsFromConsensus;
 use crate::reductions::generals_from_vector::GeneralsFromVector;
-use crate::reductions::order_from_consensus::ConsensusOrder;
+use crate::reductions::order_from_consensus::TotalOrderFromConsensus;
 use crate::reductions::vector_from_consensus::VectorFromConsensus;
 use crate::two_armies::two_generals::TwoGenerals;
-use crate::two_armies::two_generals_random::TwoGeneralsRandom;
+use crate::two_armies::two_generals_random::RandomCoordinatedAttack;
 use crate::vector::interactive_consistency::InteractiveConsistency;
 use crate::vector::interactive_consistency_signed::InteractiveConsistencySigned;
-use crate::views::fab::Fab;
+use crate::views::fab::FastByzantinePaxos;
 use crate::views::hotstuff::HotStuff;
-use crate::views::pbft::{Pbft, TwoExchanges};
+use crate::views::pbft::{ClassicPbftVariant, Pbft};
 use crate::views::tendermint::Tendermint;
 
-/// A synchronous protocol whose inputs are values: any such one can be in a catalogue.
-pub trait Catalogued: Rounds<Problem: Problem<Input = Value>> {}
+/// A round-based protocol whose inputs are values. Every such protocol can be listed in a
+/// catalogue.
+pub trait CataloguedRoundProtocol: Rounds<Problem: Problem<Input = Value>> {}
 
-impl<R: Rounds<Problem: Problem<Input = Value>>> Catalogued for R {}
+impl<R: Rounds<Problem: Problem<Input = Value>>> CataloguedRoundProtocol for R {}
 
-/// Makes the configuration of a protocol on a network: see [`Protocol::configure`].
-pub type Configure<P> = fn(&Setup) -> Result<<P as Protocol>::Config, String>;
+/// A function that builds the configuration of a message-passing protocol: see
+/// [`Protocol::configure`].
+pub type ConfigureFn<P> = fn(&Setup) -> Result<<P as Protocol>::Config, String>;
 
-/// Something to do with a synchronous protocol, whichever it is.
-pub trait Visitor {
-    /// What comes of it.
+/// An operation that is generic over the type of a round-based protocol.
+pub trait RoundProtocolVisitor {
+    /// The type of the result of visiting a round-based protocol.
     type Out;
-    /// Does it with `R`.
-    fn visit<R: Catalogued>(self) -> Self::Out;
+    /// Runs this visitor's operation on the round-based protocol type `R`.
+    fn visit<R: CataloguedRoundProtocol>(self) -> Self::Out;
 }
 
-/// Something to make of each protocol.
-pub trait Each {
-    /// What is made.
+/// A generic function that maps each protocol type of the catalogue to a value.
+pub trait ProtocolMapper {
+    /// The type of the value to which each protocol of the catalogue is mapped.
     type Out;
-    /// Makes it of a synchronous protocol.
-    fn in_rounds<R: Catalogued>() -> Self::Out;
-    /// Makes it of a protocol on a network, or of a form of one: the same code, configured anew.
-    fn hosted<P: Protocol>(description: Description, configure: Configure<P>) -> Self::Out;
+    /// Returns the value for the protocol `R`, which runs in synchronous rounds.
+    fn in_rounds<R: CataloguedRoundProtocol>() -> Self::Out;
+    /// Returns the value for the message-passing protocol `P`, or for a variant of it (the same
+    /// code with another configuration).
+    fn hosted<P: Protocol>(description: Description, configure: ConfigureFn<P>) -> Self::Out;
 }
 
-impl Each for Card {
+impl ProtocolMapper for ProtocolDescriptor {
     type Out = Self;
 
-    fn in_rounds<R: Catalogued>() -> Self {
+    fn in_rounds<R: CataloguedRoundProtocol>() -> Self {
         Self::in_rounds::<R>(R::describe())
     }
 
-    fn hosted<P: Protocol>(description: Description, _: Configure<P>) -> Self {
+    fn hosted<P: Protocol>(description: Description, _: ConfigureFn<P>) -> Self {
         Self::hosted::<P>(description)
     }
 }
 
-/// Every protocol, in the order of the list.
-pub fn cards() -> Vec<Card> {
-    each::<Card>()
+/// Returns the metadata (name, system model and claims) of all built-in protocols, in catalogue
+/// order.
+pub fn descriptors() -> Vec<ProtocolDescriptor> {
+    map_protocols::<ProtocolDescriptor>()
 }
 
 macro_rules! catalogue {
     (rounds { $($rounds:ty,)* } hosted { $($hosted:ty $([$($form:ty),*])?,)* }) => {
-        /// Makes something of every protocol, in the order of the list.
-        pub fn each<E: Each>() -> Vec<E::Out> {
+        /// Applies `E` to every protocol, and returns the results in catalogue order.
+        pub fn map_protocols<E: ProtocolMapper>() -> Vec<E::Out> {
             [
                 $(E::in_rounds::<$rounds>(),)*
                 $(
@@ -119,9 +123,9 @@ macro_rules! catalogue {
             .into()
         }
 
-        /// Does something with the synchronous protocol of that name or alias; `None` if there is
-        /// none.
-        pub fn visit<V: Visitor>(name: &str, visitor: V) -> Option<V::Out> {
+        /// Applies `visitor` to the round-based protocol with the given name or alias. Returns
+        /// `None` if there is no such protocol.
+        pub fn visit<V: RoundProtocolVisitor>(name: &str, visitor: V) -> Option<V::Out> {
             let is_it = |one: Description| one.name == name || one.aliases.contains(&name);
             $(
                 if is_it(<$rounds>::describe()) {
@@ -144,9 +148,9 @@ catalogue! {
         PhaseKing,
         PhaseKing3f,
         TurpinCoan,
-        Om,
-        Omh,
-        Sm,
+        OralMessages,
+        HybridOralMessages,
+        SignedMessages,
         DolevStrong,
         InteractiveConsistency,
         InteractiveConsistencySigned,
@@ -160,40 +164,40 @@ catalogue! {
         BenOr,
         BenOrByzantine,
         ChandraToueg,
-        Mmr,
+        MmrConsensus,
         Paxos,
         Dpaxos,
         Ripple,
-        Lattice,
-        Pbft<TwoExchanges>,
-        Fab,
+        LatticeAgreementProcess,
+        Pbft<ClassicPbftVariant>,
+        FastByzantinePaxos,
         Tendermint,
         HotStuff,
         MultiPaxos,
-        Viewstamped,
+        ViewstampedReplica,
         Zab,
-        Raft [raft::Plain, raft::NoPreVote, raft::SingleServer],
+        Raft [raft::PlainRaft, raft::RaftWithoutPreVote, raft::SingleServerChangeRaft],
         Craq,
         Kafka,
-        RaftCore,
-        PaxosCore,
-        BMulticast,
-        Reliable,
-        Uniform,
-        Fifo,
-        Causal,
-        Bracha,
-        Sequencer,
-        Isis,
-        ConsensusOrder<Paxos>,
-        ConsensusOrder<ChandraToueg>,
-        ConsensusOrder<BenOr>,
-        FromOrder<ConsensusOrder<Paxos>>,
-        Heartbeat,
+        MinimalRaft,
+        MinimalMultiPaxos,
+        BasicMulticast,
+        ReliableMulticast,
+        UniformReliableMulticast,
+        FifoMulticast,
+        CausalMulticast,
+        BrachaBroadcast,
+        SequencerMulticast,
+        IsisMulticast,
+        TotalOrderFromConsensus<Paxos>,
+        TotalOrderFromConsensus<ChandraToueg>,
+        TotalOrderFromConsensus<BenOr>,
+        ConsensusFromTotalOrder<TotalOrderFromConsensus<Paxos>>,
+        HeartbeatDetector,
         Bully,
         TwoPhaseCommit,
         ThreePhaseCommit,
         TwoGenerals,
-        TwoGeneralsRandom,
+        RandomCoordinatedAttack,
     }
 }

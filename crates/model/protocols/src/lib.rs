@@ -1,35 +1,47 @@
-//! The protocols, one file each, grouped by the problem that they solve, and the catalogue.
+//! The agreement protocols, grouped by the problem that they solve, and the catalogue that lists
+//! them.
 //!
-//! A file reads like the page of its paper: problem, source, resilience, what differs and why;
-//! then state, messages, and the rules in the paper's order, cited as they fire.
+//! Each protocol is a deterministic state machine without I/O, which the simulator, the model
+//! checker and a real node can all run. Its module follows the paper: problem, source, resilience
+//! and deviations from the source; then state, messages and rules. A handler cites each rule that
+//! it applies, so that traces refer to the paper.
+//!
+//! ```
+//! let catalogue = quorate_protocols::descriptors();
+//! let paxos = catalogue.iter().find(|protocol| protocol.name == "paxos").unwrap();
+//! assert!(!paxos.signed);
+//! ```
 #![no_std]
 
 extern crate alloc;
 
 mod ballot;
-mod card;
 mod catalogue;
-mod chance;
+mod claim_lookup;
 pub mod commitment;
+mod composition;
 pub mod consensus;
+mod descriptor;
 pub mod detector;
+mod eig_tree;
 pub mod generals;
 pub mod log;
 pub mod multicast;
-mod part;
-mod pieces;
-mod promises;
+mod mutants;
 pub mod reductions;
+mod tail_probability;
 mod tally;
 pub mod theorems;
-mod tree;
 pub mod two_armies;
 pub mod vector;
 pub mod views;
 
 pub use ballot::Ballot;
-pub use card::{Card, Clause};
-pub use catalogue::{Catalogued, Configure, Each, Visitor, cards, each, visit};
-pub use part::Staged;
-pub use pieces::Piece;
-pub use promises::{Terms, is_kept, is_promised, promised};
+pub use catalogue::{
+    CataloguedRoundProtocol, ConfigureFn, ProtocolMapper, RoundProtocolVisitor, descriptors,
+    map_protocols, visit,
+};
+pub use claim_lookup::{SystemAssumptions, claim_applies, is_promised, promised};
+pub use composition::TwoStageMessage;
+pub use descriptor::{ProtocolDescriptor, RequirementInfo};
+pub use mutants::MutantInfo;

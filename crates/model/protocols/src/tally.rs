@@ -1,24 +1,24 @@
-//! Counting votes.
+//! Vote counting: the most frequent value and the strict majority.
 
 use alloc::vec::Vec;
 
 use quorate_kernel::{Domain, Value};
 
-/// Up to how many different values are counted without a heap.
-const SMALL: usize = 16;
+/// The largest domain whose values are counted in an array on the stack.
+const STACK_COUNTERS: usize = 16;
 
-/// The most frequent of the values that lie in the domain, the smallest if several are, and how
-/// often it occurs; `None` if there is none.
+/// Returns the most frequent value that lies in `domain` (the smallest on a tie) and its count, or
+/// `None` if there is no such value.
 pub(crate) fn most_frequent(
     values: impl Iterator<Item = Value>,
     domain: Domain,
 ) -> Option<(Value, u32)> {
-    let readable = values.filter(|value| domain.contains(*value));
-    if usize::from(domain.size) > SMALL {
-        return most_frequent_sorted(readable.collect());
+    let valid = values.filter(|value| domain.contains(*value));
+    if usize::from(domain.size) > STACK_COUNTERS {
+        return most_frequent_sorted(valid.collect());
     }
-    let mut counts = [0u32; SMALL];
-    for value in readable {
+    let mut counts = [0u32; STACK_COUNTERS];
+    for value in valid {
         counts[usize::from(value.0)] += 1;
     }
     let mut best: Option<(Value, u32)> = None;
@@ -42,10 +42,10 @@ fn most_frequent_sorted(mut values: Vec<Value>) -> Option<(Value, u32)> {
     best
 }
 
-/// The value that more than half of the values are, if there is one.
+/// Returns the value that makes up more than half of `values`, if any.
 ///
-/// Two passes and no counters: pairs of different values cannot both be the majority, so what
-/// is left after cancelling them is the only candidate.
+/// This is the Boyer-Moore majority vote: cancelling pairs of different values leaves the only
+/// candidate, which a second pass verifies.
 pub(crate) fn majority(values: impl Iterator<Item = Value> + Clone) -> Option<Value> {
     let mut candidate = (Value::DEFAULT, 0u32);
     let mut all = 0u32;

@@ -1,64 +1,76 @@
-//! What no protocol can do, whichever the catalogue has.
+//! Impossibility results and lower bounds, which hold for every protocol.
 
 use quorate_kernel::{Faults, Group, Timing};
 
-use crate::card::Card;
-use crate::promises::{Terms, is_kept};
+use crate::claim_lookup::{SystemAssumptions, claim_applies};
+use crate::descriptor::ProtocolDescriptor;
 
-/// The reason why a problem cannot be solved.
+/// An impossibility theorem: the reason why a problem cannot be solved under some assumptions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Theorem {
-    /// What it says.
+pub struct ImpossibilityTheorem {
+    /// The statement of the theorem.
     pub text: &'static str,
-    /// Author, year.
+    /// The authors and year of the theorem's publication.
     pub source: &'static str,
-    /// True if it is about algorithms that leave nothing to chance, and about no others.
+    /// True if the theorem applies only to deterministic algorithms.
     pub deterministic: bool,
-    /// The command of `quorate prove` that shows it.
-    pub proof: Proof,
+    /// The `quorate prove` command that demonstrates the theorem.
+    pub proof: ProofCommand,
 }
 
-/// What shows a theorem at the size in question, or at a small one.
+/// The command that demonstrates a theorem, at the requested size or at a small one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Proof {
-    /// `prove traitors`, at this size.
+pub enum ProofCommand {
+    /// The theorem is demonstrated by `quorate prove traitors` (too many Byzantine processes), at
+    /// the requested n and f.
     Traitors,
-    /// `prove traitors --late`, at this size.
+    /// The theorem is demonstrated by `quorate prove traitors --late` (Byzantine processes and late
+    /// messages), at the requested n and f.
     LateTraitors,
-    /// `prove asynchrony`, for three processes of which one may be late.
+    /// The theorem (FLP) is demonstrated by `quorate prove asynchrony`, for three processes of
+    /// which one may be late.
     Asynchrony,
-    /// `prove asynchrony`, at this size.
-    Halves,
-    /// `prove asynchrony --order`, for three processes.
-    Order,
+    /// The theorem (two partitioned halves decide differently) is demonstrated by `quorate prove
+    /// asynchrony`, at the requested n and f.
+    Partition,
+    /// The theorem (a slow commander looks like a failed one) is demonstrated by `quorate prove
+    /// asynchrony --order`, for three processes.
+    SlowSender,
 }
 
-/// What must hold for a problem to count as solved.
+/// The requirements that a protocol must satisfy to count as solving a problem.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Core {
-    /// The problem's name.
+pub struct ProblemSpec {
+    /// The identifier of the agreement problem, such as `consensus` or `replicated-log`.
     pub problem: &'static str,
-    /// What it is called in a sentence.
+    /// The problem's name as it appears in a sentence.
     pub title: &'static str,
-    /// One requirement of each of these must be kept.
+    /// The requirements, as groups of alternatives. One requirement of each group must hold.
     pub requirements: &'static [&'static [&'static str]],
 }
 
-impl Core {
-    /// True if a protocol of the catalogue solves this on these terms, with the settings that it
-    /// has if nothing is set.
-    pub fn is_solved_by(&self, card: &Card, terms: Terms) -> bool {
-        let kept = |name: &&str| {
-            let named = card.claims.iter().filter(|claim| claim.requirement == *name);
-            named.filter(|claim| claim.is_made_with(&[])).any(|claim| is_kept(claim, terms))
+impl ProblemSpec {
+    /// Returns true if the protocol, with its default settings, claims to solve this problem under
+    /// the assumptions.
+    pub fn is_solved_by(
+        &self,
+        descriptor: &ProtocolDescriptor,
+        assumptions: SystemAssumptions,
+    ) -> bool {
+        let is_claimed = |name: &&str| {
+            let named = descriptor.claims.iter().filter(|claim| claim.requirement == *name);
+            named
+                .filter(|claim| claim.applies_with(&[]))
+                .any(|claim| claim_applies(claim, assumptions))
         };
-        card.problem == self.problem && self.requirements.iter().all(|any| any.iter().any(kept))
+        descriptor.problem == self.problem
+            && self.requirements.iter().all(|any| any.iter().any(is_claimed))
     }
 }
 
-/// The problems of agreement, and what each comes to.
-pub const CORES: &[Core] = &[
-    Core {
+/// The agreement problems, each with the requirements that define it.
+pub const PROBLEM_SPECS: &[ProblemSpec] = &[
+    ProblemSpec {
         problem: "consensus",
         title: "consensus",
         requirements: &[
@@ -67,94 +79,100 @@ pub const CORES: &[Core] = &[
             &["termination"],
         ],
     },
-    Core {
+    ProblemSpec {
         problem: "generals",
         title: "the Byzantine generals",
         requirements: &[&["ic1"], &["ic2"], &["termination"]],
     },
-    Core {
+    ProblemSpec {
         problem: "interactive-consistency",
         title: "interactive consistency",
         requirements: &[&["vector-agreement"], &["vector-integrity"], &["termination"]],
     },
-    Core {
+    ProblemSpec {
         problem: "replicated-log",
         title: "a replicated log",
         requirements: &[&["log-agreement"], &["termination"]],
     },
 ];
 
-/// Why nothing solves a problem of [`CORES`] on these terms, as far as it is known; `signed` says
-/// whether messages may be.
-pub fn impossible(problem: &str, terms: Terms, signed: bool) -> Option<Theorem> {
-    let Group { n, f } = terms.group;
+/// Returns a known theorem by which a problem of [`PROBLEM_SPECS`] is unsolvable under the
+/// assumptions, if there is one. `signed` is true if messages may be signed.
+pub fn impossible(
+    problem: &str,
+    assumptions: SystemAssumptions,
+    signed: bool,
+) -> Option<ImpossibilityTheorem> {
+    let Group { n, f } = assumptions.group;
     let (n, f) = (u32::from(n), u32::from(f));
-    if f == 0 || terms.faults == Faults::None {
+    if f == 0 || assumptions.faults == Faults::None {
         return None;
     }
-    let liars = terms.faults == Faults::Byzantine;
-    let told = matches!(problem, "generals" | "interactive-consistency");
-    match terms.timing {
-        Timing::Synchronous if !liars => None,
-        Timing::Synchronous if !signed && n <= 3 * f && (n > 2 || !told) => Some(THIRD),
-        Timing::Synchronous if !told && n <= 2 * f => Some(HALF_SIGNED),
+    let byzantine = assumptions.faults == Faults::Byzantine;
+    let is_broadcast = matches!(problem, "generals" | "interactive-consistency");
+    match assumptions.timing {
+        Timing::Synchronous if !byzantine => None,
+        Timing::Synchronous if !signed && n <= 3 * f && (n > 2 || !is_broadcast) => {
+            Some(ORAL_BOUND)
+        }
+        Timing::Synchronous if !is_broadcast && n <= 2 * f => Some(SIGNED_BOUND),
         Timing::Synchronous => None,
-        _ if told => Some(SLOW),
-        _ if liars && n <= 3 * f => Some(THIRD_LATE),
-        _ if n <= 2 * f => Some(HALF_LATE),
-        Timing::Asynchronous => Some(CHANCE),
+        _ if is_broadcast => Some(SLOW_SENDER),
+        _ if byzantine && n <= 3 * f => Some(LATE_BYZANTINE_BOUND),
+        _ if n <= 2 * f => Some(PARTITION_BOUND),
+        Timing::Asynchronous => Some(FLP),
         Timing::Partial => None,
     }
 }
 
-const THIRD: Theorem = Theorem {
-    text: "traitors whose messages are not signed leave no agreement unless n > 3f",
+const ORAL_BOUND: ImpossibilityTheorem = ImpossibilityTheorem {
+    text: "without signatures, agreement needs n > 3f",
     source: "Pease, Shostak, Lamport 1980",
     deterministic: false,
-    proof: Proof::Traitors,
+    proof: ProofCommand::Traitors,
 };
 
-const HALF_SIGNED: Theorem = Theorem {
-    text: "what all correct processes propose can be told from what traitors propose only if n > \
-        2f, signed or not",
+const SIGNED_BOUND: ImpossibilityTheorem = ImpossibilityTheorem {
+    text: "deciding the value that all correct processes propose needs n > 2f, with or without \
+        signatures",
     source: "Dolev, Strong 1983",
     deterministic: false,
-    proof: Proof::Traitors,
+    proof: ProofCommand::Traitors,
 };
 
-const SLOW: Theorem = Theorem {
-    text: "a process that has failed cannot be told from one whose messages are late, so nobody \
-        can wait for what it was to say, and nobody can do without it",
+const SLOW_SENDER: ImpossibilityTheorem = ImpossibilityTheorem {
+    text: "the others need the commander's order, but cannot wait for it for ever: a failed \
+        commander is indistinguishable from a slow one",
     source: "Fischer, Lynch, Paterson 1985",
     deterministic: false,
-    proof: Proof::Order,
+    proof: ProofCommand::SlowSender,
 };
 
-const THIRD_LATE: Theorem = Theorem {
-    text: "if messages may be late, traitors leave no agreement unless n > 3f, signed or not",
+const LATE_BYZANTINE_BOUND: ImpossibilityTheorem = ImpossibilityTheorem {
+    text: "if messages may be late, Byzantine agreement needs n > 3f, even with signatures",
     source: "Bracha, Toueg 1985; Dwork, Lynch, Stockmeyer 1988",
     deterministic: false,
-    proof: Proof::LateTraitors,
+    proof: ProofCommand::LateTraitors,
 };
 
-const HALF_LATE: Theorem = Theorem {
-    text: "if messages may be late, two halves that do not hear of each other decide differently: \
-        n > 2f is needed",
+const PARTITION_BOUND: ImpossibilityTheorem = ImpossibilityTheorem {
+    text: "if messages may be late, two partitioned halves can decide differently, so n > 2f is \
+        needed",
     source: "Bracha, Toueg 1985; Dwork, Lynch, Stockmeyer 1988",
     deterministic: false,
-    proof: Proof::Halves,
+    proof: ProofCommand::Partition,
 };
 
-const CHANCE: Theorem = Theorem {
-    text: "without a bound on time one process that may fail is enough to keep every algorithm \
-        undecided that leaves nothing to chance",
+const FLP: ImpossibilityTheorem = ImpossibilityTheorem {
+    text: "without a bound on delays, no deterministic algorithm always decides if one process \
+        may crash",
     source: "Fischer, Lynch, Paterson 1985",
     deterministic: true,
-    proof: Proof::Asynchrony,
+    proof: ProofCommand::Asynchrony,
 };
 
-/// The number of rounds that every algorithm needs in some run, where rounds are synchronous: f +
-/// 1, or n - 1 if all but one may fail.
+/// Returns the lower bound on the worst-case number of synchronous rounds: f + 1, or n - 1 if all
+/// but one process may fail, and never less than 1.
 #[must_use]
 pub fn rounds_needed(group: Group) -> u16 {
     group.f.saturating_add(1).min(group.n.saturating_sub(1)).max(1)

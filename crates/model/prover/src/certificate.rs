@@ -1,30 +1,31 @@
-//! What a certificate says. Search and verifier share these words and nothing else.
+//! The format of the certificates that prove agreement solvable or impossible in a number of
+//! rounds. These are the only definitions that the search and the verifier share.
 
 use serde::{Deserialize, Serialize};
 
-/// The name of the format.
+/// The identifier of the certificate format.
 pub const SCHEMA: &str = "quorate/certificate";
-/// Its version.
+/// The version of the certificate format.
 pub const VERSION: u32 = 1;
 
-/// An answer for every algorithm at one size, and what shows it.
+/// A solvability question with its answer and the evidence for it.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Debug)]
 pub struct Certificate {
-    /// [`SCHEMA`].
+    /// The identifier of the certificate's file format, which is always [`SCHEMA`].
     pub schema: String,
-    /// [`VERSION`].
+    /// The version of the certificate format, which is [`VERSION`].
     pub version: u32,
     /// A checksum of question and answer (FNV-1a, 64 bits), against damage and not against forgery.
     pub digest: String,
-    /// What was asked.
+    /// The solvability question (model, n, f and rounds) that the certificate answers.
     pub question: Question,
-    /// What shows the answer.
+    /// Whether agreement is solvable, with the evidence: an algorithm or an impossibility proof.
     #[serde(flatten)]
     pub answer: Answer,
 }
 
 impl Certificate {
-    /// A certificate in the format of this version.
+    /// Returns a certificate in the current format, with its digest.
     #[must_use]
     pub fn new(question: Question, answer: Answer) -> Self {
         let mut certificate = Self {
@@ -38,7 +39,8 @@ impl Certificate {
         certificate
     }
 
-    /// The checksum that question and answer have.
+    /// Computes the certificate's checksum (64-bit FNV-1a, in hexadecimal) over its question and
+    /// answer.
     #[must_use]
     pub fn computed_digest(&self) -> String {
         struct Fnv(u64);
@@ -60,33 +62,35 @@ impl Certificate {
     }
 }
 
-/// Can n processes, of which at most f are faulty, agree on k of k + 1 values within some rounds?
+/// A solvability question: can n processes, at most f of them faulty, solve k-set agreement on k +
+/// 1 input values within a given number of rounds?
 #[derive(Serialize, Deserialize, Clone, Copy, PartialEq, Eq, Debug)]
 #[serde(deny_unknown_fields)]
 pub struct Question {
-    /// What may happen in a round.
-    pub model: Model,
+    /// The communication and fault model.
+    pub model: RoundModel,
     /// The number of processes.
     pub n: u16,
-    /// The number of them that may be faulty or late; with [`Model::LossFew`], how many messages
-    /// may be lost.
+    /// The maximum number of faulty processes. In the models with late messages, it is the number
+    /// of senders that a process may miss in a round. With [`RoundModel::LossFew`], it is the
+    /// maximum number of lost messages.
     pub f: u16,
-    /// After how many rounds they decide.
+    /// The number of rounds by which processes must decide.
     pub rounds: u16,
-    /// True if faulty processes that decide must agree too.
+    /// Whether agreement is uniform: faulty processes that decide must agree too.
     pub uniform: bool,
-    /// The number of different values that may be decided. One more can be proposed: 0, 1, ... k.
+    /// The maximum number of distinct decisions. The inputs are 0, 1, ..., k.
     #[serde(default = "one", skip_serializing_if = "is_one")]
     pub k: u16,
-    /// By which round all who are correct have decided if nobody, one, two, ... f processes are
-    /// faulty; nothing, if all decide in the last round whatever happens.
-    #[serde(default, skip_serializing_if = "Numbers::is_empty")]
-    pub early: Numbers,
-    /// With [`Model::Loss`], what may be lost in round 1, 2, ..., the last also in all that follow;
-    /// anything, if there is nothing. The sum of 1 if nothing is lost, 2 if the message of p0 is, 4
-    /// if that of p1 is, 8 if both are.
-    #[serde(default, skip_serializing_if = "Numbers::is_empty")]
-    pub losses: Numbers,
+    /// Early-deciding deadlines: entry i is the round by which all correct processes decide if i
+    /// processes are faulty. Without an entry, the deadline is the last round.
+    #[serde(default, skip_serializing_if = "SmallByteList::is_empty")]
+    pub early: SmallByteList,
+    /// With [`RoundModel::Loss`], the loss patterns allowed in each round; the last entry also
+    /// applies to later rounds, and an empty list allows all. Each entry is a bit mask: 1 for no
+    /// loss, 2 for the loss of p0's message, 4 for that of p1's, 8 for both.
+    #[serde(default, skip_serializing_if = "SmallByteList::is_empty")]
+    pub losses: SmallByteList,
 }
 
 fn one() -> u16 {
@@ -98,9 +102,9 @@ fn is_one(k: &u16) -> bool {
 }
 
 impl Question {
-    /// Consensus in which faulty processes need not agree, after a fixed number of rounds.
+    /// Returns the question for non-uniform consensus in a fixed number of rounds.
     #[must_use]
-    pub fn new(model: Model, n: u16, f: u16, rounds: u16) -> Self {
+    pub fn new(model: RoundModel, n: u16, f: u16, rounds: u16) -> Self {
         Self {
             model,
             n,
@@ -108,56 +112,57 @@ impl Question {
             rounds,
             uniform: false,
             k: 1,
-            early: Numbers::default(),
-            losses: Numbers::default(),
+            early: SmallByteList::default(),
+            losses: SmallByteList::default(),
         }
     }
 
-    /// By which round all who are correct have decided if so many processes are faulty.
+    /// Returns the round by which all correct processes must decide if `faulty` processes are
+    /// faulty.
     #[must_use]
     pub fn deadline(&self, faulty: usize) -> u16 {
         self.early.get(faulty).map_or(self.rounds, u16::from)
     }
 }
 
-/// A short list of small numbers.
+/// A list of at most 32 bytes that is `Copy`.
 #[derive(Serialize, Deserialize, Clone, Copy, PartialEq, Eq, Hash, Default)]
 #[serde(try_from = "Vec<u8>", into = "Vec<u8>")]
-pub struct Numbers {
-    listed: [u8; Self::MOST],
+pub struct SmallByteList {
+    listed: [u8; Self::CAPACITY],
     count: u8,
 }
 
-impl Numbers {
-    /// The longest list.
-    pub const MOST: usize = 32;
+impl SmallByteList {
+    /// The maximum number of bytes in the list.
+    pub const CAPACITY: usize = 32;
 
-    /// True if there are none.
+    /// Returns whether the list is empty.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
 
-    /// All of them.
+    /// Returns the elements as a slice.
     #[must_use]
     pub fn all(&self) -> &[u8] {
         &self.listed[..usize::from(self.count)]
     }
 
-    /// One of them.
+    /// Returns the element at index `at`, if there is one.
     #[must_use]
     pub fn get(&self, at: usize) -> Option<u8> {
         self.all().get(at).copied()
     }
 }
 
-impl std::fmt::Debug for Numbers {
+impl std::fmt::Debug for SmallByteList {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.all().fmt(out)
     }
 }
 
-impl TryFrom<Vec<u8>> for Numbers {
+impl TryFrom<Vec<u8>> for SmallByteList {
     type Error = &'static str;
 
     fn try_from(all: Vec<u8>) -> Result<Self, Self::Error> {
@@ -168,129 +173,138 @@ impl TryFrom<Vec<u8>> for Numbers {
     }
 }
 
-impl From<Numbers> for Vec<u8> {
-    fn from(numbers: Numbers) -> Self {
+impl From<SmallByteList> for Vec<u8> {
+    fn from(numbers: SmallByteList) -> Self {
         numbers.all().to_vec()
     }
 }
 
-/// What may happen in a round.
+/// The communication and fault model: what the adversary may do in a round.
 #[derive(Serialize, Deserialize, Clone, Copy, PartialEq, Eq, Debug)]
 #[serde(rename_all = "kebab-case")]
-pub enum Model {
-    /// A faulty process crashes: its last round reaches any of the others.
+pub enum RoundModel {
+    /// Crash faults: in its last round, a faulty process reaches any subset of the others.
     Crash,
-    /// A faulty process does not send to any of the others, in any round.
+    /// Send omissions: in any round, a faulty process may fail to send to any of the others.
     Omission,
-    /// A faulty process does not send to, or not receive from, any of the others, in any round.
+    /// General omissions: in any round, a faulty process may fail to send or to receive any
+    /// message.
     GeneralOmission,
-    /// Two armies, which both send in every round. What may be lost in it says the question.
+    /// Two generals who both send in every round. The question lists the allowed loss patterns.
     Loss,
-    /// Two armies, which both send in every round. At most f messages are lost.
+    /// Two generals who both send in every round. At most f messages are lost.
     LossFew,
-    /// Two armies, which send in turn, p0 first. Any message may be lost.
+    /// Two generals who send alternately, p0 first. Any message may be lost.
     LossInTurn,
-    /// Nobody fails, but each process may miss the messages of f others in every round.
+    /// Asynchronous rounds: no process fails, but each may miss the messages of f others in every
+    /// round.
     Late,
-    /// The same, and what p0 proposes is what all have to decide.
+    /// Asynchronous rounds in which each process may miss the messages of f others, and all must
+    /// decide the input of p0 (the commander's order).
     LateOrder,
-    /// Each process hears of all but f others in every round, because they are late or because they
-    /// are faulty and say nothing. Faulty processes say what they like of themselves; of others
-    /// they pass on what they said, or nothing, since all is signed.
+    /// Asynchronous rounds with signatures: each process hears from all but f others, which are
+    /// late or faulty and silent. A faulty process may lie about itself, but can only relay or
+    /// withhold the messages of others.
     LateSigned,
-    /// Nobody fails, but each process hears only of those whose memory it saw in one immediate
-    /// snapshot, in every round.
+    /// Iterated immediate snapshot: no process fails, and in every round each sees the processes in
+    /// one immediate snapshot of shared memory.
     ImmediateSnapshot,
-    /// The same with a snapshot that need not be immediate.
+    /// Iterated atomic snapshot: like `ImmediateSnapshot`, but snapshots need not be immediate.
     Snapshot,
-    /// A faulty process says that it has seen anything, to each of the others what it likes.
+    /// Byzantine faults: a faulty process may report any view, and a different one to each
+    /// receiver.
     Byzantine,
-    /// The same, but everything is signed: of others it passes on what they said, or nothing.
+    /// Byzantine faults with signatures: a faulty process can only relay or withhold the messages
+    /// of others.
     Signed,
 }
 
-/// What shows an answer.
+/// The answer to a solvability question, with its evidence.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Debug)]
 #[serde(tag = "verdict", rename_all = "kebab-case")]
 pub enum Answer {
-    /// No algorithm agrees: a chain of executions leads from one in which 0 must be decided to one
-    /// in which 1 must be.
+    /// No algorithm solves consensus: an indistinguishability chain leads from an execution that
+    /// must decide 0 to one that must decide 1.
     Impossible {
-        /// The chain. What is decided in one of these is decided in the next.
-        chain: Vec<Link>,
+        /// The indistinguishability chain: a sequence of executions. For each two adjacent
+        /// executions, some process cannot tell them apart, so both must have the same decision.
+        chain: Vec<ChainLink>,
     },
-    /// No algorithm decides at most k values: however it decides, in an odd number of these
-    /// executions the listed processes decide k + 1.
+    /// No algorithm solves k-set agreement: under any decision function, the listed processes
+    /// decide k + 1 values in an odd number of these executions.
     #[serde(rename = "impossible-by-parity")]
     Parity {
-        /// The executions.
+        /// The executions of the parity (Sperner-style) impossibility proof, each with the
+        /// processes whose decisions are counted.
         simplices: Vec<Simplex>,
     },
-    /// This algorithm agrees.
+    /// An algorithm exists that solves the agreement problem in the given number of rounds.
     Solvable {
-        /// What it decides.
-        table: Table,
+        /// The algorithm that solves the problem, as a decision for each full-information view of a
+        /// process.
+        table: DecisionMap,
     },
 }
 
-/// An execution of a chain.
+/// One execution in an indistinguishability chain.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Debug)]
 #[serde(deny_unknown_fields)]
-pub struct Link {
-    /// What happens.
+pub struct ChainLink {
+    /// The inputs and faults of the execution.
     pub execution: Execution,
-    /// The process that cannot tell it from the next; none in the last.
+    /// The process that cannot distinguish this execution from the next. `None` in the last link.
     pub same: Option<u16>,
-    /// After which round it cannot, and has decided; the last, if not said.
+    /// The round by which that process has decided and up to which its views are equal. `None`
+    /// means the last round.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round: Option<u16>,
 }
 
-/// An execution, and k + 1 processes that decide in it. What each of them sees in the end is a
-/// corner of a simplex.
+/// An execution with k + 1 chosen deciding processes, whose final views are the vertices of a
+/// simplex.
 ///
-/// Of fewer processes nothing is counted: the execution shows that they are correct with what they
-/// see, so that they have to decide.
+/// An entry with fewer processes does not count towards the parity. It shows that these processes
+/// are correct with their views, and so must decide.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Debug)]
 #[serde(deny_unknown_fields)]
 pub struct Simplex {
-    /// What happens.
+    /// The inputs and faults of the execution.
     pub execution: Execution,
-    /// The processes that decide.
+    /// The k + 1 chosen processes whose final views are the vertices of the simplex. Other
+    /// processes may decide in the execution too. An entry that only shows that a view must decide
+    /// lists fewer.
     pub who: Vec<u16>,
 }
 
-/// What happens, as far as an algorithm does not decide it: everybody tells everybody all that it
-/// knows in every round, but for the faults.
+/// An execution of the full-information protocol, determined by its inputs and faults.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Hash, Debug)]
 #[serde(deny_unknown_fields)]
 pub struct Execution {
-    /// What each process proposes.
+    /// The input of each process.
     pub inputs: Vec<u8>,
     /// The faulty processes.
     pub faulty: Vec<u16>,
-    /// What goes wrong, in the words of the command line: `crash p0@1:p1`, `omit p0@1:p1`,
-    /// `miss p1@1:p0`, `lose p0@1:p1`, `lie p0@2:p1=(0,1,-)`. What is said in round 1 is an input,
-    /// and in a later round what was heard from each process in the round before.
+    /// The faults in command-line syntax: `crash p0@1:p1`, `omit p0@1:p1`, `miss p1@1:p0`, `lose
+    /// p0@1:p1`, `lie p0@2:p1=(0,1,-)`. A lie in round 1 claims an input; a later one claims what
+    /// was received from each process in the previous round.
     pub faults: Vec<String>,
 }
 
-/// A decision for everything that a process can have seen. A process that has decided says no more.
+/// An algorithm as a table from views to decisions. A process that has decided sends nothing more.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Debug)]
 #[serde(deny_unknown_fields)]
-pub struct Table {
-    /// True if it looks at who said what. If not, a view is what the process itself saw, and then
-    /// in order what the others told it, each as often as it was told.
+pub struct DecisionMap {
+    /// Whether views record the sender of each message. If not, a view is the process's own
+    /// previous view followed by the sorted multiset of views received.
     pub names: bool,
-    /// What can be seen in round 1, 2, ... Each view lists views of the round before, by their
-    /// places in it: with names, first whose view it is, and then one for each process, or -1 if
-    /// nothing came from it. In round 0 the view of process p with input v has place (k + 1)p + v,
-    /// and without names place v.
+    /// The views of rounds 1, 2, ... Each view is a list of indices into the previous round. With
+    /// names, it has the owner first, then one index per process, or -1 if nothing was received. In
+    /// round 0, the view of process p with input v has index (k + 1)p + v, or v without names.
     pub views: Vec<Vec<Vec<i32>>>,
-    /// What is decided, for each view of the last round.
+    /// The decision for each view of the last round.
     pub decisions: Vec<u8>,
-    /// What is decided earlier, for each view of each round before the last; -1 for nothing. Who
-    /// has decided does not decide again.
+    /// The early decision for each view of each round before the last, or -1 for none. A process
+    /// decides only once.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier: Vec<Vec<i8>>,
 }

@@ -1,45 +1,50 @@
-//! What no algorithm can do, what one can, and a certificate for either.
+//! Decides whether any r-round algorithm solves agreement at a given size, and produces a checkable
+//! certificate.
 //!
-//! A deterministic algorithm of r rounds decides by what a process has seen, and nobody can see
-//! more than if everybody told everybody all it knows in every round. So an algorithm is a function
-//! from such *views* to decisions. Two views are joined if two processes that must agree have them
-//! in one execution. An algorithm exists if and only if no component of this graph holds both a
-//! view of an execution in which 0 must be decided, and one of an execution in which 1 must be (the
-//! argument of Fischer and Lynch 1982 and of Dwork and Moses 1990, turned into a computation).
+//! In a full-information protocol every process sends all it knows in every round. Any
+//! deterministic algorithm is therefore a function from *views* to decisions. Two views are
+//! adjacent if two processes that must agree have them in one execution. An algorithm exists if and
+//! only if no component of this graph contains both a view from an execution that must decide 0 and
+//! one from an execution that must decide 1. This mechanises the indistinguishability argument of
+//! Fischer and Lynch (1982) and of Dwork and Moses (1990).
 //!
-//! Where up to k > 1 values may be decided, components do not tell. There an algorithm is looked
-//! for that decides the least value heard of, and an impossibility by Sperner's argument: a set of
-//! executions in an odd number of which k + 1 values are decided, however that is done.
+//! For k-set agreement with k > 1, connectivity is not enough. The prover then tries the algorithm
+//! that decides the least value heard of, and looks for an impossibility proof in the style of
+//! Sperner's lemma: a set of executions of which an odd number decide k + 1 values under every
+//! decision function.
 //!
-//! [`prove`] builds the graph and finds either a chain of executions from 0 to 1, or a decision for
-//! every view. [`verify`] checks what it found, and shares no code with it.
+//! [`prove`] builds the graph and finds either a chain of executions from 0 to 1 or a decision for
+//! every view. [`verify`] checks the result and shares no code with the search.
 //!
 //! ```
-//! use quorate_prover::{Answer, Certificate, Limits, Model, Question, prove, verify};
+//! use quorate_prover::{Answer, Certificate, ProofSearchLimits, Question, RoundModel};
+//! use quorate_prover::{prove, verify};
 //!
-//! let question = Question::new(Model::Crash, 3, 1, 1);
-//! let proof = prove(question, Limits::NONE)?;
+//! let question = Question::new(RoundModel::Crash, 3, 1, 1);
+//! let proof = prove(question, ProofSearchLimits::NONE)?;
 //! let Answer::Impossible { chain } = &proof.answer else { panic!() };
 //! assert_eq!(chain.len(), 7);
 //! verify(&Certificate::new(question, proof.answer)).expect("it is true");
-//! # Ok::<(), quorate_prover::Stopped>(())
+//! # Ok::<(), quorate_prover::SearchStopped>(())
 //! ```
 
 #![forbid(unsafe_code)]
 
 mod certificate;
-mod draw;
 mod picture;
-mod scene;
+mod render_text;
+mod replayed_execution;
 mod search;
 mod verify;
 
 pub use certificate::{
-    Answer, Certificate, Execution, Link, Model, Numbers, Question, SCHEMA, Simplex, Table, VERSION,
+    Answer, Certificate, ChainLink, DecisionMap, Execution, Question, RoundModel, SCHEMA, Simplex,
+    SmallByteList, VERSION,
 };
-pub use draw::{draw, draw_simplices};
-pub use picture::{Copies, complex, ring, strip, web};
+pub use picture::{CoveringRingGroup, chain_svg, complex_svg, ring_svg, view_graph_svg};
+pub use render_text::{draw_chain, draw_simplices};
 pub use search::{
-    Counts, Limits, Means, Proof, Stopped, Web, WebView, draw_views, prove, prove_by,
+    DrawableView, DrawableViewGraph, ExecutionsExamined, ProofSearchLimits, ProofSearchResult,
+    ProofSearchStatistics, SearchStopped, drawable_graph, prove, prove_by,
 };
-pub use verify::{Refused, Verified, verify};
+pub use verify::{InvalidCertificate, VerifiedCertificateSummary, verify};

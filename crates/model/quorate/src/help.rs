@@ -1,28 +1,28 @@
 //! The help of each command: examples, exit codes, and the options that `-h` shows.
 
 use clap::{Arg, Command, CommandFactory};
-use quorate_cli::help::{Examples, complete};
-use quorate_cli::program::{STORE, TEST};
+use quorate_cli::executables::{STORE, TEST};
+use quorate_cli::help::{CommandExamples, with_examples};
 
 use crate::command_line::Cli;
 use crate::input::question::SCRIPT;
 
-/// The options that `-h` shows of a command that has more than `-h` can show.
-const COMMON: &[&str] = &[
+/// The options that `-h` shows for commands with too many to list.
+const SHORT_HELP_OPTIONS: &[&str] = &[
     "protocol", "n", "f", "inputs", "mutant", "set", "require", "faults", "crash", "traitor",
     "timing", "runs", "budget", "format", "svg", "html", "trace",
 ];
 
-/// The options that `-h` shows of `harden` besides.
-const HARDEN: &[&str] = &["protocol", "upsets", "mission", "every", "target"];
+/// The additional options that `harden -h` shows.
+const HARDEN_SHORT_HELP_OPTIONS: &[&str] = &["protocol", "upsets", "mission", "every", "target"];
 
-/// The examples of each command: what each shows, and the line to type.
-const EXAMPLES: &[Examples] = &[
+/// Two examples per command, each a description and a command line.
+const EXAMPLES: &[CommandExamples] = &[
     (
         "list",
         [
             ("All protocols", "quorate list"),
-            ("Known mistakes, each with the command that shows it", "quorate list --museum"),
+            ("Known bugs, each with the command that exposes it", "quorate list --museum"),
         ],
     ),
     (
@@ -50,14 +50,14 @@ const EXAMPLES: &[Examples] = &[
         "check",
         [
             ("Three generals are too few", "quorate check om -n 3 -f 1"),
-            ("Raft with a known mistake", "quorate check raft --mutant votes-twice"),
+            ("Raft with a known bug", "quorate check raft --mutant votes-twice"),
         ],
     ),
     (
         "sweep",
         [
             ("How long Paxos takes to decide", "quorate sweep paxos --runs 1000"),
-            ("Byzantine processes in five", "quorate sweep phase-king -n 5 -f 1 --runs 1000"),
+            ("One Byzantine process among five", "quorate sweep phase-king -n 5 -f 1 --runs 1000"),
         ],
     ),
     (
@@ -71,7 +71,7 @@ const EXAMPLES: &[Examples] = &[
         "prove",
         [
             ("One round is not enough if a process may crash", "quorate prove rounds -n 3 -f 1"),
-            ("Three processes cannot tolerate a liar", "quorate prove traitors -n 3 -f 1"),
+            ("Three processes cannot tolerate a traitor", "quorate prove traitors -n 3 -f 1"),
         ],
     ),
     (
@@ -112,35 +112,38 @@ const EXAMPLES: &[Examples] = &[
         "up",
         [
             ("A key-value store on three processes", "quorate up raft"),
-            ("One decision with a liar", "quorate up phase-king -n 5 --traitor p4"),
+            ("One decision with a traitor", "quorate up phase-king -n 5 --traitor p4"),
         ],
     ),
     (
         "lab",
         [
             ("Serve the page on this machine", "quorate lab"),
-            ("Write it, for any web server", "quorate lab --out site"),
+            ("Export it as a static site", "quorate lab --out site"),
         ],
     ),
 ];
 
-/// The command line with the help of every command. Those of siblings are only listed.
+/// Builds the clap command with the help of every subcommand. The subcommands of the sibling
+/// programs quorate-test and quorate-store are only listed.
 pub(crate) fn command() -> Command {
     let is_common = |command: &str, option: &str| {
-        COMMON.contains(&option) || command == "harden" && HARDEN.contains(&option)
+        SHORT_HELP_OPTIONS.contains(&option)
+            || command == "harden" && HARDEN_SHORT_HELP_OPTIONS.contains(&option)
     };
-    let mut all = complete(Cli::command(), EXAMPLES, is_common);
-    // What a command would refuse is not in its help. It is still read, for an error that helps.
+    let mut all = with_examples(Cli::command(), EXAMPLES, is_common);
+    // Hide options that a command rejects. They are still parsed, so that the error can be
+    // specific.
     let is_event = |arg: &Arg| arg.get_help_heading() == Some(SCRIPT);
     all = all.mut_subcommand("check", |it| it.mut_args(|arg| hidden_if(is_event(&arg), arg)));
     all = all
         .mut_subcommand("run", |it| it.mut_args(|arg| hidden_if(arg.get_id() == "max_flips", arg)));
     let own = all.get_subcommands().count();
-    for (place, (name, about)) in TEST.commands.iter().chain(STORE.commands).enumerate() {
+    for (index, (name, about)) in TEST.commands.iter().chain(STORE.commands).enumerate() {
         if all.find_subcommand(name).is_none() {
             all = all.subcommand(Command::new(name).about(about));
         }
-        all = all.mut_subcommand(name, |command| command.display_order(own + place));
+        all = all.mut_subcommand(name, |command| command.display_order(own + index));
     }
     all
 }

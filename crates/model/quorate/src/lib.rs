@@ -1,12 +1,13 @@
-//! Name an agreement protocol and what may fail, and see it hold or break.
+//! Model checking and deterministic simulation of agreement protocols under a chosen fault model.
 //!
-//! A protocol is one trait, [`Protocol`](kernel::Protocol), and one derive,
-//! [`Data`](kernel::Data). A [`Question`] says what may fail, and a [`Verdict`] is the answer:
+//! A protocol implements one trait, [`Protocol`](kernel::Protocol), and derives
+//! [`Data`](kernel::Data). A [`Question`] specifies the group and the fault model, and a
+//! [`Verdict`] is the result:
 //!
 //! ```
 //! use quorate::prelude::*;
 //!
-//! /// Whoever is asked first claims to lead, and tells the others.
+//! /// A process that gets its input before any message claims leadership and broadcasts that.
 //! #[derive(Clone, Default, Data)]
 //! struct Claim { leads: bool, follows: bool }
 //!
@@ -36,8 +37,8 @@
 //! # Ok::<(), quorate::Error>(())
 //! ```
 //!
-//! [`check`], [`run`] and [`sweep`] ask about the protocols of the catalogue. [`Program`] is the
-//! whole program `quorate`, with protocols of your own beside those.
+//! [`check`], [`run`] and [`sweep`] examine the protocols of the catalogue. [`Program`] is the
+//! whole `quorate` program, to which you can add protocols of your own.
 //!
 //! # Features
 //!
@@ -45,12 +46,13 @@
 //! - `sockets`: `up` runs any protocol, also your own, as real processes. Unix only.
 //! - `hosts`: `check --hosts` shares a search among machines.
 
-// Parts of the engines are there for the commands of these features alone.
+// Some engine code is used only by the commands behind these features.
 #![cfg_attr(not(all(feature = "lab", feature = "sockets")), allow(dead_code))]
 
-mod ask;
+mod catch_panics;
 mod check;
 mod command_line;
+mod commands;
 mod engine;
 mod errata;
 mod exercise;
@@ -58,31 +60,31 @@ mod explain;
 mod harden;
 mod help;
 mod input;
-mod judge;
+mod introductory_tour;
 #[cfg(feature = "lab")]
 mod lab;
-mod panics;
 mod program;
 mod prove;
 mod report;
 mod run;
-mod siblings;
 mod sockets;
+mod stored_command;
+mod subcommand_dispatch;
 mod subject;
 mod sweep;
-mod tour;
-mod trial;
+mod trace_conformance;
 mod verdict;
 
-/// All that a protocol of your own needs.
+/// The types, traits and macros needed to write and check a protocol of your own.
 pub mod prelude {
     pub use quorate_derive::DataInQuorate as Data;
     pub use quorate_kernel::any::{Envelope, State};
     pub use quorate_kernel::{
-        Bound, Breach, Class, Context, Cost, Description, Domain, End, Faults, Group, Inbox, Judge,
-        Ledger, Liar, Links, Message, Outgoing, Parameter, Problem, Process, ProcessSet, Protocol,
-        Request, Requirement, Round, Rounds, Search, Seen, Setup, Stable, Stored, Timing, Turncoat,
-        Value, View, Vocabulary, mutants, rules,
+        Bound, ByzantineContext, ByzantineView, Context, Cost, DefaultSearch, Description, Domain,
+        Faults, Group, Inbox, LieSpace, Links, Message, Monitor, Observation, Observations,
+        Outgoing, Parameter, Problem, Process, ProcessSet, Protocol, Request, Requirement,
+        RequirementClass, Round, Rounds, RunEnd, Setup, Stable, Stored, Timing, Value, View,
+        Violation, mutants, rules,
     };
     pub use quorate_problems::{
         AtomicCommitment, Consensus, CoordinatedAttack, Generals, InteractiveConsistency,
@@ -92,9 +94,12 @@ pub mod prelude {
     pub use crate::{Outcome, Program, Question, Verdict, protocol, rounds};
 }
 
-pub use input::question::{Bounds, Expect, Fairness, List, Lying, Question, Values};
+pub use input::question::{
+    ByzantineAdversary, CommaSeparatedList, ExpectedVerdict, Fairness, Question, SearchBounds,
+    ValueDomainSpec,
+};
 pub use program::Program;
-pub use quorate_catalogue::{Catalogue, Entry};
+pub use quorate_catalogue::{Catalogue, CatalogueEntry};
 pub use quorate_kernel as kernel;
 pub use quorate_problems as problems;
 pub use quorate_protocols as protocols;

@@ -1,44 +1,44 @@
-//! What came of a command: for people, and as JSON.
+//! The result of the `run`, `check` or `sweep` command, and its rendering as text and JSON.
 
 pub(crate) mod coverage;
-pub(crate) mod files;
 mod headline;
-pub(crate) mod lines;
-pub(crate) mod odds;
+pub(crate) mod json;
+pub(crate) mod point_of_no_return;
+pub(crate) mod probabilities;
 mod processes;
-pub(crate) mod stopped;
-pub(crate) mod summary;
+pub(crate) mod stop_reason;
+pub(crate) mod sweep_summary;
 pub(crate) mod terminal;
-pub(crate) mod turning;
+pub(crate) mod trace_files;
 
 use std::fmt::Write;
 
-use quorate_checker::Work;
-use quorate_checker::network::Odds;
+use quorate_checker::RoundsSearchStats;
+use quorate_checker::network::DecisionProbabilities;
 use quorate_diagram::TextOptions;
 use quorate_kernel::any::NO_PANIC;
-use quorate_kernel::{Class, Cost, Group, Timing};
-use quorate_protocols::Card;
+use quorate_kernel::{Cost, Group, RequirementClass, Timing};
+use quorate_protocols::ProtocolDescriptor;
 use quorate_trace::Trace;
 use serde_json::{Value as Json, json};
 
-use self::coverage::Coverage;
-use self::lines::{judgment_json, process_json, runs_json};
-use self::odds::{odds_json, odds_text};
-pub(crate) use self::processes::When;
-use self::turning::Turning;
-use crate::input::experiment::Experiment;
-use crate::input::question::Expect;
+use self::coverage::RuleAndFaultCoverage;
+use self::json::{judgment_json, process_json, runs_json};
+use self::point_of_no_return::PointOfNoReturn;
+use self::probabilities::{probabilities_json, probabilities_text};
+pub(crate) use self::processes::EventTime;
+use crate::input::experiment::ExperimentConfig;
+use crate::input::question::ExpectedVerdict;
 use crate::input::question::Question;
-use quorate_cli::failure::exit;
+use quorate_cli::command_error::exit;
 use quorate_cli::output::OutputArgs;
-pub(crate) use quorate_cli::output::{Verdict, painted};
+pub(crate) use quorate_cli::output::{Verdict, coloured};
 use quorate_cli::text::{grouped, plural};
 
-/// The verdict that some lines come to together. What was not tested counts for nothing.
-pub(crate) fn over(lines: &[Judgment]) -> Verdict {
-    // That nothing panics is no answer to what was asked, unless nothing else was.
-    let counts = |line: &&Judgment| {
+/// Combines the verdicts of the requirements into one. Untested requirements are ignored.
+pub(crate) fn overall_verdict(lines: &[RequirementResult]) -> Verdict {
+    // The absence of panics counts towards the verdict only if it is the sole requirement.
+    let counts = |line: &&RequirementResult| {
         line.name != NO_PANIC || line.verdict == Verdict::Violated || lines.len() == 1
     };
     let any = |verdict| lines.iter().filter(counts).any(|line| line.verdict == verdict);
@@ -52,134 +52,148 @@ pub(crate) fn over(lines: &[Judgment]) -> Verdict {
     order.into_iter().find(|verdict| any(*verdict)).unwrap_or(Verdict::Inconclusive)
 }
 
-/// The judgement on one requirement.
+/// The verdict on one requirement, with the processes involved in a violation and its explanation.
 #[derive(Clone, Debug)]
-pub(crate) struct Judgment {
+pub(crate) struct RequirementResult {
     pub(crate) name: &'static str,
     pub(crate) text: &'static str,
-    pub(crate) class: Class,
-    /// True if the protocol promises it in the model that it was judged in.
+    pub(crate) class: RequirementClass,
+    /// True if the protocol claims the requirement in the model that was checked.
     pub(crate) promised: bool,
     pub(crate) verdict: Verdict,
     pub(crate) witnesses: Vec<u16>,
     pub(crate) because: String,
-    /// The number of runs, and how simple.
+    /// A short remark on the requirement's verdict, such as the number of runs checked or the
+    /// length of the counterexample.
     pub(crate) remark: String,
 }
 
-impl Judgment {
-    /// What is said of a requirement that holds only because nothing could have broken it.
+impl RequirementResult {
+    /// The remark in a report on a requirement that holds only vacuously.
     pub(crate) const NOT_TESTED: &'static str = "no run contained anything it applies to";
 }
 
-/// What one process did.
+/// The input, first output and fault of one process in a run.
 #[derive(Clone, Debug)]
-pub(crate) struct ProcessLine {
+pub(crate) struct ProcessOutcomeSummary {
     pub(crate) process: u16,
     pub(crate) faulty: bool,
     pub(crate) fault: Option<String>,
     pub(crate) input: Option<String>,
     pub(crate) output: Option<String>,
-    pub(crate) at: Option<When>,
-    /// The number of more things that it handed out.
-    pub(crate) more: usize,
-    /// What it leads at the end, and since when, if it does.
+    pub(crate) at: Option<EventTime>,
+    /// The number of outputs that the process produced after its first.
+    pub(crate) further_outputs: usize,
+    /// If the process is the leader at the end: its term and since when.
     pub(crate) leads: Option<String>,
 }
 
-/// How much was searched, and how long it took.
+/// The summary of a model-checking search: the states and runs explored, its duration, and whether
+/// it explored everything within its bounds.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct WorkDone {
-    pub(crate) work: Work,
+pub(crate) struct SearchSummary {
+    pub(crate) work: RoundsSearchStats,
     pub(crate) seconds: f64,
     pub(crate) complete: bool,
-    /// True if some runs go on beyond the bounds.
-    pub(crate) cut: bool,
-    /// True if states were searched, and runs not counted.
+    /// True if the bounds of the search cut some runs short.
+    pub(crate) is_truncated: bool,
+    /// True if the search counted only states, not runs.
     pub(crate) by_state: bool,
 }
 
-/// What came of a command.
+/// The result of a `run`, `check` or `sweep` command: verdicts, statistics and the run to show.
 #[derive(Clone, Debug)]
-pub(crate) struct Report {
+pub(crate) struct VerificationReport {
     pub(crate) command: &'static str,
     pub(crate) title: Option<String>,
-    pub(crate) card: Card,
+    pub(crate) descriptor: ProtocolDescriptor,
     pub(crate) group: Group,
     pub(crate) rounds: u16,
     pub(crate) timing: Timing,
-    /// True if it is about runs in time, and not in rounds.
-    pub(crate) in_time: bool,
+    /// True for timed message passing, false for synchronous rounds.
+    pub(crate) is_timed: bool,
     pub(crate) faults: String,
     pub(crate) verdict: Verdict,
-    pub(crate) requirements: Vec<Judgment>,
-    /// The requirement whose violation is shown.
+    pub(crate) requirements: Vec<RequirementResult>,
+    /// The index of the requirement whose counterexample the report shows.
     pub(crate) primary: Option<usize>,
-    /// By number of failures: the latest decision in any run, and the promised round.
+    /// For each number of failures: (failures, latest decision round in any run, claimed round).
     pub(crate) slowest: Vec<(u16, u16, u16)>,
-    /// What the run is that is shown, if it is not a violation.
-    pub(crate) showing: Option<String>,
-    pub(crate) work: Option<WorkDone>,
-    /// What many runs came to.
-    pub(crate) swept: Option<self::summary::Summary>,
-    pub(crate) cost: Option<quorate_semantics::Cost>,
-    /// What the formula says that a run without failures costs.
+    /// The caption that the report prints above the diagram of its run, if there is one.
+    pub(crate) caption: Option<String>,
+    pub(crate) work: Option<SearchSummary>,
+    /// The statistics of the random runs, if the report comes from a sweep. `check` also makes
+    /// sweeps beyond its default bounds.
+    pub(crate) sweep_summary: Option<self::sweep_summary::SweepSummary>,
+    pub(crate) cost: Option<quorate_semantics::SynchronousRunCost>,
+    /// The rounds and messages of a fault-free run according to the protocol's cost formula.
     pub(crate) expected_cost: Option<Cost>,
-    pub(crate) processes: Vec<ProcessLine>,
+    pub(crate) processes: Vec<ProcessOutcomeSummary>,
     pub(crate) seed: u64,
     pub(crate) reproduce: String,
-    /// The command that makes the run that is shown.
+    /// The command line that reproduces the one run that the report shows.
     pub(crate) this_run: Option<String>,
-    /// What bounds a search of states.
+    /// The bounds of the model-checking search, one phrase each, such as `2 timeouts`.
     pub(crate) bounds: Vec<String>,
-    /// The same in a few words, for the first line.
+    /// A summary of the search's bounds, for the first line of the report.
     pub(crate) scope: String,
-    /// What else limits a verdict on many runs that has no violation, for the first line.
+    /// The further assumptions (inputs, links, parameters) that qualify a verdict without a
+    /// violation.
     pub(crate) premises: Vec<String>,
-    /// Those of the premises that are named with a violation too.
-    pub(crate) circumstances: Vec<String>,
-    /// The number of seeded runs that were made beside a search.
+    /// The assumptions (links, and parameters that were set) that the report's first line also
+    /// states for a violation.
+    pub(crate) violation_premises: Vec<String>,
+    /// The number of random runs made in addition to the search or instead of it, not counting
+    /// those of the cross-check.
     pub(crate) sampled: u64,
     pub(crate) notes: Vec<String>,
-    /// The last moment from which the run could still end well, if that was asked for.
-    pub(crate) turning: Option<Turning>,
+    /// The last fault event before which the violation could still have been avoided, if
+    /// `--point-of-no-return` was given.
+    pub(crate) point_of_no_return: Option<PointOfNoReturn>,
     pub(crate) trace: Option<Trace>,
-    /// How likely decisions are, round by round.
-    pub(crate) odds: Option<Odds>,
-    /// The run that is shown as a scenario, if it is one on a network and its words can say it.
+    /// The least and greatest probability that all correct processes have decided by each round, if
+    /// `--probabilities` was given.
+    pub(crate) probabilities: Option<DecisionProbabilities>,
+    /// The run that the report shows, as the options of a scenario file. It is set only for a timed
+    /// run that those can express, and only if there is a violation or a scenario file was
+    /// requested.
     pub(crate) scenario: Option<Question>,
-    /// Which rules fired, and what else was met.
-    pub(crate) coverage: Coverage,
-    /// How long the run took.
+    /// Which rules of the protocol were executed in the examined runs, and which faults occurred.
+    pub(crate) coverage: RuleAndFaultCoverage,
+    /// The wall-clock time that simulating the run took, in seconds.
     pub(crate) seconds: f64,
 }
 
-impl Judgment {
-    /// True if it says that the requirement of this name is violated.
+impl RequirementResult {
+    /// Returns true if this is the requirement `name` and it is violated.
     pub(crate) fn is_violated(&self, name: &str) -> bool {
         self.name == name && self.verdict == Verdict::Violated
     }
 }
 
-impl Report {
-    /// A report on an experiment that says nothing but its verdict.
-    pub(crate) fn new(experiment: &Experiment, command: &'static str, verdict: Verdict) -> Self {
+impl VerificationReport {
+    /// Creates an otherwise empty report with the given verdict.
+    pub(crate) fn new(
+        experiment: &ExperimentConfig,
+        command: &'static str,
+        verdict: Verdict,
+    ) -> Self {
         Self {
             command,
             title: experiment.title.clone(),
-            card: experiment.card.clone(),
+            descriptor: experiment.descriptor.clone(),
             group: experiment.group,
             rounds: 0,
             timing: Timing::Synchronous,
-            in_time: false,
+            is_timed: false,
             faults: String::new(),
             verdict,
             requirements: Vec::new(),
             primary: None,
             slowest: Vec::new(),
-            showing: None,
+            caption: None,
             work: None,
-            swept: None,
+            sweep_summary: None,
             cost: None,
             expected_cost: None,
             processes: Vec::new(),
@@ -189,37 +203,39 @@ impl Report {
             bounds: Vec::new(),
             scope: String::new(),
             premises: if command == "run" { Vec::new() } else { experiment.premises() },
-            circumstances: experiment.circumstances(),
+            violation_premises: experiment.violation_premises(),
             sampled: 0,
             notes: Vec::new(),
-            turning: None,
+            point_of_no_return: None,
             trace: None,
-            odds: None,
+            probabilities: None,
             scenario: None,
-            coverage: Coverage::default(),
+            coverage: RuleAndFaultCoverage::default(),
             seconds: 0.0,
         }
     }
 
-    /// True if a search came to its end.
+    /// Returns true if a search explored everything within its bounds. A message-passing search
+    /// that found a violation does not count.
     pub(crate) fn is_complete(&self) -> bool {
         self.work.as_ref().is_some_and(|work| work.complete)
     }
 
-    /// True if a search came to its end, and no run goes on beyond its bounds.
+    /// Returns true if `is_complete` holds and the bounds of the search cut no run short.
     pub(crate) fn is_exhaustive(&self) -> bool {
-        self.work.as_ref().is_some_and(|work| work.complete && !work.cut)
+        self.work.as_ref().is_some_and(|work| work.complete && !work.is_truncated)
     }
 
-    /// The number of seeded runs that a sweep made.
+    /// Returns the number of seeded random runs that a sweep made, or 0 if the report has no sweep
+    /// summary.
     pub(crate) fn runs_made(&self) -> u64 {
-        self.swept.as_ref().map_or(0, |swept| swept.tally.runs)
+        self.sweep_summary.as_ref().map_or(0, |sweep_summary| sweep_summary.tally.runs)
     }
 
-    /// The requirement that decides the exit code: the one that is shown, or the first violated;
-    /// one that is promised before one that is not.
-    pub(crate) fn decisive(&self) -> Option<&Judgment> {
-        let violated = |line: &&Judgment| line.verdict == Verdict::Violated;
+    /// Returns the violated requirement that determines the exit code: the one whose run is shown,
+    /// or else the first that the protocol claims, or else the first.
+    pub(crate) fn decisive_violation(&self) -> Option<&RequirementResult> {
+        let violated = |line: &&RequirementResult| line.verdict == Verdict::Violated;
         let shown = self.primary.and_then(|at| self.requirements.get(at)).filter(violated);
         let first = |promised: bool| {
             self.requirements.iter().filter(violated).find(|line| line.promised == promised)
@@ -227,32 +243,39 @@ impl Report {
         shown.or_else(|| first(true)).or_else(|| first(false))
     }
 
-    /// The exit code, given what was expected.
-    pub(crate) fn exit_code(&self, expect: Option<Expect>) -> u8 {
-        let violated = self.decisive().map(|line| code(line.class));
+    /// Returns the program's exit code for the report's verdict, taking `--expect` into account.
+    pub(crate) fn exit_code(&self, expect: Option<ExpectedVerdict>) -> u8 {
+        let violated = self.decisive_violation().map(|line| violation_exit_code(line.class));
         match (expect, self.verdict) {
             (_, Verdict::Inconclusive) => exit::INCONCLUSIVE,
-            (Some(Expect::Violated), _) if violated.is_some() => exit::AS_EXPECTED,
-            (Some(Expect::Holds), _) if violated.is_none() => exit::AS_EXPECTED,
+            (Some(ExpectedVerdict::Violated), _) if violated.is_some() => exit::AS_EXPECTED,
+            (Some(ExpectedVerdict::Holds), _) if violated.is_none() => exit::AS_EXPECTED,
             (Some(_), _) => exit::NOT_AS_EXPECTED,
             (None, _) => violated.unwrap_or(exit::AS_EXPECTED),
         }
     }
 
-    /// The verdict as one JSON object.
+    /// Renders the report (verdicts, statistics and costs) as the JSON object that `--format json`
+    /// prints.
     pub(crate) fn json(&self) -> Json {
         let requirements: Vec<Json> = self.requirements.iter().map(judgment_json).collect();
         let processes: Vec<Json> = self.processes.iter().map(process_json).collect();
         let (runs, states, transitions, depth, seconds) = match &self.work {
-            Some(WorkDone { work, seconds, .. }) => {
+            Some(SearchSummary { work, seconds, .. }) => {
                 let runs = work.runs.max(self.sampled.into());
                 (runs_json(runs), work.states, work.transitions, work.depth, *seconds)
             }
-            None if self.swept.is_some() => {
-                let swept = self.swept.as_ref();
-                let runs = swept.map_or(0, |swept| swept.tally.runs);
-                let events = swept.map_or(0, |swept| swept.tally.events);
-                (json!(runs), 0, events, 0, swept.map_or(0.0, |swept| swept.seconds))
+            None if self.sweep_summary.is_some() => {
+                let sweep_summary = self.sweep_summary.as_ref();
+                let runs = sweep_summary.map_or(0, |sweep_summary| sweep_summary.tally.runs);
+                let events = sweep_summary.map_or(0, |sweep_summary| sweep_summary.tally.events);
+                (
+                    json!(runs),
+                    0,
+                    events,
+                    0,
+                    sweep_summary.map_or(0.0, |sweep_summary| sweep_summary.seconds),
+                )
             }
             None if self.sampled > 0 => (json!(self.sampled), 0, 0, self.rounds, self.seconds),
             None => (json!(1), 0, 0, self.rounds, self.seconds),
@@ -262,11 +285,12 @@ impl Report {
             "schema": "quorate/verdict",
             "version": 1,
             "command": self.command,
-            "protocol": self.card.name,
+            "protocol": self.descriptor.name,
             "n": self.group.n,
             "f": self.group.f,
             "model": {
-                "timing": self.timing.word(), "faults": self.faults, "signed": self.card.signed,
+                "timing": self.timing.name(), "faults": self.faults,
+                "signed": self.descriptor.signed,
             },
             "verdict": self.verdict.word(),
             "requirements": requirements,
@@ -291,42 +315,43 @@ impl Report {
             "reproduce": self.reproduce,
             "run": self.this_run,
         });
-        if let Some(swept) = &self.swept {
-            verdict["sweep"] = swept.json();
+        if let Some(sweep_summary) = &self.sweep_summary {
+            verdict["sweep"] = sweep_summary.json();
         }
         if let Some(coverage) = self.coverage.searched_json() {
             verdict["coverage"] = coverage;
         }
-        if let Some(Turning { event, text }) = &self.turning {
+        if let Some(PointOfNoReturn { event, text }) = &self.point_of_no_return {
             verdict["point_of_no_return"] = json!({"event": event, "text": text});
         }
-        if let Some(odds) = &self.odds {
-            verdict["odds"] = odds_json(odds);
+        if let Some(probabilities) = &self.probabilities {
+            verdict["probabilities"] = probabilities_json(probabilities);
         }
         verdict
     }
 
-    /// The verdict for people.
+    /// Renders the report as text: the overall verdict, the diagram of a run, each requirement's
+    /// verdict, and statistics.
     pub(crate) fn text(&self, output: &OutputArgs, colour: bool) -> String {
         let mut out = String::new();
         self.headline(&mut out, colour);
         if output.quiet {
             return out;
         }
-        self.run_shown(&mut out, colour);
+        self.write_diagram(&mut out, colour);
         if let Some(trace) = self.trace.as_ref().filter(|_| output.verbose) {
-            let table = quorate_diagram::table(trace, &drawn(colour));
+            let table = quorate_diagram::table(trace, &diagram_options(colour));
             let _ = writeln!(out, "\n{}", table.trim_end());
         }
-        self.lines_of_processes(&mut out);
-        self.lines_of_requirements(&mut out, colour);
-        if let Some(swept) = &self.swept {
-            let _ = write!(out, "\n{}", swept.text());
+        self.write_processes(&mut out);
+        self.write_requirements(&mut out, colour);
+        if let Some(sweep_summary) = &self.sweep_summary {
+            let _ = write!(out, "\n{}", sweep_summary.text());
             if self.verdict != Verdict::Violated || output.verbose {
-                let _ = write!(out, "\n{}", swept.bars(&drawn(colour)));
+                let _ = write!(out, "\n{}", sweep_summary.bars(&diagram_options(colour)));
             }
         }
-        self.lines_of_work(&mut out);
+        self.write_effort(&mut out);
         for (failures, round, promised) in &self.slowest {
             let failing = plural(u128::from(*failures), "failure");
             let _ = writeln!(
@@ -335,10 +360,12 @@ impl Report {
                  (promised: {promised})."
             );
         }
-        if let Some(odds) = &self.odds {
-            out.push_str(&odds_text(odds));
+        if let Some(probabilities) = &self.probabilities {
+            out.push_str(&probabilities_text(probabilities));
         }
-        for note in self.notes.iter().chain(self.turning.iter().map(|turning| &turning.text)) {
+        for note in self.notes.iter().chain(
+            self.point_of_no_return.iter().map(|point_of_no_return| &point_of_no_return.text),
+        ) {
             let _ = writeln!(out, "{note}");
         }
         let clean = matches!(self.verdict, Verdict::Holds | Verdict::Proved | Verdict::NoViolation);
@@ -357,54 +384,56 @@ impl Report {
         out
     }
 
-    /// The verdict and the run that is shown, without anything else.
+    /// Renders only the headline and the diagram of the run.
     pub(crate) fn brief(&self, colour: bool) -> String {
         let mut out = String::new();
         self.headline(&mut out, colour);
-        self.run_shown(&mut out, colour);
+        self.write_diagram(&mut out, colour);
         out
     }
 
-    /// The picture of the run, and what led to its violation.
-    fn run_shown(&self, out: &mut String, colour: bool) {
+    /// Writes the explanation of the violation and the space-time diagram, if the run is small
+    /// enough.
+    fn write_diagram(&self, out: &mut String, colour: bool) {
         if let Some(trace) = self.trace.as_ref().filter(|_| self.picture_fits()) {
-            if let Some(what) = &self.showing {
+            if let Some(what) = &self.caption {
                 let _ = writeln!(out, "\n{what}");
             }
-            let why = quorate_diagram::why(trace);
+            let why = quorate_diagram::causal_summary(trace);
             if !why.is_empty() {
                 let _ = writeln!(out, "\n  {}", why.join("\n  "));
             }
-            let picture = quorate_diagram::text(trace, &drawn(colour));
+            let picture = quorate_diagram::text(trace, &diagram_options(colour));
             let _ = writeln!(out, "\n{}", picture.trim_end());
         }
     }
 
     fn picture_fits(&self) -> bool {
         let shown =
-            self.command != "check" || self.verdict == Verdict::Violated || self.showing.is_some();
+            self.command != "check" || self.verdict == Verdict::Violated || self.caption.is_some();
         shown && self.group.n <= 8 && self.rounds <= 12
     }
 
-    fn lines_of_requirements(&self, out: &mut String, colour: bool) {
+    fn write_requirements(&self, out: &mut String, colour: bool) {
         let width = self.requirements.iter().map(|line| line.name.len()).max().unwrap_or(0);
         let _ = writeln!(out);
         for line in &self.requirements {
-            let word = painted(&format!("{:<12}", line.verdict.word()), line.verdict, colour);
+            let verdict_word =
+                coloured(&format!("{:<12}", line.verdict.word()), line.verdict, colour);
             let why = if line.remark.is_empty() { &line.because } else { &line.remark };
             let here = if line.promised { "" } else { "(not promised here) " };
-            let text = format!("  {:<width$}  {word}  {here}{why}", line.name);
+            let text = format!("  {:<width$}  {verdict_word}  {here}{why}", line.name);
             let _ = writeln!(out, "{}", text.trim_end());
         }
     }
 
-    fn lines_of_work(&self, out: &mut String) {
+    fn write_effort(&self, out: &mut String) {
         let _ = writeln!(out);
-        if let Some(WorkDone { work, seconds, complete, by_state, .. }) = &self.work {
+        if let Some(SearchSummary { work, seconds, complete, by_state, .. }) = &self.work {
             let all = if *complete { "searched all" } else { "searched" };
             let runs = match by_state {
                 true => String::new(),
-                false => format!("{} runs in ", grouped(work.runs)),
+                false => format!("{} in ", plural(work.runs, "run")),
             };
             let (states, steps) = (grouped(work.states.into()), grouped(work.transitions.into()));
             let _ = writeln!(
@@ -415,10 +444,10 @@ impl Report {
         if !self.bounds.is_empty() {
             let _ = writeln!(out, "within: {}", self.bounds.join("; "));
         }
-        self.lines_of_cost(out);
+        self.write_cost(out);
     }
 
-    fn lines_of_cost(&self, out: &mut String) {
+    fn write_cost(&self, out: &mut String) {
         if self.command != "run" {
             out.push_str(&self.coverage.text());
         }
@@ -435,8 +464,8 @@ impl Report {
                 Some(e) => format!(" (the formula says {})", grouped(e.messages.into())),
                 None => String::new(),
             };
-            // What has no rounds, or was not done in any, took none that could be counted.
-            let rounds = match self.in_time && cost.rounds == 0 {
+            // A timed run of a protocol without rounds, or without a decision, has no round count.
+            let rounds = match self.is_timed && cost.rounds == 0 {
                 true => String::new(),
                 false => plural(cost.rounds.into(), "round") + ", ",
             };
@@ -450,16 +479,16 @@ impl Report {
     }
 }
 
-/// The picture only: what was run and what it means is said around it.
-fn drawn(colour: bool) -> TextOptions {
+/// Returns the options for a diagram without its own header and footer, which the report supplies.
+fn diagram_options(colour: bool) -> TextOptions {
     TextOptions { colour, framed: false, ..TextOptions::default() }
 }
 
-/// The exit code of a class of requirement.
-pub(crate) fn code(class: Class) -> u8 {
+/// Returns the exit code for a violation of a requirement of this class.
+pub(crate) fn violation_exit_code(class: RequirementClass) -> u8 {
     match class {
-        Class::Safety => exit::SAFETY,
-        Class::Validity => exit::VALIDITY,
-        Class::Liveness | Class::Persistence => exit::TERMINATION,
+        RequirementClass::Safety => exit::SAFETY,
+        RequirementClass::Validity => exit::VALIDITY,
+        RequirementClass::Liveness | RequirementClass::Persistence => exit::TERMINATION,
     }
 }

@@ -1,99 +1,106 @@
-//! Questions about one protocol: from its type, or by its name in the catalogue.
+//! The library's entry points: check, run or sweep a protocol, given by its type or by its
+//! catalogue name.
 
 use std::marker::PhantomData;
 use std::str::FromStr;
 
-use quorate_catalogue::{Catalogue, Entry};
-use quorate_kernel::any::{Property, State};
-use quorate_kernel::{Description, Judge, Problem, Protocol, Requirement};
-use quorate_protocols::Catalogued;
+use quorate_catalogue::{Catalogue, CatalogueEntry};
+use quorate_kernel::any::{State, StateProperty};
+use quorate_kernel::{Description, Monitor, Problem, Protocol, Requirement};
+use quorate_protocols::CataloguedRoundProtocol;
 
 use crate::input::question::Question;
-use crate::input::scenario::Scenario;
-use crate::trial::Engine;
+use crate::input::scenario_file::ScenarioFile;
+use crate::stored_command::VerificationMethod;
 use crate::verdict::{Error, Result, Verdict};
 
-/// Searches every run of a protocol or a scenario of the catalogue, as `quorate check` does.
+/// Model-checks a protocol or scenario of the catalogue, as `quorate check` does.
 ///
 /// # Errors
-/// If the question cannot be asked. A violation is no error: see [`Verdict`].
+/// If the question is invalid. A violation is not an error: see [`Verdict`].
 pub fn check(question: &Question) -> Result<Verdict> {
-    answer(Engine::Check, Catalogue::known(), question.clone())
+    answer(VerificationMethod::Check, Catalogue::known(), question.clone())
 }
 
-/// Makes one run of a protocol or a scenario of the catalogue, as `quorate run` does.
+/// Simulates one run of a protocol or scenario of the catalogue, as `quorate run` does.
 ///
 /// # Errors
-/// If the question cannot be asked.
+/// If the question is invalid.
 pub fn run(question: &Question) -> Result<Verdict> {
-    answer(Engine::Run, Catalogue::known(), question.clone())
+    answer(VerificationMethod::Run, Catalogue::known(), question.clone())
 }
 
-/// Makes so many random runs of a protocol of the catalogue, as `quorate sweep` does.
+/// Simulates `runs` random runs of a protocol of the catalogue, as `quorate sweep` does.
 ///
 /// # Errors
-/// If the question cannot be asked.
+/// If the question is invalid.
 pub fn sweep(question: &Question, runs: u64) -> Result<Verdict> {
-    answer(Engine::Sweep(runs), Catalogue::known(), question.clone())
+    answer(VerificationMethod::Sweep(runs), Catalogue::known(), question.clone())
 }
 
-fn answer(engine: Engine, catalogue: &Catalogue, question: Question) -> Result<Verdict> {
+fn answer(
+    engine: VerificationMethod,
+    catalogue: &Catalogue,
+    question: Question,
+) -> Result<Verdict> {
     Ok(Verdict(engine.answer(catalogue, question)?))
 }
 
-/// A protocol `P` for a problem `Q`, with what else is required of it. Ask it a [`Question`], or
-/// add it to a [`Program`](crate::Program).
+/// A protocol under test: protocol `P` for problem `Q`, with any additional invariants and
+/// properties. Check it against a [`Question`], or add it to a [`Program`](crate::Program).
 #[derive(Clone, Debug)]
 pub struct Subject<P, Q> {
-    pub(crate) entry: Entry,
+    pub(crate) entry: CatalogueEntry,
     types: PhantomData<fn(P, Q)>,
 }
 
-/// A protocol on a network.
+/// Makes the message-passing protocol `P` available for checking.
 pub fn protocol<P: Protocol>() -> Subject<P, P::Problem> {
     protocol_as(P::describe())
 }
 
-/// A protocol on a network with another description than its own, such as one made at run time.
-/// [`Protocol::configure`] still decides which parameters it accepts.
+/// Makes the message-passing protocol `P` available for checking, with a description other than its
+/// own, such as one built at run time. [`Protocol::configure`] still decides which parameters it
+/// accepts.
 pub fn protocol_as<P: Protocol>(description: Description) -> Subject<P, P::Problem> {
-    Subject { entry: Entry::of::<P>(description, P::configure), types: PhantomData }
+    Subject { entry: CatalogueEntry::of::<P>(description, P::configure), types: PhantomData }
 }
 
-/// A synchronous protocol.
-pub fn rounds<R: Catalogued>() -> Subject<R, R::Problem> {
+/// Makes the synchronous round-based protocol `R` available for checking.
+pub fn rounds<R: CataloguedRoundProtocol>() -> Subject<R, R::Problem> {
     rounds_as(R::describe())
 }
 
-/// A synchronous protocol with another description than its own.
-pub fn rounds_as<R: Catalogued>(description: Description) -> Subject<R, R::Problem> {
-    Subject { entry: Entry::of_rounds::<R>(description), types: PhantomData }
+/// Makes the synchronous round-based protocol `R` available for checking, with a description other
+/// than its own.
+pub fn rounds_as<R: CataloguedRoundProtocol>(description: Description) -> Subject<R, R::Problem> {
+    Subject { entry: CatalogueEntry::of_rounds::<R>(description), types: PhantomData }
 }
 
 impl<P: 'static, Q: Problem> Subject<P, Q> {
-    /// The protocol's name on the command line.
+    /// Returns the protocol's name on the command line.
     pub fn name(&self) -> &'static str {
-        self.entry.card.name
+        self.entry.descriptor.name
     }
 
-    /// Requires that a predicate is true in every global state: after the boots and after each
-    /// step, or after each round. It is `INVARIANT` of TLA+, and `always` of Stateright.
+    /// Requires that a predicate holds in every global state: initially and after each step or
+    /// round. This is `INVARIANT` in TLA+ and `always` in Stateright.
     ///
-    /// `name` is the name of the requirement. A search then leaves out no step that changes a state
-    /// or a message, so that it has more states than one of inputs and outputs alone.
+    /// `name` is the name of the requirement. A search then skips no step that changes a state or a
+    /// message, so it visits more states than one that checks only inputs and outputs.
     #[must_use]
     pub fn invariant(
         mut self,
         name: &'static str,
         holds: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.entry.require_property(Property::invariant(name, holds));
+        self.entry.require_property(StateProperty::invariant(name, holds));
         self
     }
 
-    /// Requires that in every fair run, each state in which `trigger` is true is followed by one in
-    /// which `response` is true, or is such a state. It is `trigger ~> response` of TLA+. With a
-    /// trigger that is always true, it says "again and again".
+    /// Requires that in every fair run, whenever `trigger` holds, `response` holds then or later.
+    /// This is `trigger ~> response` in TLA+. With a trigger that is always true, it means
+    /// "infinitely often".
     #[must_use]
     pub fn leads_to(
         mut self,
@@ -101,56 +108,65 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
         trigger: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
         response: impl Fn(&State<'_, P>) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.entry.require_property(Property::leads_to(name, trigger, response));
+        self.entry.require_property(StateProperty::leads_to(name, trigger, response));
         self
     }
 
-    /// Requires something more of inputs and outputs than the problem does.
+    /// Adds a requirement on inputs and outputs to those of the problem.
     #[must_use]
     pub fn require(mut self, requirement: Requirement<Q>) -> Self {
-        // The rules of a standard problem are not those of somebody's own requirement.
-        let judge = requirement.judge.clone();
-        let judge = Judge::shared(move |ledger, end| judge.judge(ledger, end));
-        self.entry.require(Requirement::of(Requirement { judge, ..requirement }));
+        // Wrap the monitor, so that what is known of a standard problem's monitors is not applied
+        // to it.
+        let monitor = requirement.monitor.clone();
+        let monitor = Monitor::shared(move |observations, end| monitor.check(observations, end));
+        self.entry.require(Requirement::of(Requirement { monitor, ..requirement }));
         self
     }
 
-    /// Searches every run within the question's bounds.
+    /// Model-checks all runs of this protocol within the bounds that `question` specifies.
     ///
     /// # Errors
-    /// If the question cannot be asked. A violation is no error: see [`Verdict`].
+    /// If the question is invalid. A violation is not an error: see [`Verdict`].
     pub fn check(&self, question: &Question) -> Result<Verdict> {
-        self.ask(Engine::Check, question)
+        self.answer_with(VerificationMethod::Check, question)
     }
 
-    /// Makes one run.
+    /// Simulates one run of this protocol, with the group size, inputs and faults that `question`
+    /// specifies.
     ///
     /// # Errors
-    /// If the question cannot be asked.
+    /// If the question is invalid.
     pub fn run(&self, question: &Question) -> Result<Verdict> {
-        self.ask(Engine::Run, question)
+        self.answer_with(VerificationMethod::Run, question)
     }
 
-    /// Makes so many random runs in virtual time.
+    /// Simulates `runs` random runs of this protocol in virtual time.
     ///
     /// # Errors
-    /// If the question cannot be asked.
+    /// If the question is invalid.
     pub fn sweep(&self, question: &Question, runs: u64) -> Result<Verdict> {
-        self.ask(Engine::Sweep(runs), question)
+        self.answer_with(VerificationMethod::Sweep(runs), question)
     }
 
-    fn ask(&self, engine: Engine, question: &Question) -> Result<Verdict> {
+    fn answer_with(&self, engine: VerificationMethod, question: &Question) -> Result<Verdict> {
+        if let Some(other) = question.protocol.as_ref().filter(|name| *name != self.name()) {
+            let name = self.name();
+            return Err(Error::Question(format!(
+                "the question names the protocol {other}, but is asked of {name}: leave its field \
+                 `protocol` empty"
+            )));
+        }
         let mut catalogue = Catalogue::known().clone();
         catalogue.add(self.entry.clone());
         answer(engine, &catalogue, question.clone().protocol(self.name()))
     }
 }
 
-/// Reads the text of a scenario file.
+/// Parses the TOML text of a scenario file, whose keys are the command-line options.
 impl FromStr for Question {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Self> {
-        Ok(Scenario::of("the scenario", text).parse()?)
+        Ok(ScenarioFile::of("the scenario", text).parse()?)
     }
 }

@@ -1,36 +1,38 @@
-//! The answer to a question, and the errors that stand in its place.
+//! The library's result types: `Verdict` and `Error`.
 
 use std::fmt::{self, Debug, Display};
 
-use quorate_cli::failure::{Failure, exit};
+use quorate_cli::command_error::{CommandError, exit};
 use quorate_cli::output::OutputArgs;
 pub use quorate_cli::output::Verdict as Outcome;
 use quorate_trace::Trace;
 
-use crate::report::Report;
+use crate::report::VerificationReport;
 
-/// The result of the library's functions.
+/// The result type of the library's functions.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// The reason why a question has no verdict. Each has a sentence that says what to do.
+/// The reason why a check, run or sweep ends without a verdict. Each variant holds a message that
+/// says what to do.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The question names what does not exist, or its parts do not fit together.
+    /// The options of the check name an unknown protocol, requirement or value, or are
+    /// inconsistent.
     #[error("{0}")]
     Question(String),
     /// A scenario or another file cannot be read or written, or is damaged.
     #[error("{0}")]
     File(String),
-    /// Two engines disagree, or Quorate has another defect. A handler that is not deterministic
-    /// causes this too.
+    /// The model checker and the simulator disagree, or Quorate has another bug. A nondeterministic
+    /// handler causes this too.
     #[error("{0}")]
     Defect(String),
 }
 
 #[doc(hidden)]
-impl From<Failure> for Error {
-    fn from(Failure { code, text }: Failure) -> Self {
+impl From<CommandError> for Error {
+    fn from(CommandError { code, text }: CommandError) -> Self {
         match code {
             exit::USAGE => Self::Question(text),
             exit::FILE => Self::File(text),
@@ -39,46 +41,50 @@ impl From<Failure> for Error {
     }
 }
 
-/// The answer to a [`Question`](crate::Question). Printed, it is what the program prints.
+/// The result of model-checking or simulating a protocol as a [`Question`](crate::Question)
+/// specifies. It displays as the program's text report.
 ///
-/// In a test, call one of the `assert_` methods: each fails on an inconclusive answer, and prints
+/// In a test, call one of the `assert_` methods: each fails on an inconclusive result, and prints
 /// the whole report with its run.
 #[must_use = "a verdict may be a violation: call assert_proved(), or look at outcome()"]
 #[derive(Clone)]
-pub struct Verdict(pub(crate) Report);
+pub struct Verdict(pub(crate) VerificationReport);
 
 impl Verdict {
-    /// What all requirements come to together.
+    /// Returns the combined outcome of all requirements.
     pub fn outcome(&self) -> Outcome {
         self.0.verdict
     }
 
-    /// The name and the outcome of each requirement that was judged.
+    /// Returns the name and outcome of each requirement that was checked.
     pub fn requirements(&self) -> impl Iterator<Item = (&'static str, Outcome)> {
         self.0.requirements.iter().map(|line| (line.name, line.verdict))
     }
 
-    /// The names of the requirements that some run violates.
+    /// Returns the names of the requirements that some run violates.
     pub fn violated(&self) -> Vec<&'static str> {
         let violated = self.requirements().filter(|(_, outcome)| *outcome == Outcome::Violated);
         violated.map(|(name, _)| name).collect()
     }
 
-    /// The run that is shown: the simplest violation that was found, if there is any.
+    /// Returns the run that the report shows: the simplest counterexample found, if there is one.
     pub fn trace(&self) -> Option<&Trace> {
         self.0.trace.as_ref()
     }
 
-    /// The number of distinct states that a search has visited; `None` if there was no search.
+    /// Returns the number of distinct states visited, or `None` if there was no search.
     pub fn states(&self) -> Option<u64> {
         self.0.work.map(|done| done.work.states)
     }
 
-    /// The object that `--format json` prints.
+    /// Returns the verdict, with each requirement's outcome and the statistics, as the JSON object
+    /// that `--format json` prints.
     pub fn json(&self) -> serde_json::Value {
         self.0.json()
     }
 
+    /// Asserts that the outcome is `Proved`: an exhaustive search found no violation.
+    ///
     /// # Panics
     /// Unless every run within the bounds was searched, and none violates a requirement.
     #[track_caller]
@@ -86,16 +92,20 @@ impl Verdict {
         assert!(self.outcome() == Outcome::Proved, "expected a proof\n{self}");
     }
 
+    /// Asserts that no violation was found.
+    ///
     /// # Panics
-    /// Unless the answer is definite and has no violation: proved, or none in the runs made.
+    /// If a requirement is violated, or the outcome is inconclusive.
     #[track_caller]
     pub fn assert_no_violation(&self) {
         let clean = [Outcome::Proved, Outcome::NoViolation, Outcome::Holds];
         assert!(clean.contains(&self.outcome()), "expected no violation\n{self}");
     }
 
+    /// Asserts that the requirement `name` is violated.
+    ///
     /// # Panics
-    /// Unless some run violates the requirement of this name.
+    /// Unless some run violates it.
     #[track_caller]
     pub fn assert_violated(&self, name: &str) {
         assert!(self.violated().contains(&name), "expected a violation of {name}\n{self}");

@@ -1,6 +1,7 @@
-//! The engines agree with the reference checker on generated protocols.
+//! Tests that the model checker and the simulator agree with the reference checker on 3,000 random
+//! protocols.
 
-use quorate_reference::differential::{Count, compare};
+use quorate_reference::differential::{ComparisonCounter, compare};
 
 #[test]
 fn the_engines_agree_with_the_reference() {
@@ -8,12 +9,22 @@ fn the_engines_agree_with_the_reference() {
     let first = &tally.disagreements[..tally.disagreements.len().min(10)];
     assert!(first.is_empty(), "see `quorate-reference --show SEED` for {first:#?}");
 
-    // The cases must stay worth comparing.
-    let share = |count| tally.percent(count, Count::Cases);
-    assert!((40.0..60.0).contains(&share(Count::Broken)), "{tally}");
-    assert!(tally.percent(Count::BrokenRarely, Count::BrokenOnNetwork) > 20.0, "{tally}");
-    assert!(share(Count::Livelocked) > 5.0 && share(Count::Symmetric) > 20.0, "{tally}");
-    assert!(share(Count::Skipped) < 1.0 && share(Count::Unbounded) < 10.0, "{tally}");
+    // Check that the generated cases remain varied enough to make the comparison meaningful.
+    let share = |count| tally.percent(count, ComparisonCounter::Cases);
+    assert!((40.0..60.0).contains(&share(ComparisonCounter::Violating)), "{tally}");
+    assert!(
+        tally.percent(ComparisonCounter::MissedByRandomRuns, ComparisonCounter::ViolatingOnNetwork)
+            > 20.0,
+        "{tally}"
+    );
+    assert!(
+        share(ComparisonCounter::Livelocked) > 5.0 && share(ComparisonCounter::Symmetric) > 20.0,
+        "{tally}"
+    );
+    assert!(
+        share(ComparisonCounter::Skipped) < 1.0 && share(ComparisonCounter::Unbounded) < 10.0,
+        "{tally}"
+    );
 }
 
 #[test]

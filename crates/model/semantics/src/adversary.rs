@@ -1,50 +1,51 @@
-//! Who chooses the faults.
+//! Adversaries for synchronous rounds: scripted faults and Byzantine strategies.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Message, Outgoing, Process, ProcessSet, Rounds, Vocabulary};
+use quorate_kernel::{LieSpace, Message, Outgoing, Process, ProcessSet, Rounds};
 use rand_core::{Rng, SeedableRng};
 use rand_pcg::Pcg64Mcg;
 
-use crate::{Fault, Protection, Rounded};
+use crate::{BitFlipProtection, RoundEngine, RoundFault};
 
-/// Chooses the faults of a run while it goes on. It sees everything, and is granted what the
-/// model grants.
-pub trait Adversary<R: Rounds> {
-    /// Bits of states that flip at the beginning of the next round.
-    fn before(&mut self, world: &Rounded<'_, R>) -> Vec<(Process, u32)>;
+/// An adaptive, omniscient adversary that chooses the faults of a run round by round, within the
+/// fault model.
+pub trait RoundAdversary<R: Rounds> {
+    /// Returns the state bits that flip at the beginning of the next round, as (process, bit).
+    fn state_flips(&mut self, engine: &RoundEngine<'_, R>) -> Vec<(Process, u32)>;
 
-    /// The faults of the round that is under way; `outgoing` is what everybody is about to send.
+    /// Returns the faults of the current round, given the messages that all processes are about to
+    /// send.
     ///
     /// # Errors
-    /// If what it was told to do cannot be done.
+    /// If the adversary cannot carry out its script.
     fn faults(
         &mut self,
-        world: &Rounded<'_, R>,
+        engine: &RoundEngine<'_, R>,
         outgoing: &[Outgoing<R::Message>],
-    ) -> Result<Vec<Fault<R::Message>>, String>;
+    ) -> Result<Vec<RoundFault<R::Message>>, String>;
 }
 
-/// Faults written down beforehand, each with its round.
+/// An adversary that replays a fixed list of faults.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Script<M> {
-    /// The faults.
-    pub faults: Vec<(u16, Fault<M>)>,
+pub struct FaultScript<M> {
+    /// The faults to inject, each with the round in which it occurs.
+    pub faults: Vec<(u16, RoundFault<M>)>,
 }
 
-impl<M> Default for Script<M> {
+impl<M> Default for FaultScript<M> {
     fn default() -> Self {
         Self { faults: Vec::new() }
     }
 }
 
-impl<R: Rounds> Adversary<R> for Script<R::Message> {
-    fn before(&mut self, world: &Rounded<'_, R>) -> Vec<(Process, u32)> {
-        let next = world.round() + 1;
+impl<R: Rounds> RoundAdversary<R> for FaultScript<R::Message> {
+    fn state_flips(&mut self, engine: &RoundEngine<'_, R>) -> Vec<(Process, u32)> {
+        let next = engine.round() + 1;
         let now = self.faults.iter().filter(|(round, _)| *round == next);
         now.filter_map(|(_, fault)| match fault {
-            Fault::FlipState { process, bit } => Some((*process, *bit)),
+            RoundFault::FlipState { process, bit } => Some((*process, *bit)),
             _ => None,
         })
         .collect()
@@ -52,34 +53,38 @@ impl<R: Rounds> Adversary<R> for Script<R::Message> {
 
     fn faults(
         &mut self,
-        world: &Rounded<'_, R>,
+        engine: &RoundEngine<'_, R>,
         _: &[Outgoing<R::Message>],
-    ) -> Result<Vec<Fault<R::Message>>, String> {
-        let now = self.faults.iter().filter(|(round, _)| *round == world.round());
-        let kept = now.filter(|(_, fault)| !matches!(fault, Fault::FlipState { .. }));
+    ) -> Result<Vec<RoundFault<R::Message>>, String> {
+        let now = self.faults.iter().filter(|(round, _)| *round == engine.round());
+        let kept = now.filter(|(_, fault)| !matches!(fault, RoundFault::FlipState { .. }));
         Ok(kept.map(|(_, fault)| fault.clone()).collect())
     }
 }
 
-/// How a traitor behaves.
+/// A fixed strategy by which a Byzantine process chooses the messages that it sends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Manner {
-    /// Says nothing, ever.
+pub enum ByzantineStrategy {
+    /// The Byzantine process never sends anything.
     Silent,
-    /// Says any of its words, or the truth, or nothing, at random.
+    /// The Byzantine process chooses at random between a random false message, the honest message
+    /// and nothing.
     Random,
-    /// Says its first word to half of the others and its last word to the other half.
+    /// The Byzantine process sends the first of its possible messages to half of the other
+    /// processes, and the last to the other half. In a protocol with signatures, it sends the first
+    /// or the last signed item instead.
     Equivocate,
-    /// Says the truth with one bit flipped, another bit to each.
+    /// The Byzantine process sends the honest message with one bit flipped, chosen separately for
+    /// each receiver.
     Flip,
 }
 
-impl Manner {
-    /// Every manner.
+impl ByzantineStrategy {
+    /// All Byzantine strategies.
     pub const ALL: [Self; 4] = [Self::Silent, Self::Random, Self::Equivocate, Self::Flip];
 
-    /// The word for it on the command line.
-    pub fn word(self) -> &'static str {
+    /// Returns the name of the strategy on the command line.
+    pub fn name(self) -> &'static str {
         match self {
             Self::Silent => "silent",
             Self::Random => "random",
@@ -89,27 +94,28 @@ impl Manner {
     }
 }
 
-/// Traitors that each keep to a manner, on top of a script.
+/// An adversary that replays a script and lets each Byzantine process follow a strategy.
 #[derive(Debug)]
-pub struct Strategist<M> {
-    /// What was written down.
-    pub script: Script<M>,
-    /// The manner of each process that is given one.
-    pub manners: Vec<(Process, Manner)>,
-    /// Bits of anything that flip, each `(process, round)`: picked among the bits of the state and
-    /// of the messages that it sends, all alike.
+pub struct StrategyAdversary<M> {
+    /// The fixed list of faults that the adversary injects. A scripted Byzantine message overrides
+    /// its sender's strategy.
+    pub script: FaultScript<M>,
+    /// The Byzantine processes, each with its strategy.
+    pub strategies: Vec<(Process, ByzantineStrategy)>,
+    /// Random bit flips, each a `(process, round)`. The bit is chosen uniformly among those of the
+    /// process's state and of the messages that it sends.
     pub flips: Vec<(Process, u16)>,
     random: Pcg64Mcg,
-    /// The bits of messages that flip in the round under way: sender, receiver, and which bit.
+    /// The message bits that flip in the current round, as (sender, receiver, bit).
     chosen: Vec<(Process, Process, u32)>,
 }
 
-impl<M> Strategist<M> {
-    /// A strategist whose draws are fixed by `seed`.
+impl<M> StrategyAdversary<M> {
+    /// Creates an adversary without faults, whose random choices are determined by `seed`.
     pub fn new(seed: u64) -> Self {
         Self {
-            script: Script::default(),
-            manners: Vec::new(),
+            script: FaultScript::default(),
+            strategies: Vec::new(),
             flips: Vec::new(),
             random: Pcg64Mcg::seed_from_u64(seed),
             chosen: Vec::new(),
@@ -117,21 +123,21 @@ impl<M> Strategist<M> {
     }
 
     fn below(&mut self, bound: u64) -> u64 {
-        // The high half of a 128-bit product: no bias worth naming below 2^32 options.
+        // Multiply-shift range reduction: the bias is negligible below 2^32 options.
         ((u128::from(self.random.next_u64()) * u128::from(bound)) >> 64) as u64
     }
 }
 
-impl<R: Rounds> Adversary<R> for Strategist<R::Message> {
-    fn before(&mut self, world: &Rounded<'_, R>) -> Vec<(Process, u32)> {
-        let mut flips = Adversary::<R>::before(&mut self.script, world);
-        let next = world.round() + 1;
+impl<R: Rounds> RoundAdversary<R> for StrategyAdversary<R::Message> {
+    fn state_flips(&mut self, engine: &RoundEngine<'_, R>) -> Vec<(Process, u32)> {
+        let mut flips = RoundAdversary::<R>::state_flips(&mut self.script, engine);
+        let next = engine.round() + 1;
         self.chosen.clear();
         for (process, round) in self.flips.clone() {
-            if round != next || world.crashed().contains(process) {
+            if round != next || engine.crashed().contains(process) {
                 continue;
             }
-            match self.drawn_bit(world, process) {
+            match self.random_bit(engine, process) {
                 Some((None, bit)) => flips.push((process, bit)),
                 Some((Some(to), bit)) => self.chosen.push((process, to, bit)),
                 None => {}
@@ -142,78 +148,78 @@ impl<R: Rounds> Adversary<R> for Strategist<R::Message> {
 
     fn faults(
         &mut self,
-        world: &Rounded<'_, R>,
+        engine: &RoundEngine<'_, R>,
         outgoing: &[Outgoing<R::Message>],
-    ) -> Result<Vec<Fault<R::Message>>, String> {
-        let mut faults = Adversary::<R>::faults(&mut self.script, world, outgoing)?;
+    ) -> Result<Vec<RoundFault<R::Message>>, String> {
+        let mut faults = RoundAdversary::<R>::faults(&mut self.script, engine, outgoing)?;
         let scripted: Vec<(Process, Process)> = faults
             .iter()
             .filter_map(|fault| match fault {
-                Fault::Lie { from, to, .. } => Some((*from, *to)),
+                RoundFault::Lie { from, to, .. } => Some((*from, *to)),
                 _ => None,
             })
             .collect();
-        for (from, manner) in self.manners.clone() {
-            for to in world.arena().group.others(from) {
+        for (from, strategy) in self.strategies.clone() {
+            for to in engine.setup().group.others(from) {
                 if !scripted.contains(&(from, to)) {
                     let honest = outgoing[from.index()].to(to);
-                    faults.extend(self.lie(world, (from, to), manner, honest));
+                    faults.extend(self.lie(engine, (from, to), strategy, honest));
                 }
             }
         }
-        let flip = |(from, to, bit)| Fault::FlipMessage { from, to, bit };
+        let flip = |(from, to, bit)| RoundFault::FlipMessage { from, to, bit };
         faults.extend(self.chosen.drain(..).map(flip));
         Ok(faults)
     }
 }
 
-impl<M: Message> Strategist<M> {
+impl<M: Message> StrategyAdversary<M> {
     fn lie<R: Rounds<Message = M>>(
         &mut self,
-        world: &Rounded<'_, R>,
+        engine: &RoundEngine<'_, R>,
         (from, to): (Process, Process),
-        manner: Manner,
+        strategy: ByzantineStrategy,
         honest: Option<&M>,
-    ) -> Option<Fault<M>> {
-        let (said, word) = match manner {
-            Manner::Silent => (None, None),
-            Manner::Flip => (self.garble::<R>(world, honest), None),
-            Manner::Random => {
-                let digits = world.vocabulary(from, to, |v| v.digits().to_vec());
+    ) -> Option<RoundFault<M>> {
+        let (message, lie_index) = match strategy {
+            ByzantineStrategy::Silent => (None, None),
+            ByzantineStrategy::Flip => (self.flip_random_bit::<R>(engine, honest), None),
+            ByzantineStrategy::Random => {
+                let digits = engine.with_lie_space(from, to, |v| v.radices().to_vec());
                 match self.below(4) {
                     0 => (honest.cloned(), None),
                     1 => (None, None),
                     _ => {
                         let draw = digits.iter().map(|d| self.below(u64::from(*d)) as u32);
-                        let reading: Vec<u32> = draw.collect();
-                        world.vocabulary(from, to, |v| spoken(v, reading))
+                        let index: Vec<u32> = draw.collect();
+                        engine.with_lie_space(from, to, |v| lie_at(v, index))
                     }
                 }
             }
-            Manner::Equivocate => {
-                let first = hears_first_word(from, to);
-                world.vocabulary(from, to, |v| {
-                    let last = v.digits().len().saturating_sub(1);
-                    // A signed message is a list of things signed: one of them to each half.
-                    let chosen = |at: usize| match R::is_signed(world.arena().config) {
+            ByzantineStrategy::Equivocate => {
+                let first = gets_first_lie(from, to);
+                engine.with_lie_space(from, to, |v| {
+                    let last = v.radices().len().saturating_sub(1);
+                    // A signed message is a list of signed items: send one item to each half.
+                    let chosen = |at: usize| match R::is_signed(engine.setup().config) {
                         true => at == if first { 0 } else { last },
                         false => !first,
                     };
-                    let reading = v.digits().iter().enumerate();
-                    let reading = reading.map(|(at, d)| if chosen(at) { d - 1 } else { 0 });
-                    spoken(v, reading.collect())
+                    let index = v.radices().iter().enumerate();
+                    let index = index.map(|(at, d)| if chosen(at) { d - 1 } else { 0 });
+                    lie_at(v, index.collect())
                 })
             }
         };
-        (said.as_ref() != honest).then_some(Fault::Lie { from, to, said, word })
+        (message.as_ref() != honest).then_some(RoundFault::Lie { from, to, message, lie_index })
     }
 
-    fn garble<R: Rounds<Message = M>>(
+    fn flip_random_bit<R: Rounds<Message = M>>(
         &mut self,
-        world: &Rounded<'_, R>,
+        engine: &RoundEngine<'_, R>,
         honest: Option<&M>,
     ) -> Option<M> {
-        let domain = R::domain(world.arena().config);
+        let domain = R::domain(engine.setup().config);
         let mut message = honest?.clone();
         let width = message.bits(domain);
         if width > 0 {
@@ -222,24 +228,24 @@ impl<M: Message> Strategist<M> {
         Some(message)
     }
 
-    /// A bit of the state of a process, or of a message that it is about to send, and to whom; none
-    /// if there is not one bit in all of them.
-    fn drawn_bit<R: Rounds<Message = M>>(
+    /// Picks a bit uniformly from the state of `process` (receiver `None`) and the messages that it
+    /// is about to send. Returns `None` if they have no bits.
+    fn random_bit<R: Rounds<Message = M>>(
         &mut self,
-        world: &Rounded<'_, R>,
+        engine: &RoundEngine<'_, R>,
         process: Process,
     ) -> Option<(Option<Process>, u32)> {
-        let arena = world.arena();
-        let domain = R::domain(arena.config);
-        let outgoing = world.about_to_send(process);
-        let sent = arena.group.others(process).filter_map(|to| Some((to, outgoing.to(to)?)));
-        let Protection { states, messages, .. } = world.model().protection;
-        let own = states.length(world.states()[process.index()].bits(domain));
-        let mut places = Vec::from([(None, own)]);
-        places.extend(sent.map(|(to, sent)| (Some(to), messages.length(sent.bits(domain)))));
-        let all: u64 = places.iter().map(|(_, width)| u64::from(*width)).sum();
+        let setup = engine.setup();
+        let domain = R::domain(setup.config);
+        let outgoing = engine.about_to_send(process);
+        let sent = setup.group.others(process).filter_map(|to| Some((to, outgoing.to(to)?)));
+        let BitFlipProtection { states, messages, .. } = engine.model().protection;
+        let own = states.length(engine.states()[process.index()].bits(domain));
+        let mut targets = Vec::from([(None, own)]);
+        targets.extend(sent.map(|(to, sent)| (Some(to), messages.length(sent.bits(domain)))));
+        let all: u64 = targets.iter().map(|(_, width)| u64::from(*width)).sum();
         let mut drawn = self.below(all);
-        for (to, width) in places {
+        for (to, width) in targets {
             if drawn < u64::from(width) {
                 return Some((to, drawn as u32));
             }
@@ -249,25 +255,25 @@ impl<M: Message> Strategist<M> {
     }
 }
 
-/// True if a process is one of the half of the others to which a traitor that tells two things says
-/// the first. Neighbours are in different halves, so that any two who listen hear both.
-pub fn hears_first_word(from: Process, to: Process) -> bool {
-    // The place among the others, from 0.
-    let place = to.0 - u16::from(to > from);
-    place % 2 == 1
+/// Returns true if `to` is in the half of the group to which the equivocating traitor `from` sends
+/// its first lie. The halves alternate, so adjacent receivers get different lies.
+pub fn gets_first_lie(from: Process, to: Process) -> bool {
+    // The position of `to` among the processes other than `from`.
+    let position = to.0 - u16::from(to > from);
+    position % 2 == 1
 }
 
-/// A word, with its reading; nothing if the vocabulary is empty.
-fn spoken<M: Clone>(words: &Vocabulary<'_, M>, reading: Vec<u32>) -> (Option<M>, Option<Vec<u32>>) {
-    let said = words.word(&reading);
-    let reading = said.is_some().then_some(reading);
-    (said, reading)
+/// Returns the possible Byzantine message at `index` together with that index, or two `None`s if
+/// there is no such message.
+fn lie_at<M: Clone>(space: &LieSpace<'_, M>, index: Vec<u32>) -> (Option<M>, Option<Vec<u32>>) {
+    let message = space.lie(&index);
+    let index = message.is_some().then_some(index);
+    (message, index)
 }
 
-/// The processes that keep to a manner, as a set.
-impl<M> Strategist<M> {
-    /// The processes that lie.
+impl<M> StrategyAdversary<M> {
+    /// Returns the processes that have a Byzantine strategy.
     pub fn traitors(&self) -> ProcessSet {
-        self.manners.iter().map(|(p, _)| *p).collect()
+        self.strategies.iter().map(|(p, _)| *p).collect()
     }
 }

@@ -1,45 +1,60 @@
-//! The only semantics of n processes, links and faults.
+//! The operational semantics of processes, links and faults that all engines share.
 //!
-//! In the synchronous part a run is a list of [`Fault`]s and nothing else: everything that
-//! no fault touches is determined. An [`Adversary`] chooses faults while it watches, a
-//! [`Script`] repeats them, and the exhaustive search enumerates them; [`Rounded`] performs them
-//! and refuses what the model does not grant.
+//! In synchronous rounds, a run is determined by its list of [`RoundFault`]s. An [`RoundAdversary`]
+//! chooses faults adaptively, a [`FaultScript`] replays them, and the model checker enumerates
+//! them. [`RoundEngine`] applies them and rejects those that the fault model does not allow.
 //!
-//! In a round, (0) a bit of a state may flip; (1) every live process sends from its state at the
-//! end of the round before; (2) the adversary, having seen all of it, picks who crashes and which
-//! recipients a crashing process still reaches, which messages are lost, what a traitor says to
-//! whom, which bits flip on the way; (3) survivors receive, change their state, may decide.
+//! In each round, (0) a bit of a state may flip; (1) every live process sends, based on its state
+//! at the end of the previous round; (2) the adversary, having seen all messages, picks who crashes
+//! and which receivers a crashing process still reaches, which messages are lost, which lies
+//! traitors send, and which bits flip in transit; (3) the survivors receive, update their state and
+//! may decide.
 //!
-//! Outside the synchronous model, [`Host`] is one process with its disk and says what a step, a
-//! crash and a restart are; [`FaultEvent`] is what can go wrong at a moment, and [`Conditions`]
-//! what may be relied on. Who decides when a message arrives is an engine's.
+//! For message passing, [`ProcessHost`] is one process with its disk, and defines steps, crashes
+//! and restarts. [`FaultEvent`] is a fault at a point in time, and [`SystemModel`] holds the
+//! assumptions. The engine decides when messages arrive.
+//!
+//! ```
+//! use quorate_kernel::{Faults, Group};
+//! use quorate_semantics::FaultModel;
+//!
+//! let model = FaultModel::of(Group { n: 4, f: 1 }, Faults::Byzantine);
+//! assert_eq!(model.faulty_max, 1);
+//! assert!(!model.is_lossy());
+//! ```
 #![no_std]
 
 extern crate alloc;
 
 mod adversary;
-mod conditions;
-mod edits;
-mod fault;
-mod host;
-mod protection;
-mod random;
-mod record;
-mod rounded;
+mod bit_flip_protection;
+mod message_faults;
+mod process_host;
+mod random_adversary;
+mod round_engine;
+mod round_faults;
+mod round_recorder;
 mod run;
+mod system_model;
 mod vacuity;
 
-pub use adversary::{Adversary, Manner, Script, Strategist, hears_first_word};
-pub use conditions::{Conditions, FaultEvent, Word};
-pub use fault::{Fault, Model, UNBOUNDED};
-pub use host::{CutShort, Host, Stage};
-pub use protection::{Protection, read_flipped, with_flipped};
-pub use quorate_ecc::{Class, Code, Effect, patterns};
-pub use quorate_kernel::engine::Occurrence;
-pub use random::RandomAdversary;
-pub use record::{
-    DAMAGE, Names, Recorder, changed_field, computed_by, fields_of, flips, header_rules,
+pub use adversary::{
+    ByzantineStrategy, FaultScript, RoundAdversary, StrategyAdversary, gets_first_lie,
 };
-pub use rounded::{Arena, Cost, Rounded};
-pub use run::{Finished, Judgement, ending, judge, prefix, run, time_to_decide};
-pub use vacuity::{before_decision, exempt, outputs_to_try, tested};
+pub use bit_flip_protection::{BitFlipProtection, read_flipped, with_flipped};
+pub use process_host::{MidStepCrash, ProcessHost, StepEnvironment};
+pub use quorate_ecc::{CorruptionOutcome, ErrorControlCode, ErrorPatternClass, patterns};
+pub use quorate_kernel::engine::HandlerEvent;
+pub use random_adversary::RandomAdversary;
+pub use round_engine::{RoundEngine, RoundSetup, SynchronousRunCost};
+pub use round_faults::{FaultModel, RoundFault, UNBOUNDED};
+pub use round_recorder::{
+    DAMAGE, RoundTraceRecorder, ValueNames, changed_field, fields_of, flip_events, header_rules,
+    intermediate_results,
+};
+pub use run::{
+    CheckedRequirement, FinishedSynchronousRun, check_requirements, prefix_end, run, run_end,
+    time_to_decide,
+};
+pub use system_model::{FaultEvent, LieChoice, SystemModel};
+pub use vacuity::{always_tested, before_decision, outputs_to_try, tested_requirements};

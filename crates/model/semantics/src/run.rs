@@ -1,142 +1,160 @@
-//! A whole run, and its judgement.
+//! Executes a whole synchronous run and checks its requirements.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Breach, End, Faults, Ledger, Problem, ProcessSet, Requirement, RoundInput, Rounds,
+    Faults, Observations, Problem, ProcessSet, Requirement, RoundInput, Rounds, RunEnd, Violation,
 };
 use quorate_trace::Event;
 
-use crate::{Adversary, Arena, Cost, Model, Recorder, Rounded};
+use crate::{
+    FaultModel, RoundAdversary, RoundEngine, RoundSetup, RoundTraceRecorder, SynchronousRunCost,
+};
 
-/// A run that is over.
+/// The result of a synchronous run: its recorded inputs and decisions, cost, fired protocol rules
+/// and trace events.
 #[derive(Debug)]
-pub struct Finished<R: Rounds> {
-    /// What was seen at the border.
-    pub ledger: <R::Problem as Problem>::Ledger,
-    /// How it ended.
-    pub end: End,
-    /// What it cost.
-    pub cost: Cost,
-    /// The rules that fired: bit k stands for rule k.
+pub struct FinishedSynchronousRun<R: Rounds> {
+    /// The recorded inputs and outputs of the run, on which requirements are checked.
+    pub observations: <R::Problem as Problem>::Observations,
+    /// The faulty processes, the decision deadline and the other facts about the run that
+    /// requirement checks need.
+    pub end: RunEnd,
+    /// The cost of the run in rounds, messages and bits.
+    pub cost: SynchronousRunCost,
+    /// The bit set of the protocol's pseudocode rules that fired in the run: bit k stands for rule
+    /// k.
     pub cited: u64,
-    /// The processes that a flipped bit hit.
+    /// The processes in whose state or sent messages a bit flipped.
     pub hit: ProcessSet,
-    /// What happened, if a record was kept.
+    /// The trace events; empty if the run was not recorded.
     pub events: Vec<Event>,
-    /// The ledger and the end of the prefix up to each round but the last.
-    prefixes: Vec<(<R::Problem as Problem>::Ledger, End)>,
+    /// The recorded history and the faulty processes after each round but the last, for checking
+    /// requirements on prefixes of the run.
+    prefixes: Vec<(<R::Problem as Problem>::Observations, RunEnd)>,
 }
 
-impl<R: Rounds> Finished<R> {
-    /// Judges the run. A requirement that is not standard is judged after each round too.
-    pub fn judge(&self, requirements: &[Requirement<R::Problem>]) -> Vec<Judgement<R::Problem>> {
-        let judged = requirements.iter().map(|one| {
+impl<R: Rounds> FinishedSynchronousRun<R> {
+    /// Checks the requirements at the end of the run. A requirement that is not built in is also
+    /// checked after each round.
+    pub fn check(
+        &self,
+        requirements: &[Requirement<R::Problem>],
+    ) -> Vec<CheckedRequirement<R::Problem>> {
+        let results = requirements.iter().map(|one| {
             let mut prefixes = self.prefixes.iter().filter(|_| !one.is_standard());
-            let early = prefixes.find_map(|(ledger, end)| one.judge(ledger, end).err());
-            let breach = early.or_else(|| one.judge(&self.ledger, &self.end).err());
-            Judgement { requirement: one.clone(), breach }
+            let early = prefixes.find_map(|(observations, end)| one.check(observations, end).err());
+            let violation = early.or_else(|| one.check(&self.observations, &self.end).err());
+            CheckedRequirement { requirement: one.clone(), violation }
         });
-        judged.collect()
+        results.collect()
     }
 }
 
-/// The end of the prefix of a run up to a round: what is owed can still come.
-pub fn prefix(end: End, round: u16) -> End {
-    End { settled: false, over_at: round.into(), ..end }
+/// Turns the facts about a complete run into those about its prefix up to `round`, in which
+/// liveness obligations are not yet due.
+pub fn prefix_end(end: RunEnd, round: u16) -> RunEnd {
+    RunEnd { complete: false, end_time: round.into(), ..end }
 }
 
-/// Runs a protocol to its last round, under an adversary.
+/// Runs a protocol to its last round under an adversary.
 ///
 /// # Errors
-/// If the adversary asks for what the model does not grant, or cannot do what it was told.
+/// If the adversary injects a fault that the model does not allow, or cannot carry out its script.
 pub fn run<R: Rounds>(
-    arena: Arena<'_, R>,
-    model: &Model,
+    setup: RoundSetup<'_, R>,
+    model: &FaultModel,
     inputs: &[Option<RoundInput<R>>],
     faulty: ProcessSet,
-    adversary: &mut dyn Adversary<R>,
-    recorder: Option<Recorder>,
-) -> Result<Finished<R>, String> {
-    let mut world = Rounded::start(arena, model.clone(), inputs, faulty, recorder)?;
+    adversary: &mut dyn RoundAdversary<R>,
+    recorder: Option<RoundTraceRecorder>,
+) -> Result<FinishedSynchronousRun<R>, String> {
+    let mut engine = RoundEngine::start(setup, model.clone(), inputs, faulty, recorder)?;
     let mut prefixes = Vec::new();
-    while !world.is_over() {
-        let flips = adversary.before(&world);
-        let outgoing = world.speak(&flips)?;
-        let faults = adversary.faults(&world, &outgoing)?;
-        world.hear(&outgoing, &faults)?;
-        if !world.is_over() {
-            let end = ending(&arena, model, (world.faulty(), world.crashed()), world.has_lost());
-            prefixes.push((world.ledger().clone(), prefix(end, prefixes.len() as u16 + 1)));
+    while !engine.is_over() {
+        let flips = adversary.state_flips(&engine);
+        let outgoing = engine.send_phase(&flips)?;
+        let faults = adversary.faults(&engine, &outgoing)?;
+        engine.receive_phase(&outgoing, &faults)?;
+        if !engine.is_over() {
+            let end =
+                run_end(&setup, model, (engine.faulty(), engine.crashed()), engine.has_lost());
+            prefixes
+                .push((engine.observations().clone(), prefix_end(end, prefixes.len() as u16 + 1)));
         }
     }
-    let end = ending(&arena, model, (world.faulty(), world.crashed()), world.has_lost());
-    let (ledger, mut cost, cited) = (world.ledger().clone(), world.cost(), world.cited());
-    cost.rounds = time_to_decide(&arena, &ledger, &end).unwrap_or(cost.rounds);
-    let hit = world.hit().clone();
-    let events = world.into_recorder().map(Recorder::into_events).unwrap_or_default();
-    Ok(Finished { ledger, end, cost, cited, hit, events, prefixes })
+    let end = run_end(&setup, model, (engine.faulty(), engine.crashed()), engine.has_lost());
+    let (observations, mut cost, cited) =
+        (engine.observations().clone(), engine.cost(), engine.cited());
+    cost.rounds = time_to_decide(&setup, &observations, &end).unwrap_or(cost.rounds);
+    let hit = engine.hit().clone();
+    let events = engine.into_recorder().map(RoundTraceRecorder::into_events).unwrap_or_default();
+    Ok(FinishedSynchronousRun { observations, end, cost, cited, hit, events, prefixes })
 }
 
-/// The round in which the last correct process decided; `None` if one never did.
+/// Returns the round in which the last correct process decided; `None` if one never did, or if no
+/// process is correct.
 pub fn time_to_decide<R: Rounds>(
-    arena: &Arena<'_, R>,
-    ledger: &<R::Problem as Problem>::Ledger,
-    end: &End,
+    setup: &RoundSetup<'_, R>,
+    observations: &<R::Problem as Problem>::Observations,
+    end: &RunEnd,
 ) -> Option<u16> {
-    let correct = arena.group.processes().filter(|p| end.correct(*p));
-    let rounds = correct.map(|p| ledger.decision(p).map(|(_, round)| round as u16));
+    let correct = setup.group.processes().filter(|p| end.correct(*p));
+    let rounds = correct.map(|p| observations.decision(p).map(|(_, round)| round as u16));
     rounds.collect::<Option<Vec<u16>>>()?.into_iter().max()
 }
 
-/// How a run of `arena` ended in which these were faulty and these crashed.
-pub fn ending<R: Rounds>(
-    arena: &Arena<'_, R>,
-    model: &Model,
+/// Builds the facts about a complete synchronous run that requirement checks need: the faulty and
+/// Byzantine processes and the decision deadline.
+pub fn run_end<R: Rounds>(
+    setup: &RoundSetup<'_, R>,
+    model: &FaultModel,
     (faulty, crashed): (&ProcessSet, &ProcessSet),
     has_lost: bool,
-) -> End {
+) -> RunEnd {
     let failed: ProcessSet = faulty.iter().chain(crashed.iter()).collect();
     let failures = failed.len() as u16;
-    let deadline = u64::from(R::deadline(arena.group, arena.config, failures));
-    let liars = if model.faults == Faults::Byzantine { faulty.clone() } else { ProcessSet::new() };
-    let over_at = u64::from(arena.last);
-    End {
-        group: arena.group,
+    let deadline = u64::from(R::deadline(setup.group, setup.config, failures));
+    let byzantine =
+        if model.faults == Faults::Byzantine { faulty.clone() } else { ProcessSet::new() };
+    let end_time = u64::from(setup.last);
+    RunEnd {
+        group: setup.group,
         faulty: failed,
-        liars,
-        settled: true,
+        byzantine,
+        complete: true,
         deadline,
-        calm_from: 0,
-        over_at,
+        gst: 0,
+        end_time,
         lost: Some(has_lost),
     }
 }
 
-/// The judgement on one requirement.
-pub struct Judgement<P: Problem> {
-    /// The requirement.
+/// The result of checking one requirement on one run.
+pub struct CheckedRequirement<P: Problem> {
+    /// The requirement that was checked.
     pub requirement: Requirement<P>,
-    /// How it was broken, if it was.
-    pub breach: Option<Breach>,
+    /// The violation, or `None` if the requirement holds.
+    pub violation: Option<Violation>,
 }
 
-impl<P: Problem> core::fmt::Debug for Judgement<P> {
+impl<P: Problem> core::fmt::Debug for CheckedRequirement<P> {
     fn fmt(&self, out: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        write!(out, "{}: {:?}", self.requirement.name, self.breach)
+        write!(out, "{}: {:?}", self.requirement.name, self.violation)
     }
 }
 
-/// Judges a run by some requirements.
-pub fn judge<P: Problem>(
+/// Checks each requirement on a run's recorded inputs and outputs, given the facts in `end`, such
+/// as its faulty processes.
+pub fn check_requirements<P: Problem>(
     requirements: &[Requirement<P>],
-    ledger: &P::Ledger,
-    end: &End,
-) -> Vec<Judgement<P>> {
-    let judged = requirements.iter().map(|requirement| Judgement {
+    observations: &P::Observations,
+    end: &RunEnd,
+) -> Vec<CheckedRequirement<P>> {
+    let results = requirements.iter().map(|requirement| CheckedRequirement {
         requirement: requirement.clone(),
-        breach: requirement.judge(ledger, end).err(),
+        violation: requirement.check(observations, end).err(),
     });
-    judged.collect()
+    results.collect()
 }

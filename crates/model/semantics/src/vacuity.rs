@@ -1,19 +1,20 @@
-//! Vacuity: whether a requirement holds only because no run had anything that could break it.
+//! Vacuity detection: finds requirements that hold only because no run could have violated them.
 //!
-//! Source of the term: Beer, Ben-David, Eisner, Rodeh 1997. A requirement was tested by a run if
-//! the run would have broken it with one output more, or by ending before another output.
+//! The term is from Beer, Ben-David, Eisner, Rodeh 1997. A run tests a requirement if one
+//! additional output, or ending before some output, would have violated it.
 
 use alloc::vec::Vec;
 
 use quorate_kernel::any::NO_PANIC;
 use quorate_kernel::{
-    Domain, End, Group, Ledger, Problem, Process, Renamed, Requirement, Seen, Value, engine,
+    Domain, Group, Observation, Observations, Problem, Process, Renamed, Requirement, RunEnd,
+    Value, engine,
 };
 
-/// Outputs to try: those given, and each of them with every value, or every process, exchanged for
-/// the next.
+/// Returns hypothetical outputs for the vacuity check: the given ones, also with all values, all
+/// process ids, or both rotated by one.
 ///
-/// So a run in which all decide 0 tells that somebody could have decided 1.
+/// Thus a run in which all decide 0 suggests the output 1.
 pub fn outputs_to_try<O: Renamed + Clone + Ord>(
     outputs: impl Iterator<Item = O>,
     (group, domain): (Group, Domain),
@@ -36,65 +37,68 @@ pub fn outputs_to_try<O: Renamed + Clone + Ord>(
     all
 }
 
-/// The requirements that count as tested in any case: bit k for the k-th. Their ledgers and judges
-/// must not be given what no run has.
-pub fn exempt<P: Problem>(requirements: &[Requirement<P>]) -> u64 {
-    let numbered = requirements.iter().enumerate();
-    let exempt = numbered.filter(|(_, one)| !one.is_standard() || one.name == NO_PANIC);
-    exempt.fold(0, |set, (at, _)| set | 1 << at)
+/// Returns, as a bit set, the requirements that are never reported as vacuous: `no-panic` and those
+/// that are not built in, whose checks must not see invented outputs.
+pub fn always_tested<P: Problem>(requirements: &[Requirement<P>]) -> u64 {
+    let indexed = requirements.iter().enumerate();
+    let always_tested = indexed.filter(|(_, one)| !one.is_standard() || one.name == NO_PANIC);
+    always_tested.fold(0, |set, (at, _)| set | 1 << at)
 }
 
-/// The requirements among `asked` that were tested at this moment of a run: bit k for the k-th.
+/// Returns the requirements in the bit set `candidates` that are not vacuous at this point of a
+/// run: ending here, or one more output, would violate them. Those of `always_tested` count as not
+/// vacuous.
 ///
-/// `ledger` is what was seen up to then, `outputs` are tried at every process that does not lie.
-pub fn tested<P: Problem>(
+/// `observations` is the run's recorded history so far. Each of `outputs` is tried at every
+/// non-Byzantine process.
+pub fn tested_requirements<P: Problem>(
     requirements: &[Requirement<P>],
-    asked: u64,
-    (ledger, end): (&P::Ledger, &End),
+    candidates: u64,
+    (observations, end): (&P::Observations, &RunEnd),
     outputs: &[P::Output],
 ) -> u64 {
-    let broken = |ledger: &P::Ledger, end: &End, which: u64| {
-        let numbered = requirements.iter().enumerate().filter(|(at, _)| which >> at & 1 == 1);
-        let broken = numbered.filter(|(_, one)| one.judge(ledger, end).is_err());
-        broken.fold(0u64, |set, (at, _)| set | 1 << at)
+    let violated = |observations: &P::Observations, end: &RunEnd, which: u64| {
+        let indexed = requirements.iter().enumerate().filter(|(at, _)| which >> at & 1 == 1);
+        let violated = indexed.filter(|(_, one)| one.check(observations, end).is_err());
+        violated.fold(0u64, |set, (at, _)| set | 1 << at)
     };
-    let mut found = exempt(requirements) & asked;
-    let open = End { settled: false, ..end.clone() };
-    // What is broken as long as nothing more is handed out.
-    found |= broken(ledger, &open, asked & !found);
-    found |= broken(ledger, &End { settled: true, ..end.clone() }, asked & !found);
+    let mut found = always_tested(requirements) & candidates;
+    let open = RunEnd { complete: false, ..end.clone() };
+    // First, the requirements that would be violated if no further output came.
+    found |= violated(observations, &open, candidates & !found);
+    found |= violated(observations, &RunEnd { complete: true, ..end.clone() }, candidates & !found);
     let at = match end.deadline {
-        u64::MAX => end.over_at,
-        deadline => end.over_at.max(deadline + 1),
+        u64::MAX => end.end_time,
+        deadline => end.end_time.max(deadline + 1),
     };
-    for who in end.group.processes().filter(|who| !end.liars.contains(*who)) {
+    for who in end.group.processes().filter(|who| !end.byzantine.contains(*who)) {
         for output in outputs {
-            if found == asked {
+            if found == candidates {
                 return found;
             }
-            let mut after = ledger.clone();
-            after.observe(who, at, Seen::Output(output));
-            found |= broken(&after, &open, asked & !found);
+            let mut after = observations.clone();
+            after.observe(who, at, Observation::Output(output));
+            found |= violated(&after, &open, candidates & !found);
         }
     }
     found
 }
 
-/// The ledger of a problem in which each process decides once, had `who` not decided yet; `blank`
-/// is the one before anything happened.
+/// Rebuilds the recorded inputs and decisions of a run as if `who` had not decided yet, starting
+/// from the empty history `initial`.
 pub fn before_decision<P: Problem>(
-    blank: P::Ledger,
-    (ledger, end): (&P::Ledger, &End),
+    initial: P::Observations,
+    (observations, end): (&P::Observations, &RunEnd),
     inputs: &[Option<P::Input>],
     who: Process,
-) -> P::Ledger {
-    let mut before = blank;
+) -> P::Observations {
+    let mut before = initial;
     for (process, input) in end.group.processes().zip(inputs) {
         if let Some(input) = input {
-            before.observe(process, 0, Seen::Input(input));
+            before.observe(process, 0, Observation::Input(input));
         }
-        if let Some((output, at)) = ledger.decision(process).filter(|_| process != who) {
-            before.observe(process, at, Seen::Output(&output));
+        if let Some((output, at)) = observations.decision(process).filter(|_| process != who) {
+            before.observe(process, at, Observation::Output(&output));
         }
     }
     before

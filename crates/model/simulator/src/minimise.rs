@@ -1,140 +1,146 @@
-//! Making a failing run as simple as it gets: fewest faults, fewest odd messages, plainest times.
+//! Minimises a failing run: fewest faults, fewest scripted messages, roundest times.
 //!
-//! Greedy removal to a fixed point, in the order of what a reader most wants gone (after Zeller and
-//! Hildebrandt 2002): whole groups first, then one by one. A change stays if the run still breaks
-//! the same requirement.
+//! This is greedy delta debugging (Zeller, Hildebrandt 2002) to a fixed point, removing whole
+//! groups first and then single items, most distracting first. A change is kept if the run still
+//! violates the same requirement.
 
-use quorate_kernel::Class;
-use quorate_semantics::{CutShort, FaultEvent, Manner};
+use quorate_kernel::RequirementClass;
+use quorate_semantics::{ByzantineStrategy, FaultEvent, MidStepCrash};
 
-use crate::plan::link_model::{Fate, LinkModel};
-use crate::plan::{Letter, Plan};
-use crate::run::{Judged, Runner};
+use crate::plan::link_model::{MessageOutcome, RandomLinkModel};
+use crate::plan::{MessageId, RunPlan};
+use crate::run::{CheckedRun, SimulationRunner};
 use crate::simulation::EVENTS_MAX;
 
-/// How much longer than the run to begin with a simpler one may be: so many times, and so many
-/// events more. What goes on for longer is no simpler to read, and takes the time of many others.
-const LONGER: (u64, u64) = (4, 10_000);
+/// The limit on the events of a run that the minimiser tries, as (factor, extra events) relative to
+/// the original failing run. A longer run is no easier to read and wastes the budget.
+const LENGTH_ALLOWANCE: (u64, u64) = (4, 10_000);
 
-/// A failing plan on its way to the simplest.
-pub struct Minimiser<'a> {
-    runner: &'a dyn Runner,
-    /// Tells whether a simpler plan is still one of the model.
-    admits: &'a dyn Fn(&Plan) -> bool,
-    /// The place of the requirement that must stay broken.
+/// Shrinks the faults, requests and scripted messages of a failing simulated run while preserving
+/// the violation of one requirement.
+pub struct CounterexampleMinimiser<'a> {
+    runner: &'a dyn SimulationRunner,
+    /// Returns whether a simplified run that the minimiser tries is still within the system model.
+    admits: &'a dyn Fn(&RunPlan) -> bool,
+    /// The index of the requirement that must remain violated.
     requirement: usize,
-    class: Class,
-    /// The number of events that all runs may have together: time would make the result depend on
-    /// the machine.
+    class: RequirementClass,
+    /// The total number of simulated events after which the minimiser stops simplifying. The run in
+    /// progress and the final search for an early end may exceed it. A time budget would make the
+    /// result machine-dependent.
     events_max: u64,
-    /// The number of processes that may fail for good: as many as the conditions allow, or as in
-    /// the run to begin with, if somebody asked for more.
+    /// The maximum number of permanently faulty processes: the model's `faulty_max`, or the
+    /// original run's number if that is larger.
     failing_max: usize,
-    /// The number of events that a run may have.
+    /// The maximum number of events in one run that the minimiser tries.
     longest: u64,
-    /// The number of runs that were made.
+    /// The number of runs that the minimiser has simulated so far.
     pub tried: u64,
-    /// The number of events that they had.
+    /// The total number of events in the runs that the minimiser has simulated so far.
     pub events: u64,
 }
 
-impl<'a> Minimiser<'a> {
-    /// A minimiser of runs that break the requirement at this place, of this class. It stops when
-    /// its runs have had so many events.
+impl<'a> CounterexampleMinimiser<'a> {
+    /// Creates a minimiser for runs that violate the requirement with this index and class. It
+    /// stops simplifying once it has simulated `events_max` events in total.
     pub fn new(
-        runner: &'a dyn Runner,
-        (requirement, class): (usize, Class),
+        runner: &'a dyn SimulationRunner,
+        (requirement, class): (usize, RequirementClass),
         events_max: u64,
     ) -> Self {
         let (longest, failing_max) = (EVENTS_MAX, usize::MAX);
         let (tried, events) = (0, 0);
-        let admits = &|_: &Plan| true;
+        let admits = &|_: &RunPlan| true;
         Self { runner, admits, requirement, class, events_max, failing_max, longest, tried, events }
     }
 
-    /// The same, which keeps a simpler plan only if `admits` says that its run is in the model.
+    /// Restricts the minimiser to simplified runs that `admits` accepts as within the system model.
     #[must_use]
-    pub fn within(self, admits: &'a dyn Fn(&Plan) -> bool) -> Self {
+    pub fn within(self, admits: &'a dyn Fn(&RunPlan) -> bool) -> Self {
         Self { admits, ..self }
     }
 
-    /// True if a plan's run breaks the requirement.
-    fn breaks(&mut self, plan: &Plan) -> bool {
-        let judged = self.runner.run(plan, self.longest);
-        self.count(&judged);
-        judged.violates(self.requirement) && (self.admits)(plan)
+    /// Simulates `plan`, and returns true if the run still violates the requirement being preserved
+    /// and is within the system model.
+    fn still_violates(&mut self, plan: &RunPlan) -> bool {
+        let checked = self.runner.run(plan, self.longest);
+        self.count(&checked);
+        checked.violates(self.requirement) && (self.admits)(plan)
     }
 
-    fn count(&mut self, judged: &Judged) {
+    fn count(&mut self, checked: &CheckedRun) {
         self.tried += 1;
-        self.events += judged.outcome.events + 1;
+        self.events += checked.outcome.events + 1;
     }
 
-    fn spent(&self) -> bool {
+    fn budget_spent(&self) -> bool {
         self.events >= self.events_max
     }
 
-    /// The simplest plan found whose run breaks the requirement.
-    pub fn minimise(&mut self, plan: &Plan) -> Plan {
+    /// Returns the simplest variant of `plan`, the description of a failing run, that was found to
+    /// still violate the requirement.
+    pub fn minimise(&mut self, plan: &RunPlan) -> RunPlan {
         let mut best = plan.clone();
         let first = self.runner.run_to_violation(plan, self.requirement);
         self.count(&first);
         let events = first.outcome.events;
-        self.failing_max = plan.failing().len().max(plan.conditions.faulty_max.into());
-        self.longest = events.saturating_mul(LONGER.0).saturating_add(LONGER.1);
-        if first.outcome.cut {
+        self.failing_max = plan.failing().len().max(plan.model.faulty_max.into());
+        self.longest = events.saturating_mul(LENGTH_ALLOWANCE.0).saturating_add(LENGTH_ALLOWANCE.1);
+        if first.outcome.truncated {
             // Otherwise every candidate would go on to the limit.
-            self.end_early(&mut best, first.outcome.end.over_at);
+            self.end_early(&mut best, first.outcome.end.end_time);
         }
         loop {
-            let size = weight(&best);
-            self.plain_traitors(&mut best);
+            let size = complexity(&best);
+            self.silence_traitors(&mut best);
             self.drop_from(&mut best, |plan| &mut plan.fault_events);
             self.drop_from(&mut best, |plan| &mut plan.traitors);
             self.drop_from(&mut best, |plan| &mut plan.omitting);
-            // What is owed is owed to those who asked: a run in which nobody asks shows nothing.
+            // Liveness obligations arise from requests, so a liveness counterexample keeps them.
             if !self.class.is_liveness() {
                 self.drop_from(&mut best, |plan| &mut plan.requests);
             }
-            self.plain_crashes(&mut best);
-            self.steady_weather(&mut best);
-            self.drop_fates(&mut best);
-            self.drop_lots(&mut best);
-            self.plain_times(&mut best);
-            if self.spent() || weight(&best) >= size {
+            self.simplify_crashes(&mut best);
+            self.fix_delays(&mut best);
+            self.drop_outcomes(&mut best);
+            self.default_choices(&mut best);
+            self.round_times(&mut best);
+            if self.budget_spent() || complexity(&best) >= size {
                 self.end_early(&mut best, u64::MAX);
                 return best;
             }
         }
     }
 
-    /// Goes on with a candidate if it breaks the requirement too. One in which more fail than may
-    /// shows nothing of what is promised: without its restart, who comes back is gone for good.
-    fn keep(&mut self, best: &mut Plan, candidate: Plan) -> bool {
+    /// Replaces `best` with the simplified run `candidate` if that still violates the requirement
+    /// and the budget is not spent, and returns whether it did. A run with too many permanent
+    /// failures, as after dropping a restart, is outside the fault model and is rejected.
+    fn try_candidate(&mut self, best: &mut RunPlan, candidate: RunPlan) -> bool {
         let allowed = candidate.failing().len() <= self.failing_max;
-        let better = allowed && !self.spent() && self.breaks(&candidate);
+        let better = allowed && !self.budget_spent() && self.still_violates(&candidate);
         if better {
             *best = candidate;
         }
         better
     }
 
-    /// Leaves out as many items of one list as can be left out. What was healed before is not
-    /// left cut for ever: then it goes with what healed it.
-    fn drop_from<T>(&mut self, best: &mut Plan, list: fn(&mut Plan) -> &mut Vec<T>) {
+    /// Removes as many items as possible from one list of a failing run's description, such as its
+    /// faults or requests. Removing the healing of a link also removes its cut, so that no
+    /// partition becomes permanent.
+    fn drop_from<T>(&mut self, best: &mut RunPlan, list: fn(&mut RunPlan) -> &mut Vec<T>) {
         let mut width = list(best).len();
         while width > 0 {
             let mut at = 0;
-            while at < list(best).len() && !self.spent() {
+            while at < list(best).len() && !self.budget_spent() {
                 let mut candidate = best.clone();
                 let items = list(&mut candidate);
                 items.drain(at..(at + width).min(items.len()));
                 if open_cuts(&best.fault_events).is_empty() {
-                    for place in open_cuts(&candidate.fault_events).into_iter().rev() {
-                        candidate.fault_events.remove(place);
+                    for index in open_cuts(&candidate.fault_events).into_iter().rev() {
+                        candidate.fault_events.remove(index);
                     }
                 }
-                if !self.keep(best, candidate) {
+                if !self.try_candidate(best, candidate) {
                     at += width;
                 }
             }
@@ -142,184 +148,189 @@ impl<'a> Minimiser<'a> {
         }
     }
 
-    /// Ends the run at the moment of the violation. What is owed can be broken by an end alone, so
-    /// that such a run keeps its end. The violation is known to come by the time `latest`.
-    fn end_early(&mut self, best: &mut Plan, latest: u64) {
+    /// Bisects for the earliest end time of a failing run that still shows the violation, which
+    /// occurs by time `latest`. Liveness is skipped, since an early end alone would violate it.
+    fn end_early(&mut self, best: &mut RunPlan, latest: u64) {
         if self.class.is_liveness() {
             return;
         }
-        let (mut too_early, mut end) = (0, best.over_at.min(latest));
+        let (mut too_early, mut end) = (0, best.end_time.min(latest));
         while too_early + 1 < end {
             let middle = too_early + (end - too_early) / 2;
-            let candidate = Plan { over_at: middle, ..best.clone() };
-            match self.breaks(&candidate) {
+            let candidate = RunPlan { end_time: middle, ..best.clone() };
+            match self.still_violates(&candidate) {
                 true => end = middle,
                 false => too_early = middle,
             }
         }
-        let mut candidate = Plan { over_at: end, ..best.clone() };
+        let mut candidate = RunPlan { end_time: end, ..best.clone() };
         candidate.fault_events.retain(|(at, _)| *at <= end);
         candidate.requests.retain(|request| request.at <= end);
-        if self.breaks(&candidate) {
+        if self.still_violates(&candidate) {
             *best = candidate;
         }
     }
 
-    /// A traitor that says nothing is plainer than one that lies.
-    fn plain_traitors(&mut self, best: &mut Plan) {
-        for place in 0..best.traitors.len() {
-            if best.traitors[place].1 != Manner::Silent {
+    /// Makes each Byzantine process silent if the run then still violates the requirement.
+    fn silence_traitors(&mut self, best: &mut RunPlan) {
+        for index in 0..best.traitors.len() {
+            if best.traitors[index].1 != ByzantineStrategy::Silent {
                 let mut candidate = best.clone();
-                candidate.traitors[place].1 = Manner::Silent;
-                self.keep(best, candidate);
+                candidate.traitors[index].1 = ByzantineStrategy::Silent;
+                self.try_candidate(best, candidate);
             }
         }
     }
 
-    /// A crash between two steps is plainer than one in a step.
-    fn plain_crashes(&mut self, best: &mut Plan) {
-        for place in 0..best.fault_events.len() {
-            let (at, fault_event) = best.fault_events[place].clone();
-            let FaultEvent::Crash { process, within, forgotten } = fault_event else { continue };
+    /// Moves each mid-step crash to between steps, or else to after the step's writes, if the run
+    /// then still violates the requirement.
+    fn simplify_crashes(&mut self, best: &mut RunPlan) {
+        for index in 0..best.fault_events.len() {
+            let (at, fault_event) = best.fault_events[index].clone();
+            let FaultEvent::Crash { process, within, lost_records: forgotten } = fault_event else {
+                continue;
+            };
             let Some(cut) = within else { continue };
-            let whole = CutShort { stored: u32::MAX, ..cut.clone() };
+            let whole = MidStepCrash { stored: u32::MAX, ..cut.clone() };
             for within in [None, Some(whole)] {
                 let mut candidate = best.clone();
-                candidate.fault_events[place] =
-                    (at, FaultEvent::Crash { process, within, forgotten });
-                if self.keep(best, candidate) {
+                candidate.fault_events[index] =
+                    (at, FaultEvent::Crash { process, within, lost_records: forgotten });
+                if self.try_candidate(best, candidate) {
                     break;
                 }
             }
         }
     }
 
-    /// Every message takes the same time, but for those that may not: first all fates are written
-    /// out, then as many as possible are forgotten again. A run of which most must be kept is told
-    /// by its weather in fewer words.
-    fn steady_weather(&mut self, best: &mut Plan) {
-        let delay = best.conditions.delay_ticks;
-        let steady = LinkModel {
+    /// Replaces random delays with a constant one. If that loses the violation, scripts every
+    /// message's outcome and drops as many as possible. The random link model stays if more than
+    /// half are needed.
+    fn fix_delays(&mut self, best: &mut RunPlan) {
+        let delay = best.model.delay_ticks;
+        let steady = RandomLinkModel {
             slow_factor: best.link_model.slow_factor,
-            ..LinkModel::steady((delay / 2).max(1))
+            ..RandomLinkModel::constant((delay / 2).max(1))
         };
-        if best.link_model == steady || self.spent() {
+        if best.link_model == steady || self.budget_spent() {
             return;
         }
         let mut candidate = best.clone();
         candidate.link_model = steady.clone();
-        if self.keep(best, candidate) {
+        if self.try_candidate(best, candidate) {
             return;
         }
-        let mut told = best.clone();
-        told.link_model = steady;
-        told.fates = self.runner.fates(best);
-        let all = told.fates.len();
-        if self.breaks(&told) {
-            self.drop_fates(&mut told);
-            if told.fates.len() <= all / 2 {
-                *best = told;
+        let mut scripted = best.clone();
+        scripted.link_model = steady;
+        scripted.message_outcomes = self.runner.message_outcomes(best);
+        let all = scripted.message_outcomes.len();
+        if self.still_violates(&scripted) {
+            self.drop_outcomes(&mut scripted);
+            if scripted.message_outcomes.len() <= all / 2 {
+                *best = scripted;
             }
         }
     }
 
-    fn drop_fates(&mut self, best: &mut Plan) {
-        let mut width = best.fates.len();
-        while width > 0 && !self.spent() {
-            let letters: Vec<Letter> = best.fates.keys().copied().collect();
-            for chunk in letters.chunks(width) {
-                if self.spent() {
+    fn drop_outcomes(&mut self, best: &mut RunPlan) {
+        let mut width = best.message_outcomes.len();
+        while width > 0 && !self.budget_spent() {
+            let ids: Vec<MessageId> = best.message_outcomes.keys().copied().collect();
+            for chunk in ids.chunks(width) {
+                if self.budget_spent() {
                     return;
                 }
                 let mut candidate = best.clone();
-                candidate.fates.retain(|letter, _| chunk.binary_search(letter).is_err());
-                self.keep(best, candidate);
+                candidate.message_outcomes.retain(|id, _| chunk.binary_search(id).is_err());
+                self.try_candidate(best, candidate);
             }
             width /= 2;
         }
-        let letters: Vec<Letter> = best.fates.keys().copied().collect();
-        let delay = best.conditions.delay_ticks;
-        for letter in letters {
-            // To copy a plan costs as much as a run, if it has a fate for every message.
-            if self.spent() {
+        let ids: Vec<MessageId> = best.message_outcomes.keys().copied().collect();
+        let delay = best.model.delay_ticks;
+        for id in ids {
+            // Cloning a plan costs as much as a run if every message has a scripted outcome.
+            if self.budget_spent() {
                 return;
             }
-            let plain = match best.fates[&letter] {
-                Fate::Arrives(ticks) => Fate::Arrives(rounded(ticks, delay)),
-                Fate::Twice(ticks, again) => {
-                    Fate::Twice(rounded(ticks, delay), rounded(again, delay))
+            let plain = match best.message_outcomes[&id] {
+                MessageOutcome::Arrives(ticks) => MessageOutcome::Arrives(rounded(ticks, delay)),
+                MessageOutcome::Duplicated(ticks, again) => {
+                    MessageOutcome::Duplicated(rounded(ticks, delay), rounded(again, delay))
                 }
                 other => other,
             };
-            if plain != best.fates[&letter] {
+            if plain != best.message_outcomes[&id] {
                 let mut candidate = best.clone();
-                candidate.fates.insert(letter, plain);
-                self.keep(best, candidate);
+                candidate.message_outcomes.insert(id, plain);
+                self.try_candidate(best, candidate);
             }
         }
     }
 
-    /// Lots fall on the first option. Not where something is owed: it comes with a chance of one,
-    /// and coins that never turn can keep it away for ever.
-    fn drop_lots(&mut self, best: &mut Plan) {
-        if best.plain_lots || self.class.is_liveness() {
+    /// Makes every random choice take its first option, if the run then still violates the
+    /// requirement. Liveness is skipped, since it may hold only with probability 1 and constant
+    /// coins could prevent progress for ever.
+    fn default_choices(&mut self, best: &mut RunPlan) {
+        if best.default_choices || self.class.is_liveness() {
             return;
         }
         let mut candidate = best.clone();
-        candidate.plain_lots = true;
-        self.keep(best, candidate);
+        candidate.default_choices = true;
+        self.try_candidate(best, candidate);
     }
 
-    fn plain_times(&mut self, best: &mut Plan) {
-        let delay = best.conditions.delay_ticks;
-        for place in 0..best.fault_events.len() {
+    fn round_times(&mut self, best: &mut RunPlan) {
+        let delay = best.model.delay_ticks;
+        for index in 0..best.fault_events.len() {
             let mut candidate = best.clone();
-            candidate.fault_events[place].0 = rounded(candidate.fault_events[place].0, delay);
-            if candidate.fault_events[place].0 != best.fault_events[place].0 {
+            candidate.fault_events[index].0 = rounded(candidate.fault_events[index].0, delay);
+            if candidate.fault_events[index].0 != best.fault_events[index].0 {
                 candidate.sort();
-                self.keep(best, candidate);
+                self.try_candidate(best, candidate);
             }
         }
-        for place in 0..best.requests.len() {
-            for at in [0, rounded(best.requests[place].at, delay)] {
-                if at < best.requests[place].at {
+        for index in 0..best.requests.len() {
+            for at in [0, rounded(best.requests[index].at, delay)] {
+                if at < best.requests[index].at {
                     let mut candidate = best.clone();
-                    candidate.requests[place].at = at;
+                    candidate.requests[index].at = at;
                     candidate.sort();
-                    self.keep(best, candidate);
+                    self.try_candidate(best, candidate);
                     break;
                 }
             }
         }
-        let last = best.troubled_until();
-        if last < best.calm_from {
+        let last = best.last_fault_end();
+        if last < best.gst {
             let mut candidate = best.clone();
-            let earlier = best.calm_from - last;
-            candidate.calm_from = last;
-            candidate.over_at -= earlier.min(candidate.over_at);
-            self.keep(best, candidate);
+            let earlier = best.gst - last;
+            candidate.gst = last;
+            candidate.end_time -= earlier.min(candidate.end_time);
+            self.try_candidate(best, candidate);
         }
     }
 }
 
-/// A time to half a delay.
+/// Rounds a time down to a multiple of half the delay bound.
 fn rounded(ticks: u64, delay: u64) -> u64 {
     let half = (delay / 2).max(1);
     ticks / half * half
 }
 
-/// What is to become small, most important first.
-fn weight(plan: &Plan) -> (usize, usize, usize, u64) {
+/// Returns the lexicographic measure that minimisation reduces: faults, requests, scripted messages
+/// and fault times.
+fn complexity(plan: &RunPlan) -> (usize, usize, usize, u64) {
     let times: u64 = plan.fault_events.iter().map(|(at, _)| *at).sum();
-    (plan.faults(), plan.requests.len(), plan.fates.len(), times)
+    (plan.faults(), plan.requests.len(), plan.message_outcomes.len(), times)
 }
 
-/// The places of the cuts that nothing heals.
+/// Returns the indices of the link cuts that are never healed.
 fn open_cuts(fault_events: &[(u64, FaultEvent)]) -> Vec<usize> {
     let mut open: Vec<usize> = Vec::new();
-    for (place, (_, fault_event)) in fault_events.iter().enumerate() {
+    for (index, (_, fault_event)) in fault_events.iter().enumerate() {
         match fault_event {
-            FaultEvent::Cut { .. } => open.push(place),
+            FaultEvent::Cut { .. } => open.push(index),
             FaultEvent::Heal { from, to } => {
                 let same = |cut: &usize| match &fault_events[*cut].1 {
                     FaultEvent::Cut { from: cut_from, to: cut_to } => {
@@ -341,30 +352,31 @@ fn open_cuts(fault_events: &[(u64, FaultEvent)]) -> Vec<usize> {
 mod tests {
     use std::collections::BTreeMap;
 
-    use quorate_kernel::{Breach, Faults, Group, Links, Process, Timing};
-    use quorate_semantics::Conditions;
+    use quorate_kernel::{Faults, Group, Links, Process, Timing, Violation};
+    use quorate_semantics::SystemModel;
 
     use super::*;
-    use crate::outcome::Outcome;
+    use crate::run_outcome::RunOutcome;
 
-    /// Runs of three processes that break the only requirement if p0 and p1 crash.
-    struct BothCrash {
+    /// A stub runner for three processes, whose only requirement is violated if both p0 and p1
+    /// crash.
+    struct TwoCrashesStubRunner {
         faulty_max: u16,
     }
 
     const GROUP: Group = Group { n: 3, f: 1 };
     const BOTH: [Process; 2] = [Process(0), Process(1)];
 
-    impl Runner for BothCrash {
-        fn plan(&self, seed: u64) -> Plan {
+    impl SimulationRunner for TwoCrashesStubRunner {
+        fn plan(&self, seed: u64) -> RunPlan {
             let crash =
-                |at, process| (at, FaultEvent::Crash { process, within: None, forgotten: 0 });
+                |at, process| (at, FaultEvent::Crash { process, within: None, lost_records: 0 });
             let back = |at, process| (at, FaultEvent::Restart { process });
             let [p0, p1] = BOTH;
             let timing = Timing::Partial;
-            let mut conditions = Conditions::of(GROUP, timing, Links::Reliable, Faults::Crash);
-            (conditions.faulty_max, conditions.restarts) = (self.faulty_max, true);
-            let mut plan = Plan::calm(seed, conditions, 1_000);
+            let mut model = SystemModel::of(GROUP, timing, Links::Reliable, Faults::Crash);
+            (model.faulty_max, model.restarts) = (self.faulty_max, true);
+            let mut plan = RunPlan::fault_free(seed, model, 1_000);
             plan.fault_events = vec![
                 crash(10, p0),
                 crash(20, Process(2)),
@@ -376,88 +388,94 @@ mod tests {
             plan
         }
 
-        fn tested(&self, _: &Plan, asked: u64) -> u64 {
-            asked
+        fn tested(&self, _: &RunPlan, candidates: u64) -> u64 {
+            candidates
         }
 
-        fn run(&self, plan: &Plan, _: u64) -> Judged {
+        fn run(&self, plan: &RunPlan, _: u64) -> CheckedRun {
             let crashes = |who: &Process| {
                 plan.fault_events.iter().any(|(_, event)| match event {
                     FaultEvent::Crash { process, .. } => process == who,
                     _ => false,
                 })
             };
-            let breach = || (0, Breach { witnesses: Vec::new(), text: "both crash".into() });
-            let breaches = BOTH.iter().all(crashes).then(breach).into_iter().collect();
-            Judged { outcome: Outcome::new(GROUP), breaches, open: Vec::new() }
+            let violation = || (0, Violation { witnesses: Vec::new(), text: "both crash".into() });
+            let violations = BOTH.iter().all(crashes).then(violation).into_iter().collect();
+            CheckedRun { outcome: RunOutcome::new(GROUP), violations, undecided: Vec::new() }
         }
 
-        fn fingerprinted(&self, plan: &Plan) -> Judged {
+        fn fingerprinted(&self, plan: &RunPlan) -> CheckedRun {
             self.run(plan, u64::MAX)
         }
 
-        fn fates(&self, _: &Plan) -> BTreeMap<Letter, Fate> {
+        fn message_outcomes(&self, _: &RunPlan) -> BTreeMap<MessageId, MessageOutcome> {
             BTreeMap::new()
         }
     }
 
-    /// Runs with one event in each tick that never end, and violate safety at tick 100.
-    struct Endless;
+    /// A stub runner whose runs never end, have one event per tick, and violate safety at tick 100.
+    struct EndlessStubRunner;
 
-    impl Runner for Endless {
-        fn plan(&self, seed: u64) -> Plan {
-            Plan { over_at: u64::MAX / 2, ..BothCrash { faulty_max: 2 }.plan(seed) }
+    impl SimulationRunner for EndlessStubRunner {
+        fn plan(&self, seed: u64) -> RunPlan {
+            RunPlan { end_time: u64::MAX / 2, ..TwoCrashesStubRunner { faulty_max: 2 }.plan(seed) }
         }
 
-        fn tested(&self, _: &Plan, asked: u64) -> u64 {
-            asked
+        fn tested(&self, _: &RunPlan, candidates: u64) -> u64 {
+            candidates
         }
 
-        fn run(&self, plan: &Plan, events_max: u64) -> Judged {
-            let (events, cut) = (plan.over_at.min(events_max), plan.over_at > events_max);
-            let breach = || (0, Breach { witnesses: Vec::new(), text: "tick 100".into() });
-            let breaches = (events >= 100).then(breach).into_iter().collect();
-            let mut outcome = Outcome::new(GROUP);
-            (outcome.events, outcome.cut, outcome.end.over_at) = (events, cut, events);
-            Judged { outcome, breaches, open: Vec::new() }
+        fn run(&self, plan: &RunPlan, events_max: u64) -> CheckedRun {
+            let (events, cut) = (plan.end_time.min(events_max), plan.end_time > events_max);
+            let violation = || (0, Violation { witnesses: Vec::new(), text: "tick 100".into() });
+            let violations = (events >= 100).then(violation).into_iter().collect();
+            let mut outcome = RunOutcome::new(GROUP);
+            (outcome.events, outcome.truncated, outcome.end.end_time) = (events, cut, events);
+            CheckedRun { outcome, violations, undecided: Vec::new() }
         }
 
-        fn fingerprinted(&self, plan: &Plan) -> Judged {
+        fn fingerprinted(&self, plan: &RunPlan) -> CheckedRun {
             self.run(plan, u64::MAX)
         }
 
-        fn fates(&self, _: &Plan) -> BTreeMap<Letter, Fate> {
+        fn message_outcomes(&self, _: &RunPlan) -> BTreeMap<MessageId, MessageOutcome> {
             BTreeMap::new()
         }
     }
 
     #[test]
     fn a_run_that_never_ends_is_cut_at_its_violation_first() {
-        let mut minimiser = Minimiser::new(&Endless, (0, Class::Safety), 2_000_000);
-        let plan = minimiser.minimise(&Endless.plan(0));
-        assert_eq!((plan.over_at, plan.fault_events.len()), (100, 0));
+        let mut minimiser = CounterexampleMinimiser::new(
+            &EndlessStubRunner,
+            (0, RequirementClass::Safety),
+            2_000_000,
+        );
+        let plan = minimiser.minimise(&EndlessStubRunner.plan(0));
+        assert_eq!((plan.end_time, plan.fault_events.len()), (100, 0));
         assert!(minimiser.events < 100_000, "{} events", minimiser.events);
     }
 
     #[test]
-    fn no_more_fail_for_good_than_may() {
+    fn minimising_never_exceeds_the_bound_on_permanent_failures() {
         for (faulty_max, restarts) in [(0, 2), (1, 1), (2, 0)] {
-            let runner = BothCrash { faulty_max };
-            let mut minimiser = Minimiser::new(&runner, (0, Class::Liveness), u64::MAX);
+            let runner = TwoCrashesStubRunner { faulty_max };
+            let mut minimiser =
+                CounterexampleMinimiser::new(&runner, (0, RequirementClass::Liveness), u64::MAX);
             let plan = minimiser.minimise(&runner.plan(0));
             assert_eq!(plan.fault_events.len(), 2 + restarts, "{:?}", plan.fault_events);
             assert_eq!(plan.failing().len(), usize::from(faulty_max));
-            assert_eq!(runner.run(&plan, u64::MAX).breaches.len(), 1);
+            assert_eq!(runner.run(&plan, u64::MAX).violations.len(), 1);
         }
     }
 
     #[test]
-    fn who_lets_more_fail_is_shown_so_many() {
-        let runner = BothCrash { faulty_max: 0 };
+    fn a_plan_that_exceeds_the_fault_bound_may_keep_its_failures() {
+        let runner = TwoCrashesStubRunner { faulty_max: 0 };
         let mut plan = runner.plan(0);
         plan.fault_events
             .retain(|(_, fault_event)| matches!(fault_event, FaultEvent::Crash { .. }));
-        let mut minimiser = Minimiser::new(&runner, (0, Class::Liveness), u64::MAX);
+        let mut minimiser =
+            CounterexampleMinimiser::new(&runner, (0, RequirementClass::Liveness), u64::MAX);
         assert_eq!(minimiser.minimise(&plan).failing(), BOTH.into_iter().collect());
     }
 }

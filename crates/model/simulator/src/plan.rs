@@ -1,130 +1,140 @@
-//! All that decides a run: with the protocol's code, a plan gives the same run anywhere.
+//! Plans: everything that determines a simulated run. With the same protocol code, a plan yields
+//! the same run on any machine.
 
 pub(crate) mod link_model;
-pub(crate) mod swarm;
-mod written;
+mod serialise;
+pub(crate) mod swarm_fault_generator;
 
 use std::collections::BTreeMap;
 
 use quorate_kernel::{Faults, Process, ProcessSet, Timing, Value};
-use quorate_semantics::{Conditions, FaultEvent, Manner, Word};
+use quorate_semantics::{ByzantineStrategy, FaultEvent, LieChoice, SystemModel};
 
-use self::link_model::{Fate, LinkModel, Rate};
+use self::link_model::{MessageOutcome, Probability, RandomLinkModel};
 
-/// The n-th message from one process to another, counted from 0.
+/// Identifies a message by its link and its position on that link.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Letter {
-    /// The sender.
+pub struct MessageId {
+    /// The process that sends the message.
     pub from: Process,
-    /// The receiver.
+    /// The process to which the message is addressed.
     pub to: Process,
-    /// The number of the message among those that it sent.
+    /// The index of the message among those from `from` to `to`, from 0.
     pub number: u32,
 }
 
-impl Letter {
-    pub(crate) fn occasion(self) -> u64 {
+impl MessageId {
+    pub(crate) fn random_key(self) -> u64 {
         u64::from(self.number) << 32 | u64::from(self.from.0) << 16 | u64::from(self.to.0)
     }
 }
 
-/// A process that omits to send, or to receive.
+/// An omission-faulty process, with its send and receive omission rates.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Omitting {
-    /// Who.
+pub struct OmissionFaultyProcess {
+    /// The process that omits to send or to receive messages.
     pub process: Process,
-    /// How often it loses what it sends.
-    pub sends: Rate,
-    /// How often it loses what it should receive.
-    pub receives: Rate,
+    /// The probability that the omission-faulty process omits to send a message.
+    pub sends: Probability,
+    /// The probability that the omission-faulty process omits to receive a message.
+    pub receives: Probability,
 }
 
-/// One more copy of a process (Bano et al., Twins, OPODIS 2021): a traitor that says only what the
-/// honest machine says, in two places at once.
+/// An extra copy of a process under the same identity (Bano et al., Twins, OPODIS 2021). Each copy
+/// is honest, but together they act as one Byzantine process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Twin {
-    /// Whose name it bears.
+pub struct ByzantineTwin {
+    /// The process whose identity this extra copy (a Byzantine twin) shares.
     pub of: Process,
-    /// The value that it is given.
+    /// The input value of this extra copy of a process, which may differ from the original's.
     pub input: Option<Value>,
 }
 
-/// Something asked of a process at a time.
+/// The time and receiving process of one client request in a simulated run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Asked {
-    /// Which of the requests it is that the protocol makes of the values given.
+pub struct ScheduledRequest {
+    /// The index of this client request in the list that the workload generates from the processes'
+    /// inputs.
     pub number: u32,
-    /// When.
+    /// The time of the request, in ticks.
     pub at: u64,
-    /// Of whom.
+    /// The process that receives the request.
     pub process: Process,
 }
 
-/// All that decides a run.
+/// Everything that determines a simulated run: seed, system model, requests, faults and scripted
+/// choices.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Plan {
-    /// The seed of whatever is not said below.
+pub struct RunPlan {
+    /// The seed of all random choices of the simulated run that are not explicitly scripted.
     pub seed: u64,
-    /// What may be relied on, and what may fail.
-    pub conditions: Conditions,
-    /// How messages fare where nothing else is said.
-    pub link_model: LinkModel,
-    /// From when on nothing fails, and every bound holds.
-    pub calm_from: u64,
-    /// The latest end of the run, in ticks.
-    pub over_at: u64,
-    /// The number of events before which a run is not given up, although it is past `over_at`. It
-    /// is for protocols that do not say how long they take, and counts only in a whole run.
+    /// The assumptions on timing, links and faults.
+    pub model: SystemModel,
+    /// The random delays and the loss and duplication rates of messages whose fate is not scripted
+    /// individually.
+    pub link_model: RandomLinkModel,
+    /// The global stabilisation time (GST), in ticks. From then on links lose and duplicate no
+    /// messages at random, and the delay bound holds unless timing is asynchronous.
+    pub gst: u64,
+    /// The simulated time, in ticks, at which the run ends at the latest, unless `events_min`
+    /// extends it.
+    pub end_time: u64,
+    /// The minimum number of events to simulate before giving up on liveness, even past `end_time`.
+    /// It serves protocols that declare no recovery time, and applies only if the run lasts until
+    /// liveness is due.
     pub events_min: u64,
-    /// The values that the processes are given.
+    /// The input value of each process.
     pub inputs: Vec<Option<Value>>,
-    /// What is asked of whom because of these, in order of time.
-    pub requests: Vec<Asked>,
-    /// What goes wrong, in order of time.
+    /// The client requests of the run, derived from the processes' inputs and sorted by time.
+    pub requests: Vec<ScheduledRequest>,
+    /// The crashes, restarts, link cuts and other fault events of the run, each with its time in
+    /// ticks, sorted by time.
     pub fault_events: Vec<(u64, FaultEvent)>,
-    /// The traitors, and how they behave.
-    pub traitors: Vec<(Process, Manner)>,
-    /// Further copies of processes that are several copies of the honest machine, as traitors:
-    /// the k-th is process n + k to the engine, and the one named here to everybody else.
-    pub twins: Vec<Twin>,
+    /// The Byzantine processes, each with its strategy.
+    pub traitors: Vec<(Process, ByzantineStrategy)>,
+    /// The extra copies of Byzantine processes. The engine numbers the k-th as process n + k; other
+    /// processes see the identity `ByzantineTwin::of`.
+    pub twins: Vec<ByzantineTwin>,
     /// The processes that omit to send or to receive.
-    pub omitting: Vec<Omitting>,
-    /// Who counts as faulty for what is said of single messages, or although it keeps to the
-    /// protocol.
+    pub omitting: Vec<OmissionFaultyProcess>,
+    /// Further processes that count as faulty: those whose messages have scripted faults, and those
+    /// declared faulty although they follow the protocol.
     pub faulty: Vec<Process>,
-    /// The fates of some messages.
-    pub fates: BTreeMap<Letter, Fate>,
-    /// Further arrivals of messages whose fate is [`Fate::Twice`], each after so many ticks.
-    pub repeats: Vec<(Letter, u64)>,
-    /// What traitors say instead of some messages.
-    pub lies: BTreeMap<Letter, Word>,
-    /// How some lots fall: the n-th of a process.
+    /// The scripted fate of individual messages: delivered after a given delay, duplicated, lost or
+    /// omitted.
+    pub message_outcomes: BTreeMap<MessageId, MessageOutcome>,
+    /// Further deliveries of [`MessageOutcome::Duplicated`] messages, each with its delay in ticks.
+    pub extra_duplicates: Vec<(MessageId, u64)>,
+    /// The scripted lies that traitors send instead of individual messages.
+    pub lies: BTreeMap<MessageId, LieChoice>,
+    /// Scripted random choices, keyed by process and index of the choice.
     pub choices: BTreeMap<(Process, u32), u32>,
-    /// When some timers go off: the n-th that a process sets, after so many ticks, whatever it
-    /// asked for.
+    /// Scripted timer durations in ticks, keyed by process and index of the timer setting. They
+    /// override the protocol's durations.
     pub timers: BTreeMap<(Process, u32), u64>,
-    /// How some tosses of the common coin fall.
+    /// Scripted results of the common coin, keyed by toss.
     pub coins: BTreeMap<u64, bool>,
-    /// True if lots that are not said fall on the first option, and tosses on heads, instead of
-    /// being drawn.
-    pub plain_lots: bool,
-    /// From when on what happens until the end can happen again and again, for ever: a run that
-    /// comes back by its end to where it was then is judged as one that never ends.
-    pub circle: Option<u64>,
+    /// Whether unscripted choices take the first option and unscripted coins land heads, instead of
+    /// being random.
+    pub default_choices: bool,
+    /// The start of a lasso's cycle: if the run ends in the state that it had at this time, it is
+    /// checked as an infinite run.
+    pub cycle_start: Option<u64>,
 }
 
-impl Plan {
-    /// A plan in which nothing goes wrong.
-    pub fn calm(seed: u64, conditions: Conditions, over_at: u64) -> Self {
-        let link_model = LinkModel::steady(conditions.delay_ticks);
+impl RunPlan {
+    /// Creates the description of a run without faults, in which every message takes exactly the
+    /// delay bound.
+    pub fn fault_free(seed: u64, model: SystemModel, end_time: u64) -> Self {
+        let link_model = RandomLinkModel::constant(model.delay_ticks);
         Self {
             seed,
-            conditions,
+            model,
             link_model,
-            calm_from: 0,
-            over_at,
+            gst: 0,
+            end_time,
             events_min: 0,
-            repeats: Vec::new(),
+            extra_duplicates: Vec::new(),
             inputs: Vec::new(),
             requests: Vec::new(),
             fault_events: Vec::new(),
@@ -132,70 +142,72 @@ impl Plan {
             twins: Vec::new(),
             omitting: Vec::new(),
             faulty: Vec::new(),
-            fates: BTreeMap::new(),
+            message_outcomes: BTreeMap::new(),
             lies: BTreeMap::new(),
             choices: BTreeMap::new(),
             timers: BTreeMap::new(),
             coins: BTreeMap::new(),
-            plain_lots: false,
-            circle: None,
+            default_choices: false,
+            cycle_start: None,
         }
     }
 
-    /// Puts what goes wrong, and what is asked, in order of time.
+    /// Sorts the fault events and the requests by time.
     pub fn sort(&mut self) {
         self.fault_events.sort_by_key(|(at, _)| *at);
         self.requests.sort_by_key(|one| one.at);
     }
 
-    /// The time by which all that is owed has come, if that takes `calm_ticks` after the last
-    /// fault. Without a bound on delays it takes as much longer as messages can.
-    pub(crate) fn owed_by(&self, calm_ticks: u64) -> u64 {
-        let stretch = match self.conditions.timing {
+    /// Returns the time at which liveness obligations are due: `recovery_ticks` after GST, scaled
+    /// by the slow factor if timing is asynchronous.
+    pub(crate) fn liveness_due_at(&self, recovery_ticks: u64) -> u64 {
+        let stretch = match self.model.timing {
             Timing::Asynchronous => u64::from(self.link_model.slow_factor.max(1)),
             _ => 1,
         };
-        self.calm_from.saturating_add(calm_ticks.saturating_mul(stretch))
+        self.gst.saturating_add(recovery_ticks.saturating_mul(stretch))
     }
 
-    /// The end of the last fault, in ticks; 0 if there is none.
-    pub fn troubled_until(&self) -> u64 {
+    /// Returns the first tick after the last fault event has ended, or 0 if there is none.
+    pub fn last_fault_end(&self) -> u64 {
         let over = |(at, fault_event): &(u64, FaultEvent)| {
-            at.saturating_add(fault_event.lasts_ticks()) + 1
+            at.saturating_add(fault_event.duration_ticks()) + 1
         };
         self.fault_events.iter().map(over).max().unwrap_or(0)
     }
 
-    /// The same requests in a run in which nothing goes wrong.
+    /// Returns the description of a run with the same inputs and requests as this one, but without
+    /// faults.
     pub fn without_faults(&self) -> Self {
-        let mut plan = Self::calm(self.seed, self.conditions.clone(), self.over_at);
+        let mut plan = Self::fault_free(self.seed, self.model.clone(), self.end_time);
         plan.events_min = self.events_min;
         plan.inputs.clone_from(&self.inputs);
         plan.requests.clone_from(&self.requests);
         plan
     }
 
-    /// The number of things that go wrong: upsets, traitors, omitting processes, and messages whose
-    /// fate or content was fixed by hand.
+    /// Returns the number of faults: fault events, traitors, twins, omitting processes, scripted
+    /// lies, and scripted outcomes other than plain delivery.
     pub fn faults(&self) -> usize {
-        let odd = |fate: &&Fate| !matches!(fate, Fate::Arrives(_));
-        let lost = self.fates.values().filter(odd).count();
+        let odd = |outcome: &&MessageOutcome| !matches!(outcome, MessageOutcome::Arrives(_));
+        let lost = self.message_outcomes.values().filter(odd).count();
         let odd = self.traitors.len() + self.twins.len() + self.omitting.len();
         self.fault_events.len() + odd + lost + self.lies.len()
     }
 
-    /// Who fails for good: whoever omits, lies, or is said to be faulty, and whoever crashes and is
-    /// not brought back.
+    /// Returns the permanently faulty processes: omitting, Byzantine, declared faulty, or crashed
+    /// without a restart.
     pub(crate) fn failing(&self) -> ProcessSet {
-        let named = self.faulty.iter().copied().chain(self.omitting.iter().map(|one| one.process));
-        let mut failing: ProcessSet = named.chain(self.liars().iter()).collect();
-        for who in self.down_for_good().iter() {
+        let identity =
+            self.faulty.iter().copied().chain(self.omitting.iter().map(|one| one.process));
+        let mut failing: ProcessSet = identity.chain(self.byzantine().iter()).collect();
+        for who in self.never_restarted().iter() {
             failing.insert(who);
         }
         failing
     }
 
-    fn down_for_good(&self) -> ProcessSet {
+    fn never_restarted(&self) -> ProcessSet {
         let mut down = ProcessSet::new();
         for (_, fault_event) in &self.fault_events {
             match fault_event {
@@ -207,38 +219,43 @@ impl Plan {
         down
     }
 
-    /// Who may lie: whoever is said to, and whoever is faulty where the faulty lie.
-    pub(crate) fn liars(&self) -> ProcessSet {
-        let lies = self.conditions.faults == Faults::Byzantine;
-        let named = self.faulty.iter().filter(|_| lies).copied();
+    /// Returns the Byzantine processes: traitors, twinned processes and, in the Byzantine model,
+    /// those declared faulty.
+    pub(crate) fn byzantine(&self) -> ProcessSet {
+        let lies = self.model.faults == Faults::Byzantine;
+        let identity = self.faulty.iter().filter(|_| lies).copied();
         let twins = self.twins.iter().map(|twin| twin.of);
-        self.traitors.iter().map(|(who, _)| *who).chain(named).chain(twins).collect()
+        self.traitors.iter().map(|(who, _)| *who).chain(identity).chain(twins).collect()
     }
 
-    /// Whose name the process of a number bears in a group of `n`.
-    pub(crate) fn named(&self, who: Process, n: u16) -> Process {
+    /// Returns the id under which other processes see the simulated node `who`. It differs from
+    /// `who` only for twins, the extra copies of Byzantine processes, which are numbered from `n`.
+    pub(crate) fn identity(&self, who: Process, n: u16) -> Process {
         let twin = who.0.checked_sub(n).and_then(|at| self.twins.get(usize::from(at)));
         twin.map_or(who, |twin| twin.of)
     }
 
-    /// True if there are several of a name.
-    pub(crate) fn is_doubled(&self, name: Process) -> bool {
+    /// Returns true if process `name` has a twin: a second copy with the same identity, which makes
+    /// it Byzantine.
+    pub(crate) fn has_twins(&self, name: Process) -> bool {
         self.twins.iter().any(|twin| twin.of == name)
     }
 
-    /// The numbers of all who bear a name in a group of `n`.
+    /// Returns the simulator's node numbers of process `name` and of its extra copies (Byzantine
+    /// twins), in a group of `n`.
     pub(crate) fn copies(&self, name: Process, n: u16) -> impl Iterator<Item = Process> + use<> {
         let twins = (n..).zip(&self.twins).filter(|(_, twin)| twin.of == name);
         let more: Vec<Process> = twins.map(|(number, _)| Process(number)).collect();
         std::iter::once(name).chain(more)
     }
 
-    /// True if nothing is said of single messages.
-    pub(crate) fn is_plain(&self) -> bool {
+    /// Returns true if no individual message can be scripted, omitted, corrupted or replaced by a
+    /// lie.
+    pub(crate) fn has_no_message_faults(&self) -> bool {
         let flips = |(_, fault_event): &(u64, FaultEvent)| {
             matches!(fault_event, FaultEvent::FlipMessage { .. })
         };
-        self.fates.is_empty()
+        self.message_outcomes.is_empty()
             && self.omitting.is_empty()
             && self.traitors.is_empty()
             && self.faulty.is_empty()
@@ -246,10 +263,10 @@ impl Plan {
             && !self.fault_events.iter().any(flips)
     }
 
-    /// Records are needed one by one where a disk forgets or flips.
+    /// Returns true if a disk loses or corrupts records, so that hosts must keep them individually.
     pub(crate) fn needs_records(&self) -> bool {
         self.fault_events.iter().any(|(_, fault_event)| match fault_event {
-            FaultEvent::Crash { forgotten, .. } => *forgotten > 0,
+            FaultEvent::Crash { lost_records: forgotten, .. } => *forgotten > 0,
             FaultEvent::FlipRecord { .. } => true,
             _ => false,
         })

@@ -1,154 +1,174 @@
-//! Making a run.
+//! Entry points for simulating one run, and the `SimulationRunner` trait.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use quorate_kernel::{Breach, Protocol, Requirement};
-use quorate_semantics::{outputs_to_try, tested};
+use quorate_kernel::{Protocol, Requirement, Violation};
+use quorate_semantics::{outputs_to_try, tested_requirements};
 
-use crate::arena::Arena;
-use crate::outcome::{Moments, Outcome, Ran};
-use crate::plan::link_model::Fate;
-use crate::plan::{Letter, Plan};
-use crate::record::Recorder;
+use crate::byzantine_messages::AvailableLies;
+use crate::plan::link_model::MessageOutcome;
+use crate::plan::{MessageId, RunPlan};
+use crate::run_outcome::{RunOutcome, SimulatedRun, VacuitySamples};
+use crate::run_setup::RunSetup;
 use crate::simulation::{EVENTS_MAX, Simulation};
-use crate::words::Offered;
+use crate::trace_recorder::TraceRecorder;
 
-/// The number of events of a run that are looked at to see what it tests.
-const TESTED_EVENTS: u64 = 100_000;
+/// The maximum number of events simulated to find out which requirements hold only vacuously in a
+/// run.
+const VACUITY_EVENTS_MAX: u64 = 100_000;
 
-/// The number of events after which [`Runner::run_to_violation`] first looks for the violation.
+/// The number of events after which [`SimulationRunner::run_to_violation`] first looks for the
+/// violation.
 const FIRST_EVENTS: u64 = 1 << 14;
 
-/// Makes one run.
-pub fn run<P: Protocol>(arena: Arena<'_, P>, plan: &Plan, recorder: Option<Recorder>) -> Ran<P> {
-    let mut simulation = Simulation::new(arena, plan, recorder, false);
+/// Simulates one run, recording a trace if a recorder is given.
+pub fn run<P: Protocol>(
+    setup: RunSetup<'_, P>,
+    plan: &RunPlan,
+    recorder: Option<TraceRecorder>,
+) -> SimulatedRun<P> {
+    let mut simulation = Simulation::new(setup, plan, recorder, false);
     simulation.run();
-    simulation.over()
+    simulation.into_result()
 }
 
-/// Makes a run, and takes a fingerprint of everything that happens in it, step by step and state
-/// by state, in the outcome's digest.
-pub fn fingerprinted<P: Protocol>(arena: Arena<'_, P>, plan: &Plan) -> Ran<P> {
-    let mut simulation = Simulation::new(arena, plan, None, true);
+/// Simulates one run and hashes every step and state into a fingerprint, for checking that the run
+/// is deterministic.
+pub fn fingerprinted<P: Protocol>(setup: RunSetup<'_, P>, plan: &RunPlan) -> SimulatedRun<P> {
+    let mut simulation = Simulation::new(setup, plan, None, true);
     simulation.run();
-    simulation.over()
+    simulation.into_result()
 }
 
-/// Makes one run, and says what became of every message.
-pub fn fates<P: Protocol>(arena: Arena<'_, P>, plan: &Plan) -> BTreeMap<Letter, Fate> {
-    let mut simulation = Simulation::new(arena, plan, None, false);
-    simulation.plain = false;
-    simulation.fates = Some(BTreeMap::new());
+/// Simulates one run and returns the fate of every message: its delay, or that it was duplicated,
+/// lost or omitted.
+pub fn message_outcomes<P: Protocol>(
+    setup: RunSetup<'_, P>,
+    plan: &RunPlan,
+) -> BTreeMap<MessageId, MessageOutcome> {
+    let mut simulation = Simulation::new(setup, plan, None, false);
+    simulation.fast_path = false;
+    simulation.message_outcomes = Some(BTreeMap::new());
     simulation.run();
-    simulation.fates.unwrap_or_default()
+    simulation.message_outcomes.unwrap_or_default()
 }
 
-/// Makes one run, and says what the sender of a message can say in its place; `None` if that
-/// message is never sent, or its sender is none that may lie.
-pub fn offered<P: Protocol>(
-    arena: Arena<'_, P>,
-    plan: &Plan,
-    letter: Letter,
-) -> Option<Offered<P::Message>> {
-    let mut simulation = Simulation::new(arena, plan, None, false);
-    simulation.offered = Some((letter, None));
+/// Simulates one run and returns the lies that could replace message `id`; `None` if that message
+/// is never sent or its sender cannot lie.
+pub fn available_lies<P: Protocol>(
+    setup: RunSetup<'_, P>,
+    plan: &RunPlan,
+    id: MessageId,
+) -> Option<AvailableLies<P::Message>> {
+    let mut simulation = Simulation::new(setup, plan, None, false);
+    simulation.available_lies = Some((id, None));
     simulation.run();
-    simulation.offered.and_then(|(_, offered)| offered)
+    simulation.available_lies.and_then(|(_, available_lies)| available_lies)
 }
 
-/// Makes one run, and says which of these requirements it tested: bit k for the k-th.
-///
-/// The others hold in it only because it contained nothing that they apply to.
+/// Simulates one run and returns the requirements in the bit set `candidates` that are not vacuous
+/// in it: one more output, or an earlier end, would have violated them.
 pub(crate) fn tested_in<P: Protocol>(
-    arena: Arena<'_, P>,
-    plan: &Plan,
+    setup: RunSetup<'_, P>,
+    plan: &RunPlan,
     requirements: &[Requirement<P::Problem>],
-    asked: u64,
+    candidates: u64,
 ) -> u64 {
-    let arena = Arena { events_max: TESTED_EVENTS, ..arena };
-    let mut simulation = Simulation::new(arena, plan, None, false);
-    simulation.moments = Some(Moments::default());
+    let setup = RunSetup { events_max: VACUITY_EVENTS_MAX, ..setup };
+    let mut simulation = Simulation::new(setup, plan, None, false);
+    simulation.vacuity_samples = Some(VacuitySamples::default());
     simulation.run();
-    let moments = simulation.moments.take().unwrap_or_default();
+    let samples = simulation.vacuity_samples.take().unwrap_or_default();
     let end = simulation.outcome.end.clone();
-    let names = (simulation.arena.group, P::domain(simulation.arena.config));
-    let outputs = outputs_to_try(moments.outputs.into_iter(), names);
-    let last = std::iter::once(&simulation.ledger);
-    last.chain(moments.ledgers.iter().rev()).fold(0, |found, ledger| {
-        found | tested(requirements, asked & !found, (ledger, &end), &outputs)
+    let names = (simulation.setup.group, P::domain(simulation.setup.config));
+    let outputs = outputs_to_try(samples.outputs.into_iter(), names);
+    let last = std::iter::once(&simulation.observations);
+    last.chain(samples.observations.iter().rev()).fold(0, |found, observations| {
+        found
+            | tested_requirements(requirements, candidates & !found, (observations, &end), &outputs)
     })
 }
 
-/// What came of a run, and which of some requirements it broke.
+/// The outcome of a simulated run, with the requirements that it violated.
 #[derive(Clone, Debug)]
-pub struct Judged {
-    /// What came of it.
-    pub outcome: Outcome,
-    /// The broken requirements by their place, in order.
-    pub breaches: Vec<(usize, Breach)>,
-    /// Those that would be broken if nothing more came, where a run was cut off before all that is
-    /// owed had to have come: nothing can be said of them.
-    pub open: Vec<(usize, Breach)>,
+pub struct CheckedRun {
+    /// The summary of the run: how it ended, and its counts of messages, events and faults.
+    pub outcome: RunOutcome,
+    /// The requirements that the run violated, each as its index and the violation, sorted by
+    /// index.
+    pub violations: Vec<(usize, Violation)>,
+    /// For a run truncated before liveness was due, the requirements that would be violated if
+    /// nothing more happened. They are inconclusive.
+    pub undecided: Vec<(usize, Violation)>,
 }
 
-impl Judged {
-    /// True if the run violates the requirement at this place.
+impl CheckedRun {
+    /// Returns true if the run violates the requirement with this index.
     pub fn violates(&self, requirement: usize) -> bool {
-        self.breaches.iter().any(|(place, _)| *place == requirement)
+        self.violations.iter().any(|(index, _)| *index == requirement)
     }
 }
 
-/// Whatever makes runs of one protocol in one group and judges them by the same requirements: all
-/// that sweeps and minimisers need to know of a protocol.
-pub trait Runner: Sync {
-    /// The plan of a seed.
-    fn plan(&self, seed: u64) -> Plan;
+/// Simulates runs of one configured protocol and checks their requirements. It is the type-erased
+/// interface that seed sweeps and the counterexample minimiser use.
+pub trait SimulationRunner: Sync {
+    /// Returns the description of the random run for `seed`: its inputs, requests, faults and link
+    /// delays.
+    fn plan(&self, seed: u64) -> RunPlan;
 
-    /// Makes a run of so many events at most: cut off, it is judged as far as it went.
-    fn run(&self, plan: &Plan, events_max: u64) -> Judged;
+    /// Simulates and checks a run of at most `events_max` events. A truncated run is checked as a
+    /// prefix.
+    fn run(&self, plan: &RunPlan, events_max: u64) -> CheckedRun;
 
-    /// The same, which is also cut off at a time of the real clock.
-    fn run_until(&self, plan: &Plan, events_max: u64, until: Option<Instant>) -> Judged {
+    /// Simulates a run and checks its requirements, truncating it after `events_max` events or at
+    /// the wall-clock time `until`.
+    fn run_until(&self, plan: &RunPlan, events_max: u64, until: Option<Instant>) -> CheckedRun {
         let _ = until;
         self.run(plan, events_max)
     }
 
-    /// Makes a run, but not much more of it than it takes to violate the requirement at this place.
+    /// Simulates a run with growing event limits, stopping soon after the given requirement is
+    /// violated.
     ///
-    /// A run that never ends can violate safety in its first steps, and then go on for millions.
-    fn run_to_violation(&self, plan: &Plan, requirement: usize) -> Judged {
+    /// A run that never ends can violate safety in its first steps and then continue for millions.
+    fn run_to_violation(&self, plan: &RunPlan, requirement: usize) -> CheckedRun {
         let mut events_max = FIRST_EVENTS;
         loop {
-            let judged = self.run(plan, events_max);
-            if judged.violates(requirement) || !judged.outcome.cut || events_max == EVENTS_MAX {
-                return judged;
+            let checked = self.run(plan, events_max);
+            if checked.violates(requirement)
+                || !checked.outcome.truncated
+                || events_max == EVENTS_MAX
+            {
+                return checked;
             }
             events_max = EVENTS_MAX.min(8 * events_max);
         }
     }
 
-    /// Makes a run with its fingerprint.
-    fn fingerprinted(&self, plan: &Plan) -> Judged;
+    /// Simulates a run, checks its requirements, and hashes all its steps into a fingerprint for
+    /// the determinism check.
+    fn fingerprinted(&self, plan: &RunPlan) -> CheckedRun;
 
-    /// The requirements among `asked` that a run tested, by place: bit k for the k-th. The others
-    /// hold in it only because it contained nothing that they apply to.
-    fn tested(&self, plan: &Plan, asked: u64) -> u64;
+    /// Simulates a run and returns the requirements in the bit set `candidates` that it exercises.
+    /// The others hold only vacuously in it.
+    fn tested(&self, plan: &RunPlan, candidates: u64) -> u64;
 
-    /// What becomes of every message of a run.
-    fn fates(&self, plan: &Plan) -> BTreeMap<Letter, Fate>;
+    /// Simulates a run and returns the fate of every message: its delay, or that it was duplicated,
+    /// lost or omitted.
+    fn message_outcomes(&self, plan: &RunPlan) -> BTreeMap<MessageId, MessageOutcome>;
 
-    /// Makes a run twice and compares what happened.
+    /// Simulates a run twice and checks that the fingerprints match.
     ///
     /// # Errors
-    /// If the two differ: then the protocol depends on something that is not in the plan. Or if a
-    /// disk gave back something else than the process had stored.
-    fn audit(&self, plan: &Plan) -> Result<Judged, String> {
+    /// If they differ, so that the protocol depends on something outside the plan, or if replaying
+    /// a disk gave a different state from the one that the process had.
+    fn check_determinism(&self, plan: &RunPlan) -> Result<CheckedRun, String> {
         let (first, second) = (self.fingerprinted(plan), self.fingerprinted(plan));
         if first.outcome.digest != second.outcome.digest {
             return Err(format!("two runs of seed {} differ", plan.seed));
         }
-        if first.outcome.replays_differ {
+        if first.outcome.disk_replay_differs {
             return Err(format!("in the run of seed {} a disk gave back another state", plan.seed));
         }
         Ok(first)

@@ -1,14 +1,14 @@
-//! One run in virtual time.
+//! The event loop of one simulated run in virtual time.
 
-mod circle;
-mod copies;
-mod digest;
-mod events;
-mod faults;
-mod lots;
+mod byzantine_twins;
+mod calendar_queue;
+mod cycle_detection;
+mod event_dispatch;
+mod fault_injection;
 mod network;
 mod observer;
-mod queue;
+mod randomness;
+mod run_digest;
 mod timers;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -16,365 +16,393 @@ use std::time::Instant;
 
 use quorate_kernel::engine::Step;
 use quorate_kernel::{
-    Effects, Ledger, Margin, OWN_MESSAGES_MAX, Problem, Process, ProcessSet, Protocol, Released,
-    Seen,
+    Annotations, Effects, OWN_MESSAGES_MAX, Observation, Observations, Problem, Process,
+    ProcessSet, Protocol, ReleasedEffects,
 };
-use quorate_semantics::{CutShort, Host, Occurrence, Stage};
+use quorate_semantics::{HandlerEvent, MidStepCrash, ProcessHost, StepEnvironment};
 
-use self::circle::Image;
-use self::digest::Digest;
-use self::lots::Lots;
+use self::calendar_queue::CalendarQueue;
+use self::cycle_detection::ProcessSnapshot;
 use self::network::Network;
-use self::queue::Queue;
-use self::timers::Setting;
-use crate::arena::Arena;
-use crate::bounds::Used;
-use crate::monitor::{Monitor, Suffix};
-use crate::outcome::{Moments, Outcome, Ran};
-use crate::plan::link_model::{Draws, Fate, Purpose};
-use crate::plan::{Letter, Plan};
-use crate::record::Recorder;
-use crate::words::Offered;
+use self::randomness::PlannedRandomness;
+use self::run_digest::RunDigest;
+use self::timers::TimerSetting;
+use crate::byzantine_messages::AvailableLies;
+use crate::liveness_monitor::{InfiniteSuffix, LivenessMonitor};
+use crate::plan::link_model::{MessageOutcome, RandomPurpose, RandomStream};
+use crate::plan::{MessageId, RunPlan};
+use crate::run_bounds::BoundedEventCounts;
+use crate::run_outcome::{RunOutcome, SimulatedRun, VacuitySamples};
+use crate::run_setup::RunSetup;
+use crate::trace_recorder::TraceRecorder;
 
-/// The number of events that a run has at most where nothing else is said.
+/// The default limit on the number of events in a run.
 pub const EVENTS_MAX: u64 = 20_000_000;
 
-/// A delay, in ticks, that stands for "never": no run is prolonged for what is due so late.
+/// A delay in ticks that means "never": no run is extended for an event that is due this late.
 pub const NEVER: u64 = 1 << 40;
 
-/// The number of events between two looks at the clock and at the size of the queue.
-const LOOK: u64 = 1 << 10;
+/// The number of events between checks of the wall clock and the queue size.
+const LIMIT_CHECK_INTERVAL: u64 = 1 << 10;
 
-/// Something that is due.
-pub(crate) enum Due<P: Protocol> {
+/// An entry of the simulator's event queue.
+pub(crate) enum QueuedEvent<P: Protocol> {
     Message {
-        letter: Letter,
+        id: MessageId,
         sent_at: u64,
-        life: u32,
+        incarnation: u32,
         event: u32,
-        again: bool,
+        duplicate: bool,
         message: P::Message,
     },
-    /// A pause, a cut or an outage may be over: what was held back can go on.
+    /// A pause, cut or outage may have ended, so held events are retried.
     Resume,
     Timer {
         who: Process,
         timer: P::Timer,
-        setting: u64,
+        generation: u64,
     },
     Request(u32),
     FaultEvent(u32),
-    /// The beginning of a circle.
-    Circle,
+    /// Marks the time at which the cycle of an infinite counterexample (a lasso) starts, when the
+    /// simulator takes a snapshot of the processes.
+    CycleStart,
 }
 
-/// One place of the group, and what the engine knows of it.
-pub(crate) struct Node<P: Protocol> {
-    pub(crate) host: Host<P>,
-    /// Running timers, with the time and the number of their setting.
+/// One simulated process with its disk, timers and fault state.
+pub(crate) struct SimulatedProcess<P: Protocol> {
+    pub(crate) host: ProcessHost<P>,
+    /// The running timers, as (id, due time, generation).
     pub(crate) timers: Vec<(P::Timer, u64, u64)>,
-    /// The receivers of its messages that were lost.
+    /// The processes to which a message of this process was lost.
     pub(crate) lost_to: ProcessSet,
-    /// Counts crashes.
-    pub(crate) life: u32,
-    /// What waits for a process that is paused, until when.
+    /// The number of times that this process has crashed so far.
+    pub(crate) incarnation: u32,
+    /// The time until which the process is paused.
     pub(crate) paused_until: u64,
     pub(crate) drift_ppm: i32,
-    pub(crate) lots: u32,
-    /// The number of timers that it has set.
-    pub(crate) settings: u32,
-    /// A crash that waits for its step, and how many records are forgotten with it.
-    pub(crate) armed: Option<(CutShort, u32)>,
-    /// The requests that are due and not done, in order, by their places in the plan.
+    pub(crate) choices_made: u32,
+    /// The number of times that this process has set a timer.
+    pub(crate) timers_set_count: u32,
+    /// A mid-step crash that waits for its step, with the number of records that the disk then
+    /// loses.
+    pub(crate) pending_crash: Option<(MidStepCrash, u32)>,
+    /// This process's client requests that are due but not yet delivered, in order, as indices into
+    /// the run's list of requests.
     pub(crate) waiting: VecDeque<u32>,
-    /// False while its boot is still to come in this instant.
+    /// False while the process's boot is still pending at the current instant.
     pub(crate) has_booted: bool,
-    /// The place of the rule that fired last, for the coverage.
-    pub(crate) phase: u8,
+    /// The index of the protocol rule that fired last at this process, to report in which phase a
+    /// fault hits it.
+    pub(crate) last_rule: u8,
 }
 
-/// A run under way.
+/// The state of a simulated run in progress: processes, event queue, network and monitors.
 pub(crate) struct Simulation<'a, P: Protocol> {
-    pub(crate) arena: Arena<'a, P>,
-    pub(crate) plan: &'a Plan,
-    pub(crate) nodes: Vec<Node<P>>,
-    pub(crate) queue: Queue<Due<P>>,
+    pub(crate) setup: RunSetup<'a, P>,
+    pub(crate) plan: &'a RunPlan,
+    pub(crate) nodes: Vec<SimulatedProcess<P>>,
+    pub(crate) queue: CalendarQueue<QueuedEvent<P>>,
     pub(crate) network: Network,
-    /// What becomes of messages.
-    pub(crate) fate_draws: Draws,
-    pub(crate) margin: Margin,
-    pub(crate) ledger: <P::Problem as Problem>::Ledger,
+    /// The random stream that determines each message's delay, loss and duplication.
+    pub(crate) outcome_stream: RandomStream,
+    pub(crate) annotations: Annotations,
+    pub(crate) observations: <P::Problem as Problem>::Observations,
     pub(crate) now: u64,
-    pub(crate) settings: u64,
-    pub(crate) upsets_left: usize,
+    pub(crate) timers_set_count: u64,
+    pub(crate) faults_left: usize,
     pub(crate) complete_at: Option<u64>,
-    /// See [`observer::may_end_early`].
+    /// Whether the run may end soon after all liveness obligations are met, although events are
+    /// left. See [`observer::may_end_early`].
     may_end_early: bool,
-    /// What traitors were sent, kept for signed protocols only.
-    pub(crate) seen: Vec<P::Message>,
-    /// What waits for a pause to end, or on reliable links for a cut to heal; the oldest first.
-    pub(crate) held: Vec<Due<P>>,
+    /// All messages that traitors have received; tracked for signed protocols only.
+    pub(crate) traitor_messages: Vec<P::Message>,
+    /// Events held until a pause ends or a cut reliable link heals, oldest first.
+    pub(crate) held: Vec<QueuedEvent<P>>,
     /// The messages that the process of the current step has sent to itself.
     pub(crate) own: VecDeque<P::Message>,
-    /// The number of further ones that it may handle within this step.
+    /// The number of further self-addressed messages that may be handled within the current step.
     own_left: usize,
-    used: Used,
-    /// The number of steps of silent traitors since the last step of another process.
+    used: BoundedEventCounts,
+    /// The number of steps of silent Byzantine processes since the last step of any other process.
     silent_steps: u32,
-    monitors: Vec<Monitor>,
-    /// What the step under way has changed, where properties of states are judged.
+    monitors: Vec<LivenessMonitor>,
+    /// The state and messages of the current step, collected only if invariants over global states
+    /// are checked.
     step: Option<Box<Step<P>>>,
-    /// True if the monitors have not judged the run since the ledger last saw something.
-    is_unjudged: bool,
-    suffix: Option<Suffix>,
-    /// Every message that was sent to another process, if that is to be known.
+    /// Whether the recorded inputs and outputs have changed since the requirements were last
+    /// checked on them.
+    needs_check: bool,
+    suffix: Option<InfiniteSuffix>,
+    /// All messages sent to other processes, if they are being collected.
     pub(crate) sent: Option<BTreeSet<P::Message>>,
     pub(crate) traitors: ProcessSet,
-    pub(crate) flips: Vec<faults::PendingFlip>,
-    pub(crate) outcome: Outcome,
-    pub(crate) recorder: Option<Recorder>,
-    pub(crate) digest: Option<Digest>,
-    /// True if messages are neither recorded, nor lied about, nor given a fate by hand.
-    pub(crate) plain: bool,
-    /// What the sender of a message can say in its place, if that is to be known.
-    pub(crate) offered: Option<(Letter, Option<Offered<P::Message>>)>,
-    /// What becomes of every message, if that is to be known.
-    pub(crate) fates: Option<BTreeMap<Letter, Fate>>,
-    /// The timers that were set so far, if that is to be known.
-    pub(crate) timers_set: Option<Vec<Setting>>,
-    /// How the processes were at the beginning of a circle.
-    pub(crate) image: Option<Vec<Image<P>>>,
-    /// The moments before outputs, if they are to be known.
-    pub(crate) moments: Option<Moments<P::Problem>>,
+    pub(crate) flips: Vec<fault_injection::PendingMessageBitFlip>,
+    pub(crate) outcome: RunOutcome,
+    pub(crate) recorder: Option<TraceRecorder>,
+    pub(crate) digest: Option<RunDigest>,
+    /// Whether messages can be sent by the fast path, because no trace is recorded and no message
+    /// can be scripted, omitted, corrupted or replaced by a lie. Callers that collect data about
+    /// messages switch it off.
+    pub(crate) fast_path: bool,
+    /// The id of a message for which the possible Byzantine replacements are requested, and those
+    /// replacements once it is sent.
+    pub(crate) available_lies: Option<(MessageId, Option<AvailableLies<P::Message>>)>,
+    /// The fate of every message so far (its delay, loss or duplication), if that is being
+    /// collected.
+    pub(crate) message_outcomes: Option<BTreeMap<MessageId, MessageOutcome>>,
+    /// All timer settings so far, if they are being collected.
+    pub(crate) timers_set: Option<Vec<TimerSetting>>,
+    /// The snapshot of the processes at the start of an infinite counterexample's cycle, to compare
+    /// with the end of the run.
+    pub(crate) cycle_snapshot: Option<Vec<ProcessSnapshot<P>>>,
+    /// The samples of the run's history from which vacuously satisfied requirements are detected,
+    /// if they are being collected.
+    pub(crate) vacuity_samples: Option<VacuitySamples<P::Problem>>,
 }
 
 impl<'a, P: Protocol> Simulation<'a, P> {
     pub(crate) fn new(
-        arena: Arena<'a, P>,
-        plan: &'a Plan,
-        recorder: Option<Recorder>,
-        audited: bool,
+        setup: RunSetup<'a, P>,
+        plan: &'a RunPlan,
+        recorder: Option<TraceRecorder>,
+        fingerprint: bool,
     ) -> Self {
         let recorder_is_none = recorder.is_none();
         let recorder = recorder.map(|recorder| recorder.with_twins(&plan.twins));
-        let keeps = recorder.is_some() || audited || plan.needs_records();
-        let size = arena.group.size() + plan.twins.len();
-        let node = |_| Node {
-            host: Host::new(arena.config, keeps),
+        let keeps = recorder.is_some() || fingerprint || plan.needs_records();
+        let size = setup.group.size() + plan.twins.len();
+        let node = |_| SimulatedProcess {
+            host: ProcessHost::new(setup.config, keeps),
             timers: Vec::new(),
             lost_to: ProcessSet::new(),
-            life: 0,
+            incarnation: 0,
             paused_until: 0,
             drift_ppm: 0,
-            lots: 0,
-            settings: 0,
-            armed: None,
+            choices_made: 0,
+            timers_set_count: 0,
+            pending_crash: None,
             waiting: VecDeque::new(),
             has_booted: false,
-            phase: u8::MAX,
+            last_rule: u8::MAX,
         };
-        let mut queue = Queue::new(plan.conditions.delay_ticks);
+        let mut queue = CalendarQueue::new(plan.model.delay_ticks);
         for (at, fault_event) in plan.fault_events.iter().enumerate() {
-            queue.push(fault_event.0, Due::FaultEvent(at as u32));
+            queue.push(fault_event.0, QueuedEvent::FaultEvent(at as u32));
         }
-        for (at, asked) in plan.requests.iter().enumerate() {
-            queue.push(asked.at, Due::Request(at as u32));
+        for (at, request) in plan.requests.iter().enumerate() {
+            queue.push(request.at, QueuedEvent::Request(at as u32));
         }
-        if let Some(at) = plan.circle {
-            queue.push(at, Due::Circle);
+        if let Some(at) = plan.cycle_start {
+            queue.push(at, QueuedEvent::CycleStart);
         }
         Self {
-            arena,
+            setup,
             plan,
             nodes: (0..size).map(node).collect(),
             queue,
-            network: Network::new(size, &plan.conditions),
-            fate_draws: Draws::of(plan.seed, Purpose::Fate),
-            margin: Margin::new(recorder.is_some()).flawed(arena.flaw),
-            ledger: P::ledger(arena.config, arena.group),
+            network: Network::new(size, &plan.model),
+            outcome_stream: RandomStream::of(plan.seed, RandomPurpose::MessageOutcome),
+            annotations: Annotations::new(recorder.is_some()).with_mutation(setup.mutation),
+            observations: P::observations(setup.config, setup.group),
             now: 0,
-            settings: 0,
-            upsets_left: plan.fault_events.len(),
+            timers_set_count: 0,
+            faults_left: plan.fault_events.len(),
             complete_at: None,
-            may_end_early: observer::may_end_early(&arena, plan),
-            seen: Vec::new(),
+            may_end_early: observer::may_end_early(&setup, plan),
+            traitor_messages: Vec::new(),
             held: Vec::new(),
             own: VecDeque::new(),
             own_left: 0,
-            used: Used::default(),
+            used: BoundedEventCounts::default(),
             silent_steps: 0,
-            monitors: observer::monitors(&arena, plan),
+            monitors: observer::monitors(&setup, plan),
             step: None,
-            is_unjudged: false,
+            needs_check: false,
             suffix: None,
             sent: None,
-            traitors: plan.liars(),
-            flips: faults::PendingFlip::at_start(plan),
-            outcome: Outcome::new(arena.group),
+            traitors: plan.byzantine(),
+            flips: fault_injection::PendingMessageBitFlip::at_start(plan),
+            outcome: RunOutcome::new(setup.group),
             recorder,
-            digest: audited.then(Digest::new),
-            plain: recorder_is_none && plan.is_plain(),
-            offered: None,
-            fates: None,
+            digest: fingerprint.then(RunDigest::new),
+            fast_path: recorder_is_none && plan.has_no_message_faults(),
+            available_lies: None,
+            message_outcomes: None,
             timers_set: None,
-            image: None,
-            moments: None,
+            cycle_snapshot: None,
+            vacuity_samples: None,
         }
     }
 
-    /// Runs to the end.
+    /// Runs the event loop until the run ends.
     pub(crate) fn run(&mut self) {
         let (mut effects, plan) = (Effects::default(), self.plan);
-        self.is_unjudged = !self.monitors.is_empty();
+        self.needs_check = !self.monitors.is_empty();
         for who in 0..self.nodes.len() {
-            self.step(Process(who as u16), Occurrence::Boot, &mut effects);
+            self.step(Process(who as u16), HandlerEvent::Boot, &mut effects);
         }
-        self.judge_moment(None);
-        let linger = 4 * plan.conditions.delay_ticks;
-        let is_whole = plan.over_at >= plan.owed_by(self.arena.calm_ticks);
+        self.check_moment(None);
+        let linger = 4 * plan.model.delay_ticks;
+        let is_whole = plan.end_time >= plan.liveness_due_at(self.setup.recovery_ticks);
         let events_min = if is_whole { plan.events_min } else { 0 };
-        let (mut quiet, mut cut, mut next_look) = (true, false, 0);
+        let (mut quiescent, mut cut, mut next_check) = (true, false, 0);
         // The present time, and the number of events before it.
         let mut instant = (0, 0);
         while let Some((at, slot)) = self.queue.next() {
-            let is_over = at > plan.over_at && (self.outcome.events >= events_min || at >= NEVER);
-            if self.outcome.events >= next_look {
+            let is_over = at > plan.end_time && (self.outcome.events >= events_min || at >= NEVER);
+            if self.outcome.events >= next_check {
                 if at != instant.0 {
                     instant = (at, self.outcome.events);
                 }
                 cut = self.meets_limit(self.outcome.events - instant.1);
-                let step = if self.arena.bounds.is_some() { 0 } else { LOOK };
-                next_look = self.arena.events_max.min(self.outcome.events + step);
+                let step = if self.setup.bounds.is_some() { 0 } else { LIMIT_CHECK_INTERVAL };
+                next_check = self.setup.events_max.min(self.outcome.events + step);
             }
             if is_over || cut {
                 if !cut {
-                    self.now = self.now.max(plan.over_at);
+                    self.now = self.now.max(plan.end_time);
                 }
                 self.queue.put_back();
-                quiet = false;
+                quiescent = false;
                 break;
             }
-            if self.complete_at.is_some_and(|done| self.upsets_left == 0 && at > done + linger) {
+            if self.complete_at.is_some_and(|done| self.faults_left == 0 && at > done + linger) {
                 break;
             }
             self.now = at;
             self.outcome.events += 1;
             if let Some(due) = self.queue.take(slot) {
-                self.happen(due, &mut effects);
+                self.dispatch(due, &mut effects);
             }
         }
         self.outcome.exceeded = self.exceeds_bounds();
-        self.finish(quiet, cut);
+        self.finish(quiescent, cut);
     }
 
-    /// True if the run must be cut off: by its events, the time, the memory, or its bounds.
-    /// `at_once` events have happened without time passing: a timer of 0 ticks can do that for
+    /// Returns true if the run must be truncated for its events, wall-clock time, memory or bounds.
+    /// `same_instant` counts events without time passing, which zero-length timers can produce for
     /// ever.
     #[cold]
-    fn meets_limit(&self, at_once: u64) -> bool {
+    fn meets_limit(&self, same_instant: u64) -> bool {
         // An all-to-all exchange for each sender has n^3 messages in flight.
         let pending_max = (2 * self.nodes.len().saturating_pow(3)).clamp(1 << 18, 1 << 23);
-        let looks = self.outcome.events >= LOOK;
-        self.outcome.events >= self.arena.events_max
+        let looks = self.outcome.events >= LIMIT_CHECK_INTERVAL;
+        self.outcome.events >= self.setup.events_max
             || self.queue.len() + self.held.len() > pending_max
-            || at_once > pending_max as u64
+            || same_instant > pending_max as u64
             || self.exceeds_bounds()
-            || self.arena.until.is_some_and(|until| looks && Instant::now() >= until)
+            || self.setup.until.is_some_and(|until| looks && Instant::now() >= until)
     }
 
     fn exceeds_bounds(&self) -> bool {
-        self.arena.bounds.is_some_and(|bounds| bounds.are_exceeded(self.used, &self.outcome))
+        self.setup.bounds.is_some_and(|bounds| bounds.are_exceeded(self.used, &self.outcome))
     }
 
-    /// The run, once it is over.
-    pub(crate) fn over(self) -> Ran<P> {
-        let events = self.recorder.and_then(Recorder::into_events);
+    /// Consumes the finished simulation and returns its result.
+    pub(crate) fn into_result(self) -> SimulatedRun<P> {
+        let events = self.recorder.and_then(TraceRecorder::into_events);
         let (monitors, suffix) = (self.monitors, self.suffix);
-        Ran { outcome: self.outcome, ledger: self.ledger, events, monitors, suffix }
+        SimulatedRun {
+            outcome: self.outcome,
+            observations: self.observations,
+            events,
+            monitors,
+            suffix,
+        }
     }
 
-    /// One step: the handler of an event, and those of the messages to itself that follow.
+    /// Executes one step: the event's handler, then the handlers of any self-addressed messages.
     #[inline]
     pub(crate) fn step(
         &mut self,
         who: Process,
-        mut occurrence: Occurrence<P>,
+        mut event: HandlerEvent<P>,
         effects: &mut Effects<P>,
     ) {
         if !self.traitors.is_empty() && self.is_idle_traitor(who) {
             return;
         }
         self.own_left = OWN_MESSAGES_MAX;
-        if P::is_observed(self.arena.config) {
-            self.begin_step(who, &occurrence);
+        if P::observes_states(self.setup.config) {
+            self.begin_step(who, &event);
         }
         loop {
-            match self.nodes[who.index()].armed {
-                Some(_) => self.last_step(who, occurrence, effects),
-                None => self.run_step(who, occurrence, effects, None),
+            match self.nodes[who.index()].pending_crash {
+                Some(_) => self.step_with_pending_crash(who, event, effects),
+                None => self.run_step(who, event, effects, None),
             }
             let Some(message) = self.own.pop_front() else { break };
             self.outcome.events += 1;
-            occurrence = Occurrence::Message(self.named(who), message);
+            event = HandlerEvent::Message(self.identity(who), message);
         }
-        if self.arena.bounds.is_some() {
+        if self.setup.bounds.is_some() {
             let round = self.nodes[who.index()].host.state().map_or(0, P::round);
             self.used.round = self.used.round.max(round);
         }
         if self.step.is_some() {
             self.end_step(who);
         }
-        self.judge_prefix();
+        self.check_prefix();
     }
 
-    /// A step of a process that crashes in its first step that stores or sends anything.
+    /// Executes a step of a process with a pending mid-step crash, which strikes if a trial run
+    /// shows that the step stores or sends something.
     #[cold]
-    fn last_step(&mut self, who: Process, occurrence: Occurrence<P>, effects: &mut Effects<P>) {
-        let again = match &occurrence {
-            Occurrence::Boot => Occurrence::Boot,
-            Occurrence::Input(input) => Occurrence::Input(input.clone()),
-            Occurrence::Message(from, message) => Occurrence::Message(*from, message.clone()),
-            Occurrence::Timer(timer) => Occurrence::Timer(timer.clone()),
+    fn step_with_pending_crash(
+        &mut self,
+        who: Process,
+        event: HandlerEvent<P>,
+        effects: &mut Effects<P>,
+    ) {
+        let trial_event = match &event {
+            HandlerEvent::Boot => HandlerEvent::Boot,
+            HandlerEvent::Input(input) => HandlerEvent::Input(input.clone()),
+            HandlerEvent::Message(from, message) => HandlerEvent::Message(*from, message.clone()),
+            HandlerEvent::Timer(timer) => HandlerEvent::Timer(timer.clone()),
         };
-        let (mut trial, mut lots) =
-            (self.nodes[who.index()].host.clone(), self.nodes[who.index()].lots);
-        let (stored, margin) = (trial.records(), Margin::new(false).flawed(self.arena.flaw));
-        let (group, config) = (self.arena.group, self.arena.config);
-        let stage = Stage { me: self.named(who), group, config, margin: &margin };
-        let mut oracle = Lots { plan: self.plan, who, next: &mut lots, drawn: None };
-        let mut released = trial.step(&stage, again, effects, &mut oracle, None);
+        let (mut trial, mut choices_made) =
+            (self.nodes[who.index()].host.clone(), self.nodes[who.index()].choices_made);
+        let (stored, annotations) =
+            (trial.records(), Annotations::new(false).with_mutation(self.setup.mutation));
+        let (group, config) = (self.setup.group, self.setup.config);
+        let env =
+            StepEnvironment { me: self.identity(who), group, config, annotations: &annotations };
+        let mut randomness =
+            PlannedRandomness { plan: self.plan, who, next: &mut choices_made, log: None };
+        let mut released = trial.step(&env, trial_event, effects, &mut randomness, None);
         let sends = released.as_mut().map_or(0, |out| out.sends().filter(|m| m.0 != who).count());
         drop(released);
-        let armed = self.nodes[who.index()].armed.take();
+        let pending_crash = self.nodes[who.index()].pending_crash.take();
         if sends == 0 && trial.records() == stored {
-            self.nodes[who.index()].armed = armed;
-            return self.run_step(who, occurrence, effects, None);
+            self.nodes[who.index()].pending_crash = pending_crash;
+            return self.run_step(who, event, effects, None);
         }
-        let Some((cut, forgotten)) = armed else { return };
-        if cut.passed > 0 {
-            let later = CutShort { passed: cut.passed - 1, ..cut };
-            self.nodes[who.index()].armed = Some((later, forgotten));
-            return self.run_step(who, occurrence, effects, None);
+        let Some((cut, lost_records)) = pending_crash else { return };
+        if cut.steps_before > 0 {
+            let later = MidStepCrash { steps_before: cut.steps_before - 1, ..cut };
+            self.nodes[who.index()].pending_crash = Some((later, lost_records));
+            return self.run_step(who, event, effects, None);
         }
         let wanted = (trial.records() - stored, sends as u32);
-        self.run_step(who, occurrence, effects, Some(&cut));
+        self.run_step(who, event, effects, Some(&cut));
         let reached = cut.reached.clone();
-        self.down(who, forgotten, Some((wanted, cut.stored.min(wanted.0), reached)));
+        self.crash(who, lost_records, Some((wanted, cut.stored.min(wanted.0), reached)));
     }
 
     #[inline]
     pub(crate) fn run_step(
         &mut self,
         who: Process,
-        occurrence: Occurrence<P>,
+        event: HandlerEvent<P>,
         effects: &mut Effects<P>,
-        cut: Option<&CutShort>,
+        cut: Option<&MidStepCrash>,
     ) {
-        if let Some(mut released) = self.handle(who, occurrence, effects, cut) {
-            if cut.is_none() && released.more_than_sends() {
+        if let Some(mut released) = self.handle(who, event, effects, cut) {
+            if cut.is_none() && released.has_timers_or_outputs() {
                 self.release(who, &mut released);
             }
-            if released.any_sends() {
+            if released.has_sends() {
                 for (to, message) in released.sends() {
                     if cut.is_none_or(|cut| cut.reached.contains(to) && to != who) {
                         self.send(who, to, message);
@@ -390,24 +418,26 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         }
     }
 
-    /// The timers and the outputs of a step.
-    fn release(&mut self, who: Process, released: &mut Released<'_, P>) {
-        // A traitor's handlers are the engine's way to draw lies, and no part of the model.
-        let is_observed = !self.traitors.contains(self.named(who));
-        for ask in released.timers() {
-            self.ask_timer(who, ask);
+    /// Performs the timer commands and outputs of a step.
+    fn release(&mut self, who: Process, released: &mut ReleasedEffects<'_, P>) {
+        // A traitor's handlers only serve to generate lies, so its outputs are not observed.
+        let is_observed = !self.traitors.contains(self.identity(who));
+        for command in released.timers() {
+            self.apply_timer_command(who, command);
         }
         let mut any = false;
         for output in released.outputs() {
             any = true;
             if is_observed {
-                if let Some(moments) = self.moments.as_mut()
-                    && moments.ledgers.len() < Moments::<P::Problem>::MAX
+                if let Some(vacuity_samples) = self.vacuity_samples.as_mut()
+                    && vacuity_samples.observations.len() < VacuitySamples::<P::Problem>::MAX
                 {
-                    moments.ledgers.push(self.ledger.clone());
-                    moments.outputs.push(output.clone());
+                    vacuity_samples.observations.push(self.observations.clone());
+                    vacuity_samples.outputs.push(output.clone());
                 }
-                self.observe(who, |ledger, now| ledger.observe(who, now, Seen::Output(&output)));
+                self.observe(who, |observations, now| {
+                    observations.observe(who, now, Observation::Output(&output))
+                });
                 self.outcome.output(
                     who,
                     self.now,
@@ -419,39 +449,40 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             }
         }
         if any {
-            self.look_whether_complete();
+            self.update_completion();
         }
     }
 
-    /// The step up to its effects.
+    /// Runs the handler and stores its records, returning the effects that remain to be performed.
     #[inline]
     fn handle<'e>(
         &mut self,
         who: Process,
-        occurrence: Occurrence<P>,
+        event: HandlerEvent<P>,
         effects: &'e mut Effects<P>,
-        cut: Option<&CutShort>,
-    ) -> Option<Released<'e, P>> {
-        let me = self.named(who);
-        let drawn = self.recorder.as_mut().map(|recorder| &mut recorder.drawn);
+        cut: Option<&MidStepCrash>,
+    ) -> Option<ReleasedEffects<'e, P>> {
+        let me = self.identity(who);
+        let choices = self.recorder.as_mut().map(|recorder| &mut recorder.choices);
         let node = &mut self.nodes[who.index()];
-        let (group, config) = (self.arena.group, self.arena.config);
-        let stage = Stage { me, group, config, margin: &self.margin };
-        let mut oracle = Lots { plan: self.plan, who, next: &mut node.lots, drawn };
+        let (group, config) = (self.setup.group, self.setup.config);
+        let env = StepEnvironment { me, group, config, annotations: &self.annotations };
+        let mut randomness =
+            PlannedRandomness { plan: self.plan, who, next: &mut node.choices_made, log: choices };
         let stored_before = node.host.disk().len();
         node.has_booted = true;
-        let released = node.host.step(&stage, occurrence, effects, &mut oracle, cut);
-        let cited = self.margin.take_cited();
+        let released = node.host.step(&env, event, effects, &mut randomness, cut);
+        let cited = self.annotations.take_cited();
         if cited != 0 {
-            node.phase = (63 - cited.leading_zeros()) as u8;
+            node.last_rule = (63 - cited.leading_zeros()) as u8;
             self.outcome.cited |= cited;
         }
-        self.outcome.broken += self.margin.take_broken_count();
+        self.outcome.broken_assumptions += self.annotations.take_broken_count();
         if let Some(digest) = &mut self.digest {
             digest.step(self.now, who, node.host.state(), node.host.stable());
         }
         if let Some(recorder) = &mut self.recorder {
-            recorder.step(self.now, who, cited, &self.margin);
+            recorder.step(self.now, who, cited, &self.annotations);
             recorder.stored(self.now, who, &node.host.disk()[stored_before..]);
         }
         released
@@ -463,19 +494,19 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             self.own_left -= 1;
             return self.own.push_back(message);
         }
-        let letter = Letter { from, to, number: self.network.number(from, to) };
-        if let Some(step) = self.step.as_mut().filter(|_| to.0 < self.arena.group.n) {
+        let id = MessageId { from, to, number: self.network.next_number(from, to) };
+        if let Some(step) = self.step.as_mut().filter(|_| to.0 < self.setup.group.n) {
             step.sent.push((to, message.clone()));
         }
-        if self.plain {
-            return self.carry_plainly(letter, message);
+        if self.fast_path {
+            return self.transmit_fast(id, message);
         }
         if let Some(sent) = &mut self.sent {
             sent.insert(message.clone());
         }
         if !self.traitors.is_empty() && self.traitors.contains(from) {
-            return self.lie(letter, message);
+            return self.lie(id, message);
         }
-        self.carry(letter, message, None);
+        self.transmit(id, message, None);
     }
 }

@@ -1,301 +1,355 @@
-//! Whether a protocol's own code allows a trace: driven by the recorded causes alone.
+//! Trace validation: checks that a recorded trace is an execution of the protocol's code, by
+//! replaying its inputs, deliveries and timeouts.
 
-mod actor;
-mod hearing;
+mod event_validation;
+mod possible_process_state;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use quorate_kernel::any::{AnyDatum, AnyProtocol};
+use quorate_kernel::any::{AnyData, AnyProtocol};
 use quorate_kernel::{
-    End, InputOf, Ledger, Margin, Message, OutputOf, Problem, Process, ProcessSet, Protocol, Seen,
+    Annotations, InputOf, Message, Observation, Observations, OutputOf, Problem, Process,
+    ProcessSet, Protocol, RunEnd,
 };
-use quorate_trace::{Event, Time, Trace, What};
+use quorate_trace::{Event, EventKind, TimingAssumptions, Trace};
 
-use self::actor::{Actor, Cause, Given, Scene};
-use crate::instance::AnyInstance;
-use crate::outcome::{Outcome, Ran};
-use crate::record::Recorder;
+use self::possible_process_state::{
+    PossibleProcessState, ReplayEnvironment, StepTrigger, TracedStepInputs,
+};
+use crate::protocol_instance::TypeErasedInstance;
+use crate::run_outcome::{RunOutcome, SimulatedRun};
+use crate::trace_recorder::TraceRecorder;
 
-/// The most ways in which a process may have come where it is.
-const WAYS_MAX: usize = 256;
-/// The most steps that are tried for one event.
+/// The maximum number of possible states per process that trace validation tracks.
+const CANDIDATES_MAX: usize = 256;
+/// The maximum number of possible process states that trace validation tries for one event.
 const TRIED_MAX: usize = 4_096;
 
-/// The first step of a trace that the protocol's code does not allow.
+/// The first event of a trace that the protocol's code cannot produce.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Refused {
-    /// The index of the event.
+pub struct TraceRejection {
+    /// The index in the trace of the event that the protocol's code cannot produce.
     pub event: u32,
-    /// The process at which it is said to have happened.
+    /// The process at which the rejected trace event occurs.
     pub process: u16,
-    /// What is wrong with it, and what the code does there.
+    /// The reason for the rejection, including what the code does instead.
     pub because: String,
 }
 
-/// What an event makes known, once it is allowed.
-pub(crate) enum Known<P: Protocol> {
+/// The typed input, output or message that an accepted trace event stands for.
+pub(crate) enum TypedEventPayload<P: Protocol> {
     Nothing,
     Output(OutputOf<P>),
     Sent(Process, P::Message),
-    Asked(InputOf<P>),
+    Input(InputOf<P>),
 }
 
-/// One trace under judgement.
-pub(crate) struct TraceChecker<'a, P: Protocol> {
-    pub(crate) scene: Scene<'a, P>,
+/// The state of validating one trace against the protocol's code.
+pub(crate) struct TraceConformanceChecker<'a, P: Protocol> {
+    pub(crate) env: ReplayEnvironment<'a, P>,
     pub(crate) faults: &'a str,
     pub(crate) traitors: ProcessSet,
-    pub(crate) seen: Vec<P::Message>,
-    pub(crate) actors: Vec<Vec<Actor<P>>>,
+    pub(crate) traitor_messages: Vec<P::Message>,
+    pub(crate) candidates: Vec<Vec<PossibleProcessState<P>>>,
     events: &'a [Event],
-    pub(crate) time: &'a Time,
+    pub(crate) time: &'a TimingAssumptions,
     pub(crate) inputs: BTreeMap<String, InputOf<P>>,
-    /// Of each process its events, by place, and how many of them were read.
-    pub(crate) lines: Vec<(Vec<usize>, usize)>,
-    /// What was sent, and whether it was received.
+    /// For each process, the indices of its trace events and the number of them validated so far.
+    pub(crate) cursors: Vec<(Vec<usize>, usize)>,
+    /// The sent messages by event index, as (sender, receiver, message, received).
     pub(crate) sent: BTreeMap<u32, (Process, Process, P::Message, bool)>,
     coins: BTreeMap<u64, bool>,
-    /// True if something outside all steps was noted in the middle of one: then the rest of it
-    /// may cite nothing.
+    /// For each process, whether an unrelated trace event interrupted its current step, after which
+    /// the step's events need not list the protocol rules that fired.
     pub(crate) rules_unknown: Vec<bool>,
     /// The processes that crashed at any time.
     down: ProcessSet,
-    ledger: <P::Problem as Problem>::Ledger,
-    outcome: Outcome,
+    observations: <P::Problem as Problem>::Observations,
+    outcome: RunOutcome,
 }
 
-impl AnyInstance<'_> {
-    /// Follows a trace of a run in time, whose requests are some of these inputs.
+impl TypeErasedInstance<'_> {
+    /// Replays a message-passing trace through the protocol's code. Its requests must be among
+    /// `inputs`.
     ///
     /// # Errors
-    /// The first step that the protocol's code does not allow.
-    pub fn accept(
+    /// The first event that the code cannot produce.
+    pub fn check_trace(
         &self,
         trace: &Trace,
-        time: &Time,
-        inputs: Vec<AnyDatum>,
-        recorder: Recorder,
-    ) -> Result<Ran<AnyProtocol>, Refused> {
+        time: &TimingAssumptions,
+        inputs: Vec<AnyData>,
+        recorder: TraceRecorder,
+    ) -> Result<SimulatedRun<AnyProtocol>, TraceRejection> {
         let named = inputs.into_iter().map(|input| (recorder.text(&input), input)).collect();
         let n = self.group.size();
-        let mut lines = vec![(Vec::new(), 0); n];
-        for (place, event) in trace.events.iter().enumerate() {
-            if let Some(line) = lines.get_mut(usize::from(event.process)) {
-                line.0.push(place);
+        let mut cursors = vec![(Vec::new(), 0); n];
+        for (index, event) in trace.events.iter().enumerate() {
+            if let Some(cursor) = cursors.get_mut(usize::from(event.process)) {
+                cursor.0.push(index);
             }
         }
-        let liars = trace.header.faulty.iter().filter(|one| one.kind == "traitor");
-        let margin = Margin::new(true).flawed(self.flaw);
-        let mut court = TraceChecker::<AnyProtocol> {
-            scene: Scene { group: self.group, config: &self.config, margin, recorder },
+        let traitors = trace.header.faulty.iter().filter(|one| one.kind == "traitor");
+        let annotations = Annotations::new(true).with_mutation(self.mutation);
+        let mut checker = TraceConformanceChecker::<AnyProtocol> {
+            env: ReplayEnvironment {
+                group: self.group,
+                config: &self.config,
+                annotations,
+                recorder,
+            },
             faults: &trace.header.model.faults,
-            traitors: liars.map(|one| Process(one.process)).collect(),
-            seen: Vec::new(),
-            actors: self.group.processes().map(|p| vec![Actor::new(p, &self.config)]).collect(),
+            traitors: traitors.map(|one| Process(one.process)).collect(),
+            traitor_messages: Vec::new(),
+            candidates: self
+                .group
+                .processes()
+                .map(|p| vec![PossibleProcessState::new(p, &self.config)])
+                .collect(),
             events: &trace.events,
             time,
             inputs: named,
-            lines,
+            cursors,
             sent: BTreeMap::new(),
             coins: BTreeMap::new(),
             rules_unknown: vec![false; n],
             down: ProcessSet::new(),
-            ledger: AnyProtocol::ledger(&self.config, self.group),
-            outcome: Outcome::new(self.group),
+            observations: AnyProtocol::observations(&self.config, self.group),
+            outcome: RunOutcome::new(self.group),
         };
-        court.follow()?;
-        court.end(trace, self.deadline_ticks.unwrap_or(u64::MAX));
-        let (outcome, ledger) = (court.outcome, court.ledger);
-        Ok(Ran { outcome, ledger, events: None, monitors: Vec::new(), suffix: None })
+        checker.follow()?;
+        checker.end(trace, self.deadline_ticks.unwrap_or(u64::MAX));
+        let (outcome, observations) = (checker.outcome, checker.observations);
+        Ok(SimulatedRun { outcome, observations, events: None, monitors: Vec::new(), suffix: None })
     }
 }
 
-impl<P: Protocol> TraceChecker<'_, P> {
-    fn follow(&mut self) -> Result<(), Refused> {
-        for who in self.scene.group.processes() {
-            let lots = self.lots(who, 0);
-            let given = Given { at: 0, lots: &lots, crash: None };
-            self.actors[who.index()][0].step(&mut self.scene, &Cause::Boot, given);
+impl<P: Protocol> TraceConformanceChecker<'_, P> {
+    fn follow(&mut self) -> Result<(), TraceRejection> {
+        for who in self.env.group.processes() {
+            let choices = self.choices(who, 0);
+            let inputs_of_step = TracedStepInputs { at: 0, choices: &choices, crash: None };
+            self.candidates[who.index()][0].step(&mut self.env, &StepTrigger::Boot, inputs_of_step);
         }
         let events = self.events;
         for event in events {
-            let refuse = |because| Refused { event: event.i, process: event.process, because };
+            let refuse =
+                |because| TraceRejection { event: event.i, process: event.process, because };
             self.event(event).map_err(refuse)?;
         }
         let last = events.iter().filter_map(|event| event.at).max().unwrap_or(0);
-        for who in self.scene.group.processes() {
-            let event = self.lines[who.index()].0.last().map_or(0, |place| events[*place].i);
-            self.close(who, last).map_err(|because| Refused { event, process: who.0, because })?;
+        for who in self.env.group.processes() {
+            let event = self.cursors[who.index()].0.last().map_or(0, |index| events[*index].i);
+            self.check_nothing_pending(who, last).map_err(|because| TraceRejection {
+                event,
+                process: who.0,
+                because,
+            })?;
         }
         Ok(())
     }
 
-    /// The draws that the trace tells from this event of a process on.
-    fn lots(&self, who: Process, from: usize) -> Vec<What> {
-        let rest = self.lines[who.index()].0.iter().skip(from).map(|at| &self.events[*at].what);
-        let drawn = |what: &&What| matches!(what, What::Choose { .. } | What::Toss { .. });
+    /// Returns the consecutive random choices and coin tosses of process `who`, starting at its
+    /// event `from`.
+    fn choices(&self, who: Process, from: usize) -> Vec<EventKind> {
+        let rest = self.cursors[who.index()].0.iter().skip(from).map(|at| &self.events[*at].kind);
+        let drawn =
+            |kind: &&EventKind| matches!(kind, EventKind::Choose { .. } | EventKind::Toss { .. });
         rest.take_while(drawn).cloned().collect()
     }
 
-    /// The crash that may cut short the step to which an event of a process belongs.
-    fn crash(&self, who: Process, from: usize) -> Option<&What> {
-        let rest = self.lines[who.index()].0.iter().skip(from).map(|at| &self.events[*at].what);
-        let mut rest = rest.skip_while(|what| is_effect(what));
-        rest.next().filter(|what| matches!(what, What::Crash { within: Some(_), .. }))
+    /// Returns the mid-step crash, if any, that ends the step containing event `from` of process
+    /// `who`.
+    fn crash(&self, who: Process, from: usize) -> Option<&EventKind> {
+        let rest = self.cursors[who.index()].0.iter().skip(from).map(|at| &self.events[*at].kind);
+        let mut rest = rest.skip_while(|kind| is_effect(kind));
+        rest.next().filter(|kind| matches!(kind, EventKind::Crash { within: Some(_), .. }))
     }
 
     fn event(&mut self, event: &Event) -> Result<(), String> {
         let who = Process(event.process);
-        let Some(line) = self.lines.get_mut(who.index()) else {
+        let Some(cursor) = self.cursors.get_mut(who.index()) else {
             return Err(format!("there is no process {who} in this group"));
         };
-        line.1 += 1;
+        cursor.1 += 1;
         let at = event.at.ok_or("the event has no time")?;
-        match &event.what {
-            What::Lost { from, sent, .. } | What::Missed { from, sent } => {
+        match &event.kind {
+            EventKind::Lost { from, sent, .. } | EventKind::Missed { from, sent } => {
                 self.sent_to(who, *from, *sent)?;
-                if matches!(event.what, What::Missed { .. }) && !self.faults.contains("omission") {
+                if matches!(event.kind, EventKind::Missed { .. })
+                    && !self.faults.contains("omission")
+                {
                     return Err(format!("nothing is missed where faults are {}", self.faults));
                 }
-                self.outcome.lost += u64::from(matches!(event.what, What::Lost { .. }));
+                self.outcome.lost += u64::from(matches!(event.kind, EventKind::Lost { .. }));
                 self.rules_unknown.fill(true);
                 return Ok(());
             }
-            What::Cut { .. } | What::Heal { .. } | What::Step { .. } | What::Drift { .. } => {
+            EventKind::Cut { .. }
+            | EventKind::Heal { .. }
+            | EventKind::Step { .. }
+            | EventKind::Drift { .. } => {
                 self.rules_unknown.fill(true);
                 return Ok(());
             }
-            What::Toss { toss, coin } if *self.coins.entry(*toss).or_insert(*coin) != *coin => {
+            EventKind::Toss { toss, coin }
+                if *self.coins.entry(*toss).or_insert(*coin) != *coin =>
+            {
                 return Err(format!("toss {toss} of the common coin fell otherwise before"));
             }
             _ => {}
         }
-        let known = self.advance(who, at, event)?;
-        self.learn(who, at, event, known);
-        if self.actors[who.index()].iter().all(|actor| actor.due.is_empty()) {
+        let effect = self.advance(who, at, event)?;
+        self.apply_effect(who, at, event, effect);
+        if self.candidates[who.index()].iter().all(|candidate| candidate.expected.is_empty()) {
             self.rules_unknown[who.index()] = false;
         }
         Ok(())
     }
 
-    /// Lets every way in which a process may have come here go on by one event.
-    fn advance(&mut self, who: Process, at: u64, event: &Event) -> Result<Known<P>, String> {
-        let mut open: VecDeque<Actor<P>> = std::mem::take(&mut self.actors[who.index()]).into();
-        let mut next: Vec<Actor<P>> = Vec::new();
-        let (mut known, mut why, mut tried) = (None, None, 0);
-        while let Some(mut actor) = open.pop_front() {
+    /// Advances every possible state of process `who` by one trace event, and keeps those that can
+    /// produce the event.
+    fn advance(
+        &mut self,
+        who: Process,
+        at: u64,
+        event: &Event,
+    ) -> Result<TypedEventPayload<P>, String> {
+        let mut open: VecDeque<PossibleProcessState<P>> =
+            std::mem::take(&mut self.candidates[who.index()]).into();
+        let mut next: Vec<PossibleProcessState<P>> = Vec::new();
+        let (mut effect, mut why, mut tried) = (None, None, 0);
+        while let Some(mut candidate) = open.pop_front() {
             tried += 1;
-            if tried > TRIED_MAX || next.len() > WAYS_MAX {
+            if tried > TRIED_MAX || next.len() > CANDIDATES_MAX {
                 return Err("there are too many ways in which this may have come about".into());
             }
-            let went = if actor.due.is_empty() {
-                let read = self.lines[who.index()].1 - 1;
-                open.extend(self.told_itself(&actor, at, read));
-                self.begin(actor, at, event)
+            let result = if candidate.expected.is_empty() {
+                let read = self.cursors[who.index()].1 - 1;
+                open.extend(self.deliver_own_message(&candidate, at, read));
+                self.begin_step(candidate, at, event)
             } else {
-                self.meet(&mut actor, event).map(|now| (vec![actor], now))
+                self.match_expected(&mut candidate, event).map(|now| (vec![candidate], now))
             };
-            match went {
+            match result {
                 Err(because) => why = why.or(Some(because)),
-                Ok((ways, now)) => {
-                    known.get_or_insert(now);
-                    for way in ways {
-                        if !next.iter().any(|other| other.is_like(&way)) {
-                            next.push(way);
+                Ok((branches, now)) => {
+                    effect.get_or_insert(now);
+                    for branch in branches {
+                        if !next.iter().any(|other| other.is_equivalent(&branch)) {
+                            next.push(branch);
                         }
                     }
                 }
             }
         }
-        self.actors[who.index()] = next;
-        known.ok_or_else(|| why.unwrap_or_default())
+        self.candidates[who.index()] = next;
+        effect.ok_or_else(|| why.unwrap_or_default())
     }
 
-    /// The ways in which a process goes on if it hears first what it told itself.
-    fn told_itself(&mut self, actor: &Actor<P>, at: u64, read: usize) -> Vec<Actor<P>> {
-        if actor.own.is_empty() {
+    /// Returns the possible states of a process after it first handles a pending self-addressed
+    /// message, which traces do not show.
+    fn deliver_own_message(
+        &mut self,
+        candidate: &PossibleProcessState<P>,
+        at: u64,
+        read: usize,
+    ) -> Vec<PossibleProcessState<P>> {
+        if candidate.own.is_empty() {
             return Vec::new();
         }
-        let mut heard = actor.clone();
-        match heard.own.pop_front() {
-            Some((_, message)) if heard.host.is_up() => {
-                self.ways(heard, &Cause::Message(actor.me, message), at, read)
-            }
+        let mut delivered = candidate.clone();
+        match delivered.own.pop_front() {
+            Some((_, message)) if delivered.host.is_up() => self.step_candidates(
+                delivered,
+                &StepTrigger::Message(candidate.me, message),
+                at,
+                read,
+            ),
             _ => Vec::new(),
         }
     }
 
-    /// The ways in which a step goes: to its end, or to the crash that is told after it.
-    pub(crate) fn ways(
+    /// Executes a step and returns its possible results: completed, or interrupted by the crash
+    /// that follows in the trace.
+    pub(crate) fn step_candidates(
         &mut self,
-        actor: Actor<P>,
-        cause: &Cause<P>,
+        candidate: PossibleProcessState<P>,
+        cause: &StepTrigger<P>,
         at: u64,
         read: usize,
-    ) -> Vec<Actor<P>> {
-        let lots = self.lots(actor.me, read);
-        let crash = self.crash(actor.me, read).cloned();
-        let mut ways = vec![actor];
+    ) -> Vec<PossibleProcessState<P>> {
+        let choices = self.choices(candidate.me, read);
+        let crash = self.crash(candidate.me, read).cloned();
+        let mut branches = vec![candidate];
         if crash.is_some() {
-            ways.push(ways[0].clone());
+            branches.push(branches[0].clone());
         }
-        for (way, crash) in ways.iter_mut().zip([None, crash.as_ref()]) {
-            way.step(&mut self.scene, cause, Given { at, lots: &lots, crash });
+        for (branch, crash) in branches.iter_mut().zip([None, crash.as_ref()]) {
+            branch.step(&mut self.env, cause, TracedStepInputs { at, choices: &choices, crash });
         }
-        ways
+        branches
     }
 
-    /// What has not come by the end must not be due.
-    fn close(&mut self, who: Process, last: u64) -> Result<(), String> {
-        let mut open: VecDeque<Actor<P>> = self.actors[who.index()].clone().into();
+    /// Checks that, at the end of the trace, process `who` has a possible state with no expected
+    /// event or self-addressed message outstanding.
+    fn check_nothing_pending(&mut self, who: Process, last: u64) -> Result<(), String> {
+        let mut open: VecDeque<PossibleProcessState<P>> =
+            self.candidates[who.index()].clone().into();
         let (mut why, mut tried) = (None, 0);
-        while let Some(actor) = open.pop_front() {
+        while let Some(candidate) = open.pop_front() {
             tried += 1;
-            if let Some(due) = actor.due.front() {
-                let due = self.expected(due);
+            if let Some(due) = candidate.expected.front() {
+                let due = self.describe_expected(due);
                 why.get_or_insert(format!("the trace ends there, and the code goes on: {due}"));
-            } else if !actor.is_late(last.saturating_add(1)) || tried > TRIED_MAX {
+            } else if !candidate.has_overdue_own_message(last.saturating_add(1))
+                || tried > TRIED_MAX
+            {
                 return Ok(());
             } else {
-                open.extend(self.told_itself(&actor, last, usize::MAX));
+                open.extend(self.deliver_own_message(&candidate, last, usize::MAX));
             }
         }
         Err(why.unwrap_or_default())
     }
 
-    /// What an event that is allowed makes known.
-    fn learn(&mut self, who: Process, at: u64, event: &Event, known: Known<P>) {
-        match known {
-            Known::Output(output) => {
-                self.ledger.observe(who, at, Seen::Output(&output));
-                let state = self.actors[who.index()].first().and_then(|way| way.host.state());
+    /// Updates the recorded inputs and outputs, the counters and the sent messages for a trace
+    /// event that passed validation.
+    fn apply_effect(&mut self, who: Process, at: u64, event: &Event, effect: TypedEventPayload<P>) {
+        match effect {
+            TypedEventPayload::Output(output) => {
+                self.observations.observe(who, at, Observation::Output(&output));
+                let state =
+                    self.candidates[who.index()].first().and_then(|branch| branch.host.state());
                 let round = state.map_or(0, P::round);
                 self.outcome.output(who, at, round);
             }
-            Known::Sent(to, message) => {
-                let domain = P::domain(self.scene.config);
+            TypedEventPayload::Sent(to, message) => {
+                let domain = P::domain(self.env.config);
                 self.outcome.messages += message.messages(to);
                 self.outcome.bits += message.cost_bits(to, domain);
                 self.sent.insert(event.i, (who, to, message, false));
             }
-            Known::Asked(input) => self.ledger.observe(who, at, Seen::Input(&input)),
-            Known::Nothing => {}
+            TypedEventPayload::Input(input) => {
+                self.observations.observe(who, at, Observation::Input(&input))
+            }
+            TypedEventPayload::Nothing => {}
         }
-        match &event.what {
-            What::Crash { .. } => {
+        match &event.kind {
+            EventKind::Crash { .. } => {
                 self.outcome.crashes += 1;
                 self.down.insert(who);
-                self.ledger.crashed(who, at);
+                self.observations.crashed(who, at);
             }
-            What::Restart { .. } => {
+            EventKind::Restart { .. } => {
                 self.outcome.restarts += 1;
-                self.ledger.restarted(who, at);
+                self.observations.restarted(who, at);
             }
-            What::Receive { sent, .. } | What::Again { sent, .. } => {
+            EventKind::Receive { sent, .. } | EventKind::Duplicate { sent, .. } => {
                 if let Some((_, _, message, received)) = self.sent.get_mut(sent) {
-                    *received |= matches!(event.what, What::Receive { .. });
-                    if P::is_signed(self.scene.config) && self.traitors.contains(who) {
-                        self.seen.push(message.clone());
+                    *received |= matches!(event.kind, EventKind::Receive { .. });
+                    if P::is_signed(self.env.config) && self.traitors.contains(who) {
+                        self.traitor_messages.push(message.clone());
                     }
                 }
             }
@@ -307,38 +361,39 @@ impl<P: Protocol> TraceChecker<'_, P> {
         let named = |who: Process| {
             trace.header.faulty.iter().any(|one| one.process == who.0 && one.kind != "flip")
         };
-        let owed = |who: Process| {
-            let up = self.actors[who.index()].first().is_some_and(|way| way.host.is_up());
+        let is_correct = |who: Process| {
+            let up = self.candidates[who.index()].first().is_some_and(|branch| branch.host.is_up());
             up && (!self.down.contains(who) || self.time.restarts) && !named(who)
         };
-        let faulty: ProcessSet = self.scene.group.processes().filter(|who| !owed(*who)).collect();
-        self.outcome.end = End {
-            group: self.scene.group,
+        let faulty: ProcessSet =
+            self.env.group.processes().filter(|who| !is_correct(*who)).collect();
+        self.outcome.end = RunEnd {
+            group: self.env.group,
             faulty: faulty.clone(),
-            liars: self.traitors.clone(),
-            settled: self.time.settled,
+            byzantine: self.traitors.clone(),
+            complete: self.time.complete,
             deadline,
-            calm_from: self.time.calm_from,
-            over_at: self.time.over_at,
+            gst: self.time.gst,
+            end_time: self.time.end_time,
             lost: Some(self.outcome.lost > 0),
         };
         self.outcome.conclude(|who| !faulty.contains(who));
     }
 }
 
-fn is_effect(what: &What) -> bool {
+fn is_effect(kind: &EventKind) -> bool {
     matches!(
-        what,
-        What::Choose { .. }
-            | What::Toss { .. }
-            | What::Broken { .. }
-            | What::Expose { .. }
-            | What::Store { .. }
-            | What::Send { .. }
-            | What::Unsent { .. }
-            | What::Lost { .. }
-            | What::Missed { .. }
-            | What::Cut { .. }
-            | What::Heal { .. }
+        kind,
+        EventKind::Choose { .. }
+            | EventKind::Toss { .. }
+            | EventKind::Broken { .. }
+            | EventKind::Expose { .. }
+            | EventKind::Store { .. }
+            | EventKind::Send { .. }
+            | EventKind::Unsent { .. }
+            | EventKind::Lost { .. }
+            | EventKind::Missed { .. }
+            | EventKind::Cut { .. }
+            | EventKind::Heal { .. }
     )
 }

@@ -1,8 +1,8 @@
-//! A run as data: what every engine writes, and what every picture is drawn from.
+//! The trace format: a run as data, written by every engine and read by every renderer.
 //!
-//! On disk a trace is one JSON object a line: the [`Header`], then each [`Event`] in order of its
-//! index, then the [`Closing`]. The same events carry the schedule: replaying a trace means
-//! to run the protocol again with the faults found in it and to get the same bytes.
+//! On disk a trace is JSON Lines: the [`Header`], then each [`Event`] in index order, then the
+//! [`Footer`]. The events also carry the schedule: a replay reruns the protocol with the faults in
+//! the trace and must reproduce the same bytes.
 #![no_std]
 
 extern crate alloc;
@@ -15,365 +15,387 @@ use serde::{Deserialize, Serialize};
 
 mod plan;
 
-pub use plan::{Fate, Plan, Upset, Weather, Word};
+pub use plan::{
+    FaultEventRecord, LieChoiceRecord, LinkModelRecord, MessageOutcomeRecord, RunPlanRecord,
+};
 
-/// The name of the format.
+/// The name that identifies the trace file format in a trace's header.
 pub const SCHEMA: &str = "quorate/trace";
-/// The version of the format.
+/// The version number of the trace file format.
 pub const VERSION: u32 = 1;
 
-/// A whole run.
+/// The complete record of one run: header, events and footer.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Trace {
-    /// What was run.
+    /// The protocol, group and system model of the run.
     pub header: Header,
-    /// What happened, in order.
+    /// The events of the run, in order.
     pub events: Vec<Event>,
-    /// What it means.
-    pub closing: Closing,
+    /// The verdicts and the cost of the run.
+    pub footer: Footer,
 }
 
-/// What was run, and under which model.
+/// The first line of a trace: the protocol, the group and the system model.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Header {
-    /// [`SCHEMA`].
+    /// The name that identifies the trace file format, always [`SCHEMA`].
     pub schema: String,
-    /// [`VERSION`].
+    /// The version number of the trace file format, always [`VERSION`].
     pub version: u32,
-    /// The protocol's name in the catalogue.
+    /// The name of the protocol that was run, as `quorate list` shows it.
     pub protocol: String,
-    /// The name of the problem that it solves.
+    /// The name of the problem that the protocol solves.
     pub problem: String,
-    /// The number of processes.
+    /// The number of processes in the traced run.
     pub n: u16,
-    /// The number of them that the protocol is built to tolerate as faulty.
+    /// The number of faulty processes that the protocol is configured to tolerate.
     pub f: u16,
-    /// The model.
-    pub model: Model,
-    /// The seed of whatever was drawn.
+    /// The timing and fault assumptions.
+    pub model: TraceModel,
+    /// The seed of the run's random choices.
     pub seed: u64,
-    /// The version of the program that wrote it.
+    /// The version of the program that wrote the trace.
     pub build: String,
-    /// The round after which the run ends.
+    /// The round after which a run in synchronous rounds ends. In a message-passing run it is 0,
+    /// unless a synchronous protocol runs in timed rounds and their number was specified.
     pub rounds: u16,
     /// The names of the values that may be proposed, in order.
     pub values: Vec<String>,
-    /// The protocol's own parameters.
+    /// The protocol-specific parameters of the run, as given by `--set KEY=VALUE`.
     pub settings: BTreeMap<String, String>,
-    /// What is wrong with the protocol on purpose, by name.
+    /// The name of the mutant (a variant of the protocol with a deliberate bug) that was run, if
+    /// any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mutant: Option<String>,
-    /// The commander, the first king: whoever plays the special part, if anybody does.
-    pub special: Option<Special>,
-    /// The protocol's rules; events cite them by id.
+    /// The distinguished process, such as the commander or the first king, if there is one.
+    pub special: Option<DistinguishedProcess>,
+    /// The id and text of each rule of the protocol's pseudocode. Events refer to them by id.
     pub rules: Vec<RuleText>,
-    /// The faulty processes, and their faults.
-    pub faulty: Vec<Faulty>,
-    /// The command that makes this run again.
+    /// The processes that are faulty in the run, each with its kind of fault.
+    pub faulty: Vec<FaultyProcess>,
+    /// The command line that reproduces this run.
     pub reproduce: String,
-    /// What holds of time; a run in rounds has none.
+    /// The timing and link assumptions of a message-passing run; `None` for synchronous rounds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub time: Option<Time>,
+    pub time: Option<TimingAssumptions>,
 }
 
-/// What holds of time and of links in a run that is not one of rounds. Times are in ticks from the
-/// start of the run.
+/// The timing and link assumptions of a message-passing run. Times are in ticks from the start of
+/// the run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Time {
-    /// The number of ticks that make a millisecond.
+pub struct TimingAssumptions {
+    /// The number of ticks per millisecond.
     pub ticks_per_ms: u64,
-    /// The bound on the delay of a message, when it holds.
+    /// The bound on message delay in ticks, for the periods in which the timing model has one.
     pub delay_ticks: u64,
-    /// From when on nothing fails; with partial synchrony, from when on the bound holds.
-    pub calm_from: u64,
-    /// The end of the run.
-    pub over_at: u64,
-    /// How long a round lasts, for a synchronous protocol run in timed rounds.
+    /// The global stabilisation time (GST), in ticks. From then on links lose and duplicate no
+    /// messages at random and, under partial synchrony, the delay bound holds.
+    pub gst: u64,
+    /// The time at which the run ended, in ticks.
+    pub end_time: u64,
+    /// The length of a round in ticks, if a synchronous protocol was run in timed rounds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round_ticks: Option<u64>,
-    /// `strong`, `reliable` or `lossy`.
+    /// The link model: `strong` (delivers even if the sender crashes), `reliable` or `lossy`.
     pub links: String,
     /// True if a link delivers in the order of sending.
     pub fifo: bool,
-    /// True if links lose messages but repeat none, and a property of states can tell.
+    /// Whether lossy links never duplicate messages. It is set only if the run checks invariants
+    /// over global states, which can tell the difference.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
-    pub once: bool,
-    /// True if a process may crash and come back.
+    pub no_duplicates: bool,
+    /// Whether crashed processes may restart.
     pub restarts: bool,
-    /// True if a disk may forget what it said it had stored.
-    pub forgetful: bool,
-    /// True if all that is owed had to have come by the end.
-    pub settled: bool,
-    /// All that decides the run; a real cluster has nothing of the kind.
+    /// Whether a disk may lose writes that it acknowledged.
+    pub lossy_disks: bool,
+    /// Whether the run is complete, so that all liveness obligations were due by its end.
+    pub complete: bool,
+    /// The requests, faults and scripted choices from which the simulator can replay the run. It is
+    /// empty in a trace of a real cluster.
     #[serde(default)]
-    pub plan: Plan,
+    pub plan: RunPlanRecord,
 }
 
-/// The assumptions of a run.
+/// The system model of a run, as recorded in the trace header.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Model {
-    /// `synchronous`, `partial` or `asynchronous`.
+pub struct TraceModel {
+    /// The timing model: `synchronous`, `partial` or `asynchronous`.
     pub timing: String,
-    /// `none`, `crash`, `omission`, `general-omission`, `byzantine` or `flip`.
+    /// The fault model: `none`, `crash`, `crash-recovery`, `omission`, `general-omission`,
+    /// `byzantine` or `flip`. It may be followed by `+flip` (bit flips), `+loss` (lossy links in
+    /// rounds) or `+forgetful` (lossy disks).
     pub faults: String,
     /// True if messages carry signatures that cannot be forged.
     pub signed: bool,
-    /// The code that protects data against flipped bits, as `--protect` has it; empty for none.
+    /// The error-detecting or error-correcting code, in the syntax of `--protect`; empty for none.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub protection: String,
 }
 
-/// The process that plays a part of its own.
+/// The process with a distinguished role in the protocol, such as the commander.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Special {
-    /// The process.
+pub struct DistinguishedProcess {
+    /// The id of the process that has the special role, such as commander.
     pub process: u16,
-    /// What it is called: `commander`, `king`, ...
+    /// The name of the process's special role in the protocol, such as `commander` or `king`.
     pub part: String,
 }
 
-/// A rule of the protocol.
+/// The id and text of one rule of the protocol's pseudocode, as stored in a trace header.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RuleText {
-    /// Its number.
+    /// The id of the pseudocode rule, such as its number in the paper.
     pub id: String,
-    /// What it says.
+    /// The text of the pseudocode rule.
     pub text: String,
 }
 
-/// A process that fails in this run.
+/// A process that fails, or that a bit flip hits, in this run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Faulty {
-    /// The process.
+pub struct FaultyProcess {
+    /// The id of the faulty process.
     pub process: u16,
-    /// `crash`, `omission`, `traitor` or `flip`.
+    /// The way in which the process is faulty: `crash`, `omission`, `traitor` (Byzantine) or `flip`
+    /// (hit by a bit flip).
     pub kind: String,
 }
 
-/// One thing that happened at one process.
+/// One event of a run, at one process.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Event {
-    /// The index: 0, 1, 2, ... in the trace.
+    /// The event's index in the trace, from 0.
     pub i: u32,
-    /// The round; 0 before the first, and in a run that is not one of rounds.
+    /// The synchronous round in which the event occurred; 0 before the first round and in
+    /// message-passing runs.
     #[serde(default)]
     pub round: u16,
-    /// The time in ticks, in a run that is not one of rounds.
+    /// The time at which the event occurred, in ticks; `None` in synchronous rounds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<u64>,
-    /// The process at which it happened.
+    /// The process at which the event occurred.
     pub process: u16,
-    /// At which copy of it, where a traitor is several copies of the honest process: 0 for the
-    /// first.
+    /// The copy of the process, from 0, if a traitor is simulated by twins (several honest copies).
     #[serde(default, skip_serializing_if = "is_first")]
     pub copy: u16,
-    /// What happened.
+    /// The kind of event and its details.
     #[serde(flatten)]
-    pub what: What,
-    /// The ids of the rules that fired in the step to which this belongs.
+    pub kind: EventKind,
+    /// The ids of the protocol's pseudocode rules that fired in this event's step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<String>,
 }
 
-/// What can happen at a process.
+/// The kinds of events in a trace, with their details.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
-pub enum What {
-    /// It was given a value to propose.
+pub enum EventKind {
+    /// The process received a value to propose.
     Input {
-        /// The value, by name.
+        /// The display name of the value that the process is to propose.
         value: String,
     },
-    /// It put a message on the wire.
+    /// The process sent a message.
     Send {
-        /// To whom.
+        /// The process to which the message was sent.
         to: u16,
-        /// What the message says.
+        /// The message that was sent, as display text.
         message: String,
-        /// For a lie, what the honest machine would have said; empty if it would have said nothing.
+        /// For a lie, the message that an honest process would have sent; empty if it would have
+        /// sent none.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        should: Option<String>,
-        /// For a lie, which of the liar's words it was: the reading of the vocabulary's odometer.
+        honest: Option<String>,
+        /// For a Byzantine message, its mixed-radix index among the lies that the protocol declares
+        /// possible.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        word: Option<Vec<u32>>,
-        /// For a message with a flipped bit, what was sent before the flip, and the bit.
+        lie_index: Option<Vec<u32>>,
+        /// For a corrupted message, the flipped bits and the original content.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        flipped: Option<Flipped>,
-        /// The number of messages of the paper it stands for.
+        flipped: Option<MessageFlip>,
+        /// The number of messages of the published protocol that this message counts as.
         #[serde(default = "one", skip_serializing_if = "is_one")]
         count: u64,
-        /// True if a traitor said it out of turn, where the honest machine sends nothing.
+        /// Whether a traitor sent the message spontaneously, where an honest process sends nothing.
         #[serde(default, skip_serializing_if = "core::ops::Not::not")]
-        unasked: bool,
+        spontaneous: bool,
     },
-    /// It should have sent a message, and did not.
+    /// The process failed to send a message that the protocol prescribes.
     Unsent {
-        /// To whom.
+        /// The process to which the unsent message was addressed.
         to: u16,
-        /// What the message would have said.
+        /// The message that was not sent, as display text.
         message: String,
-        /// `crash`, `omission` or `silence`.
+        /// The reason why the message was not sent: `crash`, `omission` or `silence` (of a
+        /// Byzantine process).
         cause: String,
     },
-    /// It received a message.
+    /// The process received a message.
     Receive {
-        /// From whom.
+        /// The process that sent the received message.
         from: u16,
-        /// The index of the sending event.
+        /// The index of the trace event in which the received message was sent.
         sent: u32,
     },
-    /// It did not receive a message that was sent to it: a receive omission.
+    /// The process omitted to receive a message that was sent to it (a receive omission). In
+    /// synchronous rounds, this also stands for a loss on a lossy link.
     Missed {
-        /// From whom.
+        /// The process that sent the message that the receiver omitted to receive.
         from: u16,
-        /// The index of the sending event.
+        /// The index of the trace event in which the missed message was sent.
         sent: u32,
     },
-    /// It crashed, in the middle of sending.
+    /// The process crashed, possibly in the middle of sending.
     Crash {
-        /// The processes that still got its last messages.
+        /// The processes to which the crashing process's last messages were still sent.
         reached: Vec<u16>,
-        /// In a run in time, where in its step it crashed; between two steps if not said.
+        /// In a message-passing run, the point within a step at which the process crashed; `None`
+        /// if between steps.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        within: Option<Within>,
-        /// The number of records of its disk it had said to be stored, and were not.
+        within: Option<CrashPoint>,
+        /// The number of acknowledged records that the process's disk lost in the crash.
         #[serde(default, skip_serializing_if = "is_none_lost")]
         forgotten: u32,
     },
-    /// It is up again, with what its disk holds.
+    /// The process restarted from stable storage.
     Restart {
-        /// The number of records that that is.
+        /// The number of records that the restarting process recovered from its disk.
         records: u32,
     },
-    /// It stops for a while, and does not know it.
+    /// The process was paused without noticing, as in a garbage collection pause.
     Pause {
-        /// For how many ticks.
+        /// The length of the pause, in ticks.
         ticks: u64,
     },
-    /// Its clock steps: timers go off so many ticks earlier, or later if it is negative.
+    /// The process's clock jumped, so that its timers fire earlier (or later, if negative).
     Step {
-        /// By how many ticks.
+        /// The amount by which the clock jumped forwards, in ticks; negative for backwards.
         ticks: i64,
     },
-    /// Its clock runs fast by so many parts in a million, or slow if it is negative.
+    /// The process's clock began to run fast (or slow, if negative).
     Drift {
-        /// How fast.
+        /// The rate at which the clock runs fast, in parts per million; negative for slow.
         ppm: i32,
     },
-    /// It is given something to do.
+    /// The process received a client request.
     Request {
-        /// What, for people.
+        /// The client's request, as display text.
         request: String,
-        /// The number of the request in the run.
+        /// The index of the client request among all those of the run.
         number: u32,
     },
-    /// A message to it was lost on the way.
+    /// A message to the process was lost in transit.
     Lost {
-        /// From whom.
+        /// The process that sent the lost message.
         from: u16,
-        /// The index of the sending event.
+        /// The index of the trace event in which the lost message was sent.
         sent: u32,
-        /// `link`, `cut` or `down`; or `damage`, if the receiver detected flipped bits.
+        /// The reason why the message was lost: `link`, `cut` (a partition) or `down` (its
+        /// receiver); or `damage`, if the receiver detected flipped bits.
         cause: String,
     },
-    /// A message arrives once more.
-    Again {
-        /// From whom.
+    /// The process received a duplicate of a message.
+    Duplicate {
+        /// The process that sent the duplicated message.
         from: u16,
-        /// The index of the sending event.
+        /// The index of the trace event in which the duplicated message was sent.
         sent: u32,
     },
-    /// One of its timers went off.
+    /// One of the process's timers fired.
     Timer {
-        /// Which.
+        /// The id of the timer that fired, as display text.
         timer: String,
     },
-    /// It stored something.
+    /// The process wrote records to stable storage.
     Store {
-        /// The records, for people.
+        /// The records that the process wrote to stable storage, as display text.
         records: Vec<String>,
     },
-    /// It drew lots.
+    /// The process made a local random choice.
     Choose {
-        /// The number of ways that there were.
+        /// The number of options among which the process chose at random.
         options: u32,
-        /// The number of the way that it took.
+        /// The index of the option that the random choice gave, from 0.
         chosen: u32,
     },
-    /// It tossed the common coin.
+    /// The process tossed the common coin.
     Toss {
-        /// The number of the toss.
+        /// The number that identifies this toss of the common coin. All processes get the same
+        /// result for it.
         toss: u64,
-        /// How it fell.
+        /// The value that the common coin showed in this toss.
         coin: bool,
     },
-    /// It handed out something that is not a decision.
+    /// The process produced an output other than a decision.
     Output {
-        /// What, for people.
+        /// The process's output, such as a delivery or an applied command, as display text.
         value: String,
     },
-    /// Links from these processes to those no longer carry anything; what is on its way is lost.
+    /// The directed links from `from` to `to` were cut, as in a partition. Messages on them are
+    /// lost, or held until the links heal if links are reliable.
     Cut {
-        /// From these.
+        /// The sending ends of the cut links.
         from: Vec<u16>,
-        /// To those.
+        /// The receiving ends of the cut links.
         to: Vec<u16>,
     },
-    /// These links carry again.
+    /// The directed links from `from` to `to` were restored.
     Heal {
-        /// From these.
+        /// The sending ends of the restored links.
         from: Vec<u16>,
-        /// To those.
+        /// The receiving ends of the restored links.
         to: Vec<u16>,
     },
-    /// It found an assumption of the model broken.
+    /// The process detected that an assumption of the system model was violated.
     Broken {
-        /// Which, in words.
+        /// A description of the violated assumption.
         assumption: String,
     },
-    /// A bit of a record on its disk flipped.
+    /// A bit flipped in a record on the process's disk.
     FlipRecord {
-        /// The number of the record, from 0.
+        /// The index of the disk record in which the bit flipped, from 0.
         record: u32,
-        /// The number of the bit.
+        /// The index of the flipped bit in the encoded disk record.
         bit: u32,
-        /// The record before.
+        /// The disk record before the bit flip, as display text.
         before: String,
-        /// The record after.
+        /// The disk record after the bit flip, as display text.
         after: String,
     },
-    /// A bit of its state flipped, at the beginning of the round.
+    /// A bit flipped in the process's volatile state. In synchronous rounds this happens at the
+    /// beginning of the round.
     Flip {
-        /// The number of the bit, in the codeword if the state has one.
+        /// The index of the flipped bit, within the codeword if the state is protected.
         bit: u32,
-        /// The field before; empty if no field changes.
+        /// The first affected field of the state before the bit flip, as `name = value`. It is
+        /// empty if no field changed, and in all but the last of several simultaneous flips.
         before: String,
-        /// The field after.
+        /// The first affected field of the state after the bit flip, as `name = value`. It is empty
+        /// if no field changed, and in all but the last of several simultaneous flips.
         after: String,
     },
-    /// It decided.
+    /// The process decided a value.
     Decide {
-        /// The value, by name.
+        /// The display name of the decided value.
         value: String,
     },
-    /// It can prove that another process lied.
+    /// The process obtained proof that another process is Byzantine.
     Expose {
-        /// The process that lied.
+        /// The process that is proved to be Byzantine.
         liar: u16,
-        /// The evidence, in words.
+        /// A description of the evidence that the accused process is Byzantine.
         evidence: String,
     },
-    /// Its state at the end of the round, or of the step.
+    /// The process's state at the end of a round or step.
     State {
-        /// Every field, by name, in the order of the table; or those that have changed.
+        /// The fields of the process's state as (name, display text): all in the order of a state
+        /// table, or only the changed ones.
         fields: Vec<(String, String)>,
-        /// What the step computed and does not keep, by name.
+        /// The (name, value) of intermediate results of the step that are not part of the state.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         computed: Vec<(String, String)>,
     },
@@ -382,13 +404,14 @@ pub enum What {
 /// The point within a step at which a process crashed.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Within {
-    /// The number of records that the step wanted to store.
+pub struct CrashPoint {
+    /// The number of records that the step interrupted by the crash tried to store.
     pub records: u32,
-    /// The number of these that are on the disk, counted from the first.
+    /// The number of the interrupted step's records, counted from the first, that reached the disk
+    /// before the crash.
     pub stored: u32,
-    /// The number of messages that the step wanted to send; those not named by `reached` never
-    /// left.
+    /// The number of messages that the interrupted step tried to send. Only those to the processes
+    /// in the crash event's `reached` were sent.
     pub messages: u32,
 }
 
@@ -408,52 +431,56 @@ fn is_one(count: &u64) -> bool {
     *count == 1
 }
 
-/// A bit that flipped in a message.
+/// The bits that flipped in a message in transit.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Flipped {
-    /// The number of the bit in the message, or in its codeword if it has one.
+pub struct MessageFlip {
+    /// The index of the flipped bit in the message, or in its codeword if it has one.
     pub bit: u32,
-    /// Further bits of it that flipped.
+    /// The indices of any further bits that flipped in the same message.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub also: Vec<u32>,
-    /// What the message said before.
+    /// The message before the bit flip, as display text.
     pub before: String,
 }
 
-/// What a run means.
+/// The last line of a trace: the verdicts and the cost of the run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Closing {
-    /// `holds` or `violated`.
+pub struct Footer {
+    /// The verdict on the run over all checked requirements, such as `holds`, `violated` or
+    /// `inconclusive`.
     pub verdict: String,
-    /// Every requirement that was judged.
-    pub requirements: Vec<Judged>,
-    /// The number of rounds that were run.
+    /// The verdict on each requirement that was checked.
+    pub requirements: Vec<RequirementVerdict>,
+    /// The round in which the last correct process decided. If one never did, it is the number of
+    /// rounds run in a synchronous run, and 0 in a message-passing run.
     pub rounds: u16,
     /// The number of messages that went between different processes.
     pub messages: u64,
-    /// The number of bits that these took.
+    /// The total size in bits of the messages between different processes.
     pub bits: u64,
-    /// In a run in time, when the last process that counts was done, in ticks.
+    /// In a message-passing run, the time in ticks of the last output of a correct process, if each
+    /// produced one. In a trace of `quorate drive`, it is the time of the last event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub done_at: Option<u64>,
 }
 
-/// The judgement on one requirement.
+/// The verdict on one requirement in one run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Judged {
-    /// Its name.
+pub struct RequirementVerdict {
+    /// The name of the checked requirement, such as `agreement`.
     pub name: String,
-    /// What it says.
+    /// The statement of the checked requirement, in prose.
     pub text: String,
-    /// `holds` or `violated`.
+    /// The verdict on this requirement in this run, such as `holds`, `violated` or `inconclusive`.
     pub verdict: String,
     /// The processes that show the violation; two where two disagree.
     pub witnesses: Vec<u16>,
-    /// What they show, in words; empty if it holds.
+    /// The explanation of the violation; empty if the requirement holds.
     pub because: String,
-    /// The indices of the events that show it: decisions, or inputs.
+    /// The indices of the events that exhibit the violation: decisions, other outputs, inputs or
+    /// requests.
     pub events: Vec<u32>,
 }

@@ -1,216 +1,232 @@
-//! All that decides a run in time, as data: who makes the run again reads this and nothing else.
+//! The serialised description of a simulated run: its requests, faults and scripted choices, which
+//! are all that a replay reads.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-/// All that decides a run in time. Times are in ticks; chances are in parts of 65,536.
+/// The serialised requests, faults and scripted choices that determine a simulated run. Times are
+/// in ticks, and probabilities in units of 1/65,536.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Plan {
-    /// The latest end of the run, in ticks.
+pub struct RunPlanRecord {
+    /// The simulated time, in ticks, at which the run ends at the latest, unless `events_min`
+    /// extends it.
     pub until: u64,
-    /// The number of events before which the run is not given up, although it is past `until`.
+    /// The minimum number of events to simulate before giving up on liveness, even past the end
+    /// time `until`.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub events_min: u64,
-    /// How messages fare where nothing else is said.
-    pub weather: Weather,
-    /// The values that the processes are given; `None` for one that is given nothing.
+    /// The random delays and the loss and duplication rates of messages whose fate is not scripted
+    /// individually.
+    pub link_model: LinkModelRecord,
+    /// The display name of each process's input value; `None` for a process without one.
     pub inputs: Vec<Option<String>>,
-    /// Requests beside those that the values lead to, as `p1@7500us=1`.
-    pub asks: Vec<String>,
-    /// What is asked: which request, when, of whom.
+    /// Client requests in addition to those derived from the inputs, as text such as `p1@7500us=1`
+    /// (process, time, value).
+    pub extra_requests: Vec<String>,
+    /// The schedule of client requests, as (request number, time in ticks, receiving process).
     pub requests: Vec<(u32, u64, u16)>,
-    /// What goes wrong, and when.
+    /// The crashes, restarts, link cuts and other fault events of the run, each with its time in
+    /// ticks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub upsets: Vec<(u64, Upset)>,
-    /// The traitors, and how they behave.
+    pub fault_events: Vec<(u64, FaultEventRecord)>,
+    /// The Byzantine processes, each with the name of its strategy.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub traitors: Vec<(u16, String)>,
-    /// Further copies of traitors that are several copies of the honest process: of whom each is
-    /// one, and which value it is given, by its place among the values. They are numbered on
-    /// from the processes.
+    /// The twins (extra honest copies of a Byzantine process), as (process, index of the copy's
+    /// input value). They are numbered from n upwards.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub twins: Vec<(u16, Option<u16>)>,
-    /// The processes that omit: each with how often what it sends, how often what it should
-    /// receive.
+    /// The omission-faulty processes, as (process, send omission rate, receive omission rate).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub omitting: Vec<(u16, u16, u16)>,
-    /// Who counts as faulty for what is said of single messages, or although it keeps to the
-    /// protocol.
+    /// Further processes that count as faulty: those whose messages have scripted faults, and those
+    /// declared faulty although they follow the protocol.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub faulty: Vec<u16>,
-    /// The fates of some messages: the n-th, from 0, from one process to another.
+    /// Scripted message outcomes, as (sender, receiver, index on that link from 0, outcome).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub fates: Vec<(u16, u16, u32, Fate)>,
-    /// Further arrivals of messages that arrive twice, each after so many ticks.
+    pub message_outcomes: Vec<(u16, u16, u32, MessageOutcomeRecord)>,
+    /// Further deliveries of duplicated messages, as (sender, receiver, index on that link, delay).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub repeats: Vec<(u16, u16, u32, u64)>,
-    /// What traitors say instead of some messages.
+    /// Scripted lies that replace honest messages, as (sender, receiver, index on that link, lie).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub lies: Vec<(u16, u16, u32, Word)>,
-    /// How some lots fall: the n-th, from 0, of a process.
+    pub lies: Vec<(u16, u16, u32, LieChoiceRecord)>,
+    /// Scripted random choices, as (process, index of its choice from 0, chosen option).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub choices: Vec<(u16, u32, u32)>,
-    /// When some timers go off: the n-th, from 0, that a process sets, after so many ticks.
+    /// Scripted timeouts, as (process, index of its timer setting from 0, duration).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub timers: Vec<(u16, u32, u64)>,
-    /// How some tosses of the common coin fall.
+    /// Scripted results of the common coin, as (toss, result).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub coins: Vec<(u64, bool)>,
-    /// True if all other lots fall on the first option.
+    /// Whether every unscripted random choice takes the first option.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
-    pub plain_lots: bool,
-    /// From when on what happens until the end happens again and again, for ever.
+    pub default_choices: bool,
+    /// For an infinite run (a lasso), the time at which the cycle begins. The rest of the run
+    /// repeats for ever.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub circle: Option<u64>,
+    pub cycle_start: Option<u64>,
 }
 
-/// How messages fare where nothing else is said.
+/// The serialised link model: the delays and fault rates of messages that have no scripted outcome.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Weather {
-    /// The shortest and the longest delay.
+pub struct LinkModelRecord {
+    /// The shortest and the longest delay of a message that is not slow, in ticks.
     pub delay_ticks: (u64, u64),
-    /// How often a message takes longer than the bound.
+    /// The probability, in units of 1/65,536, that a message is slow, so that it may exceed the
+    /// delay bound.
     pub slow: u16,
-    /// The number of times that longer at most.
+    /// The maximum factor by which a slow message's delay is multiplied.
     pub slow_factor: u32,
-    /// How often a message is lost.
+    /// The probability that a lossy link loses a message before GST, in units of 1/65,536.
     pub loss: u16,
-    /// How often a message arrives once more.
-    pub again: u16,
-    /// How often a message of a sender that has crashed since is lost.
+    /// The probability that a lossy link duplicates a message before GST, in units of 1/65,536.
+    pub duplication: u16,
+    /// The probability, in units of 1/65,536, that a message in transit is lost if its sender
+    /// crashes.
     pub orphaned: u16,
 }
 
-/// What becomes of a message.
+/// The serialised outcome of one message: delivered, duplicated, lost or omitted.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Fate {
-    /// It arrives after so long.
+pub enum MessageOutcomeRecord {
+    /// The message is delivered after this delay in ticks.
     Arrives(u64),
-    /// It arrives after so long, and once more after so long.
-    Twice(u64, u64),
-    /// It is lost.
+    /// The message is delivered twice, after these two delays in ticks.
+    Duplicated(u64, u64),
+    /// The link loses the message.
     Lost,
-    /// Its sender omits to send it.
+    /// The sender omits to send the message.
     Omitted,
-    /// Its receiver omits to receive it.
+    /// The message arrives after this delay, and the receiver omits to receive it.
     Missed(u64),
 }
 
-/// The word that a traitor says.
+/// The serialised choice of the lie that a Byzantine process sends.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Word {
-    /// Nothing.
+pub enum LieChoiceRecord {
+    /// The Byzantine process sends no message at all.
     Silence,
-    /// The word of this reading of the vocabulary's odometer.
-    Reading(Vec<u32>),
-    /// A word drawn with this.
-    Drawn(u64),
-    /// The truth with a bit flipped, drawn with this.
-    Garbled(u64),
-    /// The first word to one half of the group, the last to the other.
-    Split,
+    /// The Byzantine process sends the message with this mixed-radix index among the lies that the
+    /// protocol declares possible.
+    Index(Vec<u32>),
+    /// The Byzantine process sends one of its possible lies, chosen at random with this seed.
+    Random(u64),
+    /// The Byzantine process sends the honest message with one bit flipped, chosen with this random
+    /// number.
+    BitFlip(u64),
+    /// The Byzantine process sends the first of its possible lies to one half of the group, and the
+    /// last to the other.
+    Equivocate,
 }
 
-/// Something that goes wrong.
+/// The serialised form of a fault event: a crash, restart, pause, clock fault, partition, bit flip
+/// or lie.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub enum Upset {
-    /// A crash.
+pub enum FaultEventRecord {
+    /// A scheduled fault in which a process crashes, between steps or within one.
     Crash {
-        /// Who.
+        /// The process that crashes.
         process: u16,
-        /// In the middle of a step: how many records are stored at most, and who is reached.
+        /// For a crash within a step: the maximum number of records stored, and the processes that
+        /// still receive its messages.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         within: Option<(u32, Vec<u16>)>,
-        /// The number of steps that that store or send anything are done before.
+        /// The number of steps that store or send something and complete before the crash.
         #[serde(default, skip_serializing_if = "is_zero")]
         passed: u32,
-        /// The number of stored records that are forgotten.
+        /// The number of acknowledged records that the crashing process's disk loses.
         #[serde(default)]
         forgotten: u32,
     },
-    /// A restart.
+    /// A scheduled event in which a crashed process restarts from stable storage.
     Restart {
-        /// Who.
+        /// The process that restarts.
         process: u16,
     },
-    /// A pause.
+    /// A scheduled fault in which a process takes no steps for a while.
     Pause {
-        /// Who.
+        /// The paused process.
         process: u16,
-        /// For how long.
+        /// The length of the pause, in ticks.
         ticks: u64,
     },
-    /// A clock that steps.
+    /// A scheduled fault in which a process's clock jumps forwards or backwards.
     Step {
-        /// Whose.
+        /// The process whose clock jumps.
         process: u16,
-        /// How far.
+        /// The size of the clock's jump in ticks; negative for backwards.
         ticks: i64,
     },
-    /// A clock that drifts.
+    /// A scheduled fault in which a process's clock starts to run fast or slow.
     Drift {
-        /// Whose.
+        /// The process whose clock drifts.
         process: u16,
-        /// How fast, in parts of a million.
+        /// The rate at which the clock runs fast, in parts per million; negative for slow.
         ppm: i32,
     },
-    /// Links are cut.
+    /// The directed links from `from` to `to` are cut.
     Cut {
-        /// From these.
+        /// The sending ends of the cut links.
         from: Vec<u16>,
-        /// To those.
+        /// The receiving ends of the cut links.
         to: Vec<u16>,
     },
-    /// Links are whole again.
+    /// The directed links from `from` to `to` are restored.
     Heal {
-        /// From these.
+        /// The sending ends of the restored links.
         from: Vec<u16>,
-        /// To those.
+        /// The receiving ends of the restored links.
         to: Vec<u16>,
     },
-    /// A flipped bit of a state.
+    /// A bit flips in a process's volatile state.
     FlipState {
-        /// Whose.
+        /// The process in whose state the bit flips.
         process: u16,
-        /// Which.
+        /// The index of the bit that flips in the process's encoded state, modulo its number of
+        /// bits.
         bit: u32,
     },
-    /// A flipped bit on a disk.
+    /// A bit flips in a record on a process's disk.
     FlipRecord {
-        /// Whose.
+        /// The process on whose disk the bit flips.
         process: u16,
-        /// In which record.
+        /// The index of the disk record in which the bit flips, from 0, modulo the number of
+        /// records.
         record: u32,
-        /// Which.
+        /// The index of the bit that flips in the encoded disk record, modulo its number of bits.
         bit: u32,
     },
-    /// A flipped bit of a message that is sent from now on.
+    /// A bit flips in a later message on one link.
     FlipMessage {
-        /// The process that sends it.
+        /// The sender of the message in which the bit flips.
         from: u16,
-        /// To whom.
+        /// The receiver of the message in which the bit flips.
         to: u16,
-        /// The number of messages that pass on this link before it; none if it is left out.
+        /// The number of messages that pass on the link before the corrupted one; 0 if absent.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         skip: Option<u32>,
-        /// Which.
+        /// The index of the bit that flips in the encoded message, modulo its number of bits.
         bit: u32,
     },
-    /// A word out of turn.
-    Say {
-        /// The process that says it.
+    /// A Byzantine process sends an extra message on its own initiative, which replaces no honest
+    /// message.
+    SpontaneousLie {
+        /// The Byzantine process that sends the extra message.
         from: u16,
-        /// To whom.
+        /// The receiver of the Byzantine process's extra message.
         to: u16,
-        /// Which.
-        word: Word,
+        /// Selects which of its possible messages the Byzantine process sends.
+        lie: LieChoiceRecord,
     },
 }
 

@@ -1,42 +1,43 @@
-//! The errors of a file.
+//! The errors of loading a backup.
 
 use std::{error, fmt, io};
 
-/// The reason why a file cannot be read.
+/// The reason why a backup cannot be loaded.
 #[derive(Debug)]
 pub enum Error {
-    /// It was not saved by etcdctl, nor by this program.
-    Foreign,
-    /// It has no hash at its end, or another one than it should: the file is damaged or not whole,
-    /// or it is a copy of a database that etcd had open.
-    Hash,
-    /// It is the database of an etcd that still runs.
+    /// The file is not a backup: it was written neither by etcd nor by this program.
+    NotABackup,
+    /// The trailing SHA-256 is missing or wrong: the file is corrupt or truncated, or is a copy of
+    /// a live etcd database.
+    HashMismatch,
+    /// The file cannot be loaded as a backup because it is the database of a running etcd, which
+    /// has locked it.
     InUse,
-    /// It is a folder without a database of etcd.
+    /// The directory contains no etcd database.
     NoDatabase,
-    /// It has a lease with this ID. etcd grants negative IDs, and this store does not.
+    /// The backup has a lease with this negative ID, which etcd allows and this store does not.
     NegativeLease(i64),
-    /// Something in it is not as it should be.
-    Damaged(&'static str),
-    /// The system says no.
-    System(io::Error),
+    /// The backup's bbolt database is malformed, as the text describes.
+    Corrupt(&'static str),
+    /// Reading the backup file failed with this I/O error.
+    Io(io::Error),
 }
 
 impl From<io::Error> for Error {
     fn from(error: io::Error) -> Self {
-        Self::System(error)
+        Self::Io(error)
     }
 }
 
 impl fmt::Display for Error {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Foreign => out.write_str(
-                "it is no backup: name a file that `quorate backup` or `etcdctl snapshot save` has \
-                 written",
+            Self::NotABackup => out.write_str(
+                "it is not a backup: name a file written by `quorate backup` or \
+                 `etcdctl snapshot save`",
             ),
-            Self::Hash => out.write_str(
-                "its end is not the SHA-256 of the rest: it is damaged or cut off; use another \
+            Self::HashMismatch => out.write_str(
+                "its trailing SHA-256 does not match, so it is corrupt or truncated: use another \
                  backup",
             ),
             Self::InUse => out.write_str(
@@ -50,8 +51,8 @@ impl fmt::Display for Error {
                 "it has the lease {id}, and lease IDs must be positive here: in etcd, revoke that \
                  lease and compact the history, then save another backup"
             ),
-            Self::Damaged(what) => write!(out, "{what}: use another backup"),
-            Self::System(error) => error.fmt(out),
+            Self::Corrupt(what) => write!(out, "{what}: use another backup"),
+            Self::Io(error) => error.fmt(out),
         }
     }
 }

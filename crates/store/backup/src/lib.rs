@@ -1,18 +1,30 @@
-//! A store as a file that etcd writes and reads: what `etcdctl snapshot save` saves.
+//! Saves and loads a store in etcd's snapshot format, the bbolt file that `etcdctl snapshot save`
+//! writes.
 //!
-//! [`save`] writes one while the store goes on changing, and [`load`] reads one of ours or etcd's.
-//! [`load_from`] also reads the database of an etcd that has ended.
-//! [`Hashed`] adds the SHA-256 that stands at its end.
+//! [`save`] writes a snapshot without its trailing SHA-256, which [`SnapshotHasher`] computes. It
+//! can save a clone while the store keeps changing. [`load`] reads a snapshot written by this crate
+//! or by etcd. [`load_from`] also reads the database of a stopped etcd.
+//!
+//! ```
+//! use quorate_backup::{load_from, save};
+//! use quorate_mvcc::Store;
+//!
+//! let file = tempfile::NamedTempFile::new()?;
+//! save(file.as_file(), &Store::default())?;
+//! let (store, _checksum) = load_from(file.path(), false)?;
+//! assert_eq!(store.revision(), 1);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
+mod auth_buckets;
 mod bolt;
+mod bucket_rows;
 mod error;
-mod hashed;
 mod load;
-mod rows;
 mod save;
-mod users;
+mod snapshot_hasher;
 
 pub use error::Error;
-pub use hashed::{HASH_BYTES, Hashed};
-pub use load::{Checksum, load, load_from};
+pub use load::{ChecksumStatus, load, load_from};
 pub use save::save;
+pub use snapshot_hasher::{HASH_BYTES, SnapshotHasher};

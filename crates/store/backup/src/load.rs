@@ -1,40 +1,45 @@
-//! Reads a store from a file.
+//! Loads a store from an etcd snapshot or database file.
 
 use std::fs::{File, TryLockError};
 use std::io::{Read, Seek, SeekFrom};
 use std::path::Path;
 
 use prost::Message;
-use quorate_mvcc::{Builder, Store};
+use quorate_mvcc::{Store, StoreBuilder};
 
-use crate::bolt::Reader;
-use crate::rows::{COMPACTED, COMPACTS, KEY, LEASE, LeaseRow, META, read_change, read_revision};
-use crate::users::UserRows;
-use crate::{Error, HASH_BYTES, Hashed};
+use crate::auth_buckets::AuthRowLoader;
+use crate::bolt::BoltReader;
+use crate::bucket_rows::{
+    FINISHED_COMPACTION, KEY, LEASE, LeaseRow, META, SCHEDULED_COMPACTION, read_change,
+    read_revision,
+};
+use crate::{Error, HASH_BYTES, SnapshotHasher};
 
-/// The number of bytes that are hashed at once.
-const CHUNK: usize = 1 << 16;
+/// The number of bytes read at a time while a backup's SHA-256 is verified.
+const CHUNK_BYTES: usize = 1 << 16;
 
-/// The size of a database is a multiple of this. So etcd tells whether a hash follows it.
+/// The size of an etcd database file is a multiple of this many bytes, so any remainder shows that
+/// a hash is appended.
 const SECTOR: u64 = 512;
 
-/// The state of the SHA-256 at the end of a file.
+/// The result of checking the trailing SHA-256 of a backup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Checksum {
-    /// It is that of the rest.
-    Right,
-    /// There is none, as in etcd's own database. That may lack writes that only etcd's log has.
+pub enum ChecksumStatus {
+    /// The backup's trailing SHA-256 matches its contents.
+    Valid,
+    /// The file has no trailing SHA-256, as in etcd's own database file, which may lack writes that
+    /// are only in etcd's log.
     Missing,
-    /// It is not that of the rest: the file is damaged.
-    Wrong,
+    /// The backup's trailing SHA-256 does not match its contents, so it is corrupt.
+    Mismatch,
 }
 
-/// Reads a backup, the file `member/snap/db` of an etcd that has ended, or that etcd's data folder.
+/// Loads a backup, or the data directory or `member/snap/db` file of a stopped etcd.
 ///
 /// # Errors
-/// As [`load`], but a missing hash is none, nor is a wrong one with `skip_hash_check`. Also if etcd
-/// still has the file open, or the folder has none.
-pub fn load_from(path: &Path, skip_hash_check: bool) -> Result<(Store, Checksum), Error> {
+/// As [`load`], except that a missing hash is accepted, and so is a wrong one with
+/// `skip_hash_check`. Also fails if etcd still has the file open, or the directory has no database.
+pub fn load_from(path: &Path, skip_hash_check: bool) -> Result<(Store, ChecksumStatus), Error> {
     let mut within = ["member/snap/db", "snap/db", "db"].into_iter().map(|name| path.join(name));
     let mut file = match path.is_dir() {
         true => File::open(within.find(|file| file.is_file()).ok_or(Error::NoDatabase)?)?,
@@ -45,32 +50,33 @@ pub fn load_from(path: &Path, skip_hash_check: bool) -> Result<(Store, Checksum)
     }
     let size = file.metadata()?.len();
     let (bytes, checksum) = match size % SECTOR {
-        0 => (size, Checksum::Missing),
+        0 => (size, ChecksumStatus::Missing),
         _ => match check_hash(&mut file) {
-            Err(Error::Hash) if skip_hash_check => (size, Checksum::Wrong),
-            checked => (checked?, Checksum::Right),
+            Err(Error::HashMismatch) if skip_hash_check => (size, ChecksumStatus::Mismatch),
+            checked => (checked?, ChecksumStatus::Valid),
         },
     };
     Ok((read(file, bytes)?, checksum))
 }
 
-/// Reads a file that etcdctl or [`crate::save`] has written, with its hash.
+/// Loads a backup and verifies its trailing hash. The backup comes from etcdctl, or from
+/// [`crate::save`] with the hash appended.
 ///
 /// # Errors
-/// If it is damaged, none of these, or cannot be read.
+/// Fails if the file is corrupt, is not a snapshot, or cannot be read.
 pub fn load(mut from: impl Read + Seek) -> Result<Store, Error> {
     let bytes = check_hash(&mut from)?;
     read(from, bytes)
 }
 
-/// Reads a database of so many bytes.
+/// Loads a store from a bbolt database of `bytes` bytes.
 fn read(from: impl Read + Seek, bytes: u64) -> Result<Store, Error> {
-    let mut builder = Builder::default();
-    let (mut compacted, mut compacts, mut users) = (None, None, UserRows::default());
+    let mut builder = StoreBuilder::default();
+    let (mut compacted, mut scheduled, mut users) = (None, None, AuthRowLoader::default());
     let revision = |row: &[u8]| read_revision(row).map(|(at, _)| at.main);
-    Reader::open(from, bytes)?.each(|bucket, key, value| {
-        let taken = match (bucket, key) {
-            (KEY, _) => read_change(key, value).and_then(|kept| builder.change(kept)),
+    BoltReader::open(from, bytes)?.for_each_entry(|bucket, key, value| {
+        let accepted = match (bucket, key) {
+            (KEY, _) => read_change(key, value).and_then(|change| builder.change(change)),
             (LEASE, _) => {
                 let lease = LeaseRow::decode(value).ok();
                 if let Some(lease) = lease.as_ref().filter(|lease| lease.id < 0) {
@@ -78,34 +84,37 @@ fn read(from: impl Read + Seek, bytes: u64) -> Result<Store, Error> {
                 }
                 lease.and_then(|lease| builder.lease(lease.id, lease.ttl))
             }
-            (META, COMPACTED) => revision(value).map(|main| compacted = Some(main)),
-            (META, COMPACTS) => revision(value).map(|main| compacts = Some(main)),
-            _ => users.take(bucket, key, value),
+            (META, FINISHED_COMPACTION) => revision(value).map(|main| compacted = Some(main)),
+            (META, SCHEDULED_COMPACTION) => revision(value).map(|main| scheduled = Some(main)),
+            _ => users.add_row(bucket, key, value),
         };
-        taken.ok_or(Error::Damaged("a row is none of etcd's"))
+        accepted.ok_or(Error::Corrupt("a row is not in etcd's format"))
     })?;
-    builder.users(users.end()).ok_or(Error::Damaged("its users have a revision that cannot be"))?;
-    let store = builder.build(compacted, compacts);
-    store.ok_or(Error::Damaged("it was compacted to a revision that cannot be"))
+    builder.users(users.finish()).ok_or(Error::Corrupt("its auth revision is out of range"))?;
+    let store = builder.build(compacted, scheduled);
+    store.ok_or(Error::Corrupt("its compaction revision is out of range"))
 }
 
-/// The number of bytes before the hash, if it is right.
+/// Verifies the SHA-256 at the end of a backup, and returns the number of bytes before it.
 fn check_hash(from: &mut (impl Read + Seek)) -> Result<u64, Error> {
     let bytes = from.seek(SeekFrom::End(0))?.saturating_sub(HASH_BYTES as u64);
     from.seek(SeekFrom::Start(0))?;
-    let (mut hashed, mut chunk, mut left) = (Hashed::default(), vec![0; CHUNK], bytes);
-    while left > 0 {
-        let next = left.min(CHUNK as u64) as usize;
+    let (mut hasher, mut chunk, mut remaining) =
+        (SnapshotHasher::default(), vec![0; CHUNK_BYTES], bytes);
+    while remaining > 0 {
+        let next = remaining.min(CHUNK_BYTES as u64) as usize;
         from.read_exact(&mut chunk[..next])?;
-        hashed.take(&chunk[..next]);
-        left -= next as u64;
+        hasher.update(&chunk[..next]);
+        remaining -= next as u64;
     }
     let mut hash = Vec::new();
     from.read_to_end(&mut hash)?;
-    match hash == hashed.end() {
+    match hash == hasher.finish() {
         true => Ok(bytes),
-        // A database that etcd had open is recognised too.
-        false if Reader::open(from, bytes + HASH_BYTES as u64).is_err() => Err(Error::Foreign),
-        false => Err(Error::Hash),
+        // Distinguish a file that is no bbolt database at all from a copy of a live one.
+        false if BoltReader::open(from, bytes + HASH_BYTES as u64).is_err() => {
+            Err(Error::NotABackup)
+        }
+        false => Err(Error::HashMismatch),
     }
 }

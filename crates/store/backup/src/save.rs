@@ -1,31 +1,31 @@
-//! Writes a store to a file.
+//! Saves a store as an etcd-compatible bbolt database.
 
 use std::fs::File;
 use std::io::{self, BufWriter};
 
 use quorate_mvcc::Store;
 
-use crate::bolt::Writer;
-use crate::rows::{KEY, change_row, tables};
-use crate::users::user_tables;
+use crate::auth_buckets::user_tables;
+use crate::bolt::BoltWriter;
+use crate::bucket_rows::{KEY, change_row, tables};
 
-/// Writes a store to an empty file, without the hash at its end.
+/// Writes `store` to an empty file as a bbolt database, without the trailing hash.
 ///
 /// # Errors
-/// If the file cannot be written.
+/// Fails if the file cannot be written.
 pub fn save(to: &File, store: &Store) -> io::Result<()> {
-    let mut file = Writer::new(BufWriter::new(to))?;
+    let mut file = BoltWriter::new(BufWriter::new(to))?;
     let mut keys = file.bucket();
-    store.each_kept(|kept| {
-        let (key, value) = change_row(&kept);
+    store.for_each_change(|change| {
+        let (key, value) = change_row(&change);
         keys.put(key, value)
     })?;
-    keys.end(KEY)?;
+    keys.finish(KEY)?;
     for (name, rows) in tables(store).into_iter().chain(user_tables(store.users())) {
         let mut table = file.bucket();
         rows.into_iter().try_for_each(|(key, value)| table.put(key, value))?;
-        table.end(name)?;
+        table.finish(name)?;
     }
-    file.end()?;
+    file.finish()?;
     Ok(())
 }

@@ -1,17 +1,18 @@
-//! Long reads and large answers, which must not hold up the other requests of their thread.
+//! Keeps long reads and large responses from blocking the other tasks of their worker thread.
 
-use quorate_mvcc::{Done, KeyValue};
+use quorate_mvcc::{CommandResult, KeyValue};
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tonic::Response;
 
-/// The bytes from which on an answer is large: it takes about a millisecond to encode.
+/// The size in bytes from which a response is large: encoding it takes about a millisecond.
 const LARGE_BYTES: usize = 1 << 20;
 
-/// The mark of a response that is large.
+/// A response extension that marks the response as large.
 #[derive(Clone, Copy)]
-pub(crate) struct Large;
+pub(crate) struct LargeResponse;
 
-/// Does some work. If it is long, another thread takes over the other tasks of this one meanwhile.
+/// Runs `work`. If `is_long` is true, the Tokio worker's other tasks move to another thread
+/// meanwhile.
 pub(crate) fn run<T>(is_long: bool, work: impl FnOnce() -> T) -> T {
     match is_long && Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread {
         true => tokio::task::block_in_place(work),
@@ -19,27 +20,28 @@ pub(crate) fn run<T>(is_long: bool, work: impl FnOnce() -> T) -> T {
     }
 }
 
-/// The size of some keys with their values in an answer, in bytes, about.
+/// Estimates the size of key-value pairs in a response, in bytes.
 pub(crate) fn size(all: &[KeyValue]) -> usize {
     all.iter().map(|one| size_of::<KeyValue>() + one.key.len() + one.value.len()).sum()
 }
 
-/// The same for the results of the operations of a transaction.
-pub(crate) fn size_of_all(all: &[Done]) -> usize {
-    let of = |done: &Done| match done {
-        Done::Range(read) => size(&read.found),
-        Done::Delete(deleted) => size(&deleted.previous),
-        Done::Txn(txn) => size_of_all(&txn.done),
+/// Estimates the size of the results of a transaction's operations, in bytes.
+pub(crate) fn size_of_results(all: &[CommandResult]) -> usize {
+    let of = |result: &CommandResult| match result {
+        CommandResult::Range(read) => size(&read.found),
+        CommandResult::Delete(deleted) => size(&deleted.previous),
+        CommandResult::Txn(txn) => size_of_results(&txn.results),
         _ => 0,
     };
     all.iter().map(of).sum()
 }
 
-/// The response with an answer of so many bytes.
-pub(crate) fn respond<T>(bytes: usize, answer: impl FnOnce() -> T) -> Response<T> {
-    let mut response = Response::new(run(bytes >= LARGE_BYTES, answer));
+/// Builds a gRPC response of about `bytes` bytes. From 1 MiB on, it is built without blocking the
+/// worker's other tasks, and marked so that it is encoded likewise.
+pub(crate) fn respond<T>(bytes: usize, build: impl FnOnce() -> T) -> Response<T> {
+    let mut response = Response::new(run(bytes >= LARGE_BYTES, build));
     if bytes >= LARGE_BYTES {
-        response.extensions_mut().insert(Large);
+        response.extensions_mut().insert(LargeResponse);
     }
     response
 }

@@ -1,4 +1,4 @@
-//! A connection to a server, as a client has it.
+//! Opens a gRPC client channel to a server, with or without TLS.
 
 use std::io;
 use std::sync::Arc;
@@ -12,20 +12,22 @@ use tokio_rustls::rustls::pki_types::ServerName;
 use tonic::transport::{Channel, Endpoint, Uri};
 use tower::service_fn;
 
-/// Connects to an address, such as 127.0.0.1:2379. Each request may take as long as the connection.
+/// Connects to an address such as 127.0.0.1:2379. `timeout` bounds both connecting and each
+/// request.
 ///
 /// # Errors
-/// With a sentence, if it is no address or nobody answers there.
+/// Returns a message if the address is invalid or the connection fails.
 pub async fn connect(
     address: &str,
     tls: Option<Arc<ClientConfig>>,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<Channel, String> {
-    let known = Endpoint::from_shared(format!("http://{address}"));
-    let known = known.map_err(|error| format!("{address} is no address: {error}"))?;
-    let known = known.connect_timeout(patience).timeout(patience);
+    let endpoint = Endpoint::from_shared(format!("http://{address}"));
+    let endpoint =
+        endpoint.map_err(|error| format!("{address} is not a valid address: {error}"))?;
+    let endpoint = endpoint.connect_timeout(timeout).timeout(timeout);
     let Some(tls) = tls else {
-        return known.connect().await.map_err(|_| "does not answer".into());
+        return endpoint.connect().await.map_err(|_| "does not answer".into());
     };
     let secured = service_fn(move |uri: Uri| {
         let connector = TlsConnector::from(tls.clone());
@@ -37,6 +39,6 @@ pub async fn connect(
             connector.connect(name, tcp).await.map(TokioIo::new)
         }
     });
-    let connected = known.connect_with_connector(secured).await;
+    let connected = endpoint.connect_with_connector(secured).await;
     connected.map_err(|_| "does not answer, or is not the server of this certificate".into())
 }

@@ -1,13 +1,13 @@
-//! Who the members are: `etcdserverpb.Cluster`.
+//! The membership service, `etcdserverpb.Cluster`.
 
 use axum::http::Uri;
 use tonic::{Request, Response, Status};
 
-use crate::gate::Gate;
+use crate::api_server::ApiServer;
+use crate::grpc_errors;
 use crate::proto::etcdserverpb as pb;
 use crate::proto::etcdserverpb::cluster_server::Cluster;
-use crate::refused;
-use crate::replica::{ChangeRefused, ClusterChange, Member, Replica};
+use crate::replica::{ClusterChange, Member, MemberChangeError, Replica};
 
 fn member(one: Member) -> pb::Member {
     pb::Member {
@@ -19,61 +19,61 @@ fn member(one: Member) -> pb::Member {
     }
 }
 
-/// Refuses what are no addresses of a member, as etcd does: a scheme, a host and a port, and no
-/// more.
+/// Validates peer URLs as etcd does: each must consist of exactly a scheme, a host and a port.
 fn check_urls(urls: &[String]) -> Result<(), Status> {
-    let is_one = |url: &String| {
+    let is_valid = |url: &String| {
         let Ok(uri) = url.parse::<Uri>() else { return false };
         let scheme = matches!(uri.scheme_str(), Some("http" | "https"));
         scheme && uri.port().is_some() && uri.path() == "/" && !url.ends_with('/')
     };
-    if urls.is_empty() || !urls.iter().all(is_one) {
+    if urls.is_empty() || !urls.iter().all(is_valid) {
         return Err(Status::invalid_argument("etcdserver: given member URLs are invalid"));
     }
     Ok(())
 }
 
-fn refused(why: ChangeRefused, what: &str) -> Status {
-    match why {
-        ChangeRefused::Store(error) => refused::error(error),
-        ChangeRefused::Unavailable(why) => refused::unavailable(why),
-        ChangeRefused::Unhealthy => Status::unavailable("etcdserver: unhealthy cluster"),
-        ChangeRefused::NotInSync => Status::failed_precondition(
+fn change_error(reason: MemberChangeError, operation: &str) -> Status {
+    match reason {
+        MemberChangeError::Store(error) => grpc_errors::store_error(error),
+        MemberChangeError::Unavailable(reason) => grpc_errors::unavailable(reason),
+        MemberChangeError::Unhealthy => Status::unavailable("etcdserver: unhealthy cluster"),
+        MemberChangeError::NotInSync => Status::failed_precondition(
             "etcdserver: can only promote a learner member which is in sync with leader",
         ),
-        ChangeRefused::Fixed => refused::missing(what),
+        MemberChangeError::StaticMembership => grpc_errors::unimplemented(operation),
     }
 }
 
-impl<R: Replica> Gate<R> {
-    /// All members, in the order of their identifiers.
+impl<R: Replica> ApiServer<R> {
+    /// Returns all members of the cluster, in order of ID.
     fn all_members(&self) -> Vec<pb::Member> {
         let mut all: Vec<pb::Member> = self.replica.members().into_iter().map(member).collect();
         all.sort_by_key(|member| member.id);
         all
     }
 
-    /// Makes a change; the identifier of the member that is concerned, and all members after it.
+    /// Applies a membership change. Returns the ID of the affected member and the new member list.
     async fn change(
         &self,
         change: ClusterChange,
-        what: &str,
+        operation: &str,
     ) -> Result<(u64, Vec<pb::Member>), Status> {
         let changed = self.replica.change_members(change).await;
-        let id = changed.map_err(|why| refused(why, what))?;
+        let id = changed.map_err(|reason| change_error(reason, operation))?;
         Ok((id, self.all_members()))
     }
 }
 
-/// The headers have no revision, as in etcd.
+/// Implements etcd's membership service. As in etcd, the response headers carry no revision.
 #[tonic::async_trait]
-impl<R: Replica> Cluster for Gate<R> {
-    /// What is known here, and everything that was acknowledged if that is asked for.
+impl<R: Replica> Cluster for ApiServer<R> {
+    /// Returns this member's view of the member list, after a read barrier if the request is
+    /// linearizable.
     async fn member_list(
         &self,
         request: Request<pb::MemberListRequest>,
     ) -> Result<Response<pb::MemberListResponse>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         if request.get_ref().linearizable {
             self.barrier().await?;
         }
@@ -85,7 +85,7 @@ impl<R: Replica> Cluster for Gate<R> {
         &self,
         request: Request<pb::MemberAddRequest>,
     ) -> Result<Response<pb::MemberAddResponse>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         let pb::MemberAddRequest { peer_ur_ls: peers, is_learner: learner } = request.into_inner();
         check_urls(&peers)?;
         let add = ClusterChange::Add { peers, learner };
@@ -98,7 +98,7 @@ impl<R: Replica> Cluster for Gate<R> {
         &self,
         request: Request<pb::MemberRemoveRequest>,
     ) -> Result<Response<pb::MemberRemoveResponse>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         let remove = ClusterChange::Remove(request.get_ref().id);
         let (_, members) = self.change(remove, "removing a member").await?;
         Ok(Response::new(pb::MemberRemoveResponse { header: self.header(0), members }))
@@ -108,10 +108,10 @@ impl<R: Replica> Cluster for Gate<R> {
         &self,
         request: Request<pb::MemberUpdateRequest>,
     ) -> Result<Response<pb::MemberUpdateResponse>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         let pb::MemberUpdateRequest { id, peer_ur_ls: peers } = request.into_inner();
         check_urls(&peers)?;
-        let moved = ClusterChange::Move(id, peers);
+        let moved = ClusterChange::UpdatePeerUrls(id, peers);
         let (_, members) = self.change(moved, "changing where a member is reached").await?;
         Ok(Response::new(pb::MemberUpdateResponse { header: self.header(0), members }))
     }
@@ -120,7 +120,7 @@ impl<R: Replica> Cluster for Gate<R> {
         &self,
         request: Request<pb::MemberPromoteRequest>,
     ) -> Result<Response<pb::MemberPromoteResponse>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         let promote = ClusterChange::Promote(request.get_ref().id);
         let (_, members) = self.change(promote, "promoting a learner").await?;
         Ok(Response::new(pb::MemberPromoteResponse { header: self.header(0), members }))

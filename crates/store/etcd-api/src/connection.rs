@@ -1,4 +1,4 @@
-//! Connections of clients: as they come, or with TLS.
+//! Accepts client connections, in plain text or with TLS.
 
 use std::io;
 use std::pin::Pin;
@@ -15,72 +15,84 @@ use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::server::TlsStream;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-/// How long a client may take until it has shown who it is, and the number of those that may be at
-/// it at once.
-const HANDSHAKE: Duration = Duration::from_secs(10);
-const HANDSHAKES: usize = 512;
-/// How long to wait where no connection can be accepted, for want of files or memory.
-const AGAIN: Duration = Duration::from_millis(50);
-/// The number of open connections of a port for monitoring. Clients cannot use these up.
-const MONITORS: usize = 16;
-/// The shortest time between two warnings about connections that are not taken.
-const WARNS: Duration = Duration::from_secs(60);
+/// The time limit of a TLS handshake, and the maximum number of concurrent handshakes.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+const HANDSHAKES_MAX: usize = 512;
+/// The delay before retrying when `accept` fails, for example for lack of file descriptors or
+/// memory.
+const ACCEPT_RETRY: Duration = Duration::from_millis(50);
+/// The connection limit of a monitoring port. It is separate from the clients' limit, so clients
+/// cannot exhaust it.
+const MONITORING_CONNECTIONS_MAX: usize = 16;
+/// The minimum interval between warnings about refused connections.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// What clients of a port are shown, and have to show. It is asked for at each connection, so that
-/// certificates can be renewed.
-pub type Certificates = Arc<dyn Fn() -> Arc<ServerConfig> + Send + Sync>;
+/// Supplies the TLS configuration of a port: the server's certificate and the rules for client
+/// certificates. It is called for each connection, so that certificates can be renewed.
+pub type TlsConfigProvider = Arc<dyn Fn() -> Arc<ServerConfig> + Send + Sync>;
 
-/// A port for clients.
+/// A listening socket for client or monitoring traffic.
 pub struct Listener {
     tcp: TcpListener,
-    certificates: Option<Certificates>,
+    certificates: Option<TlsConfigProvider>,
     is_monitoring: bool,
 }
 
-/// A connection that is to be served.
-pub(crate) struct Accepted {
-    pub(crate) connection: Connection,
-    /// Its share of the limit on connections.
+/// An accepted connection that is ready to be served.
+pub(crate) struct AcceptedConnection {
+    pub(crate) connection: ClientConnection,
+    /// The permit that counts this connection against the connection limit.
     pub(crate) permit: OwnedSemaphorePermit,
-    /// True if only probes and metrics are served on it.
+    /// True if the connection came in on the monitoring port, which serves only health probes and
+    /// metrics.
     pub(crate) is_monitoring: bool,
 }
 
 impl Listener {
-    /// One that anybody can reach and read.
+    /// Creates a listener without encryption.
     pub fn plain(tcp: TcpListener) -> Self {
         Self { tcp, certificates: None, is_monitoring: false }
     }
 
-    /// One with plain HTTP that serves only `/health`, `/livez`, `/readyz` and `/metrics`.
+    /// Creates a plain HTTP listener that serves only `/health`, `/livez`, `/readyz` and
+    /// `/metrics`.
     pub fn monitoring(tcp: TcpListener) -> Self {
         Self { tcp, certificates: None, is_monitoring: true }
     }
 
-    /// One with TLS. The common name of a certificate that a client has to show is the name of a
-    /// user.
-    pub fn tls(tcp: TcpListener, certificates: Certificates) -> Self {
+    /// Creates a TLS listener. If a client presents a certificate, its common name is taken as the
+    /// user name.
+    pub fn tls(tcp: TcpListener, certificates: TlsConfigProvider) -> Self {
         Self { tcp, certificates: Some(certificates), is_monitoring: false }
     }
 
-    /// Accepts connections and passes them on, for ever. A slow handshake holds up no other.
-    /// Each takes a permit of `clients`; one that gets none is closed, so that it can go elsewhere.
-    pub(crate) async fn accept(self, to: mpsc::Sender<Accepted>, clients: Arc<Semaphore>) {
+    /// Accepts connections for ever and sends them to `to`. TLS handshakes run concurrently. Each
+    /// connection takes a permit from `clients`; if none is left it is closed, so that the client
+    /// can try another member. A monitoring listener has its own permits instead.
+    pub(crate) async fn accept(
+        self,
+        to: mpsc::Sender<AcceptedConnection>,
+        clients: Arc<Semaphore>,
+    ) {
         let is_monitoring = self.is_monitoring;
-        let open = if is_monitoring { Arc::new(Semaphore::new(MONITORS)) } else { clients };
-        let (turns, mut warned) = (Arc::new(Semaphore::new(HANDSHAKES)), None::<Instant>);
-        let mut warn = |why: &str| {
-            if warned.is_none_or(|at| at.elapsed() >= WARNS) {
+        let open = if is_monitoring {
+            Arc::new(Semaphore::new(MONITORING_CONNECTIONS_MAX))
+        } else {
+            clients
+        };
+        let (handshakes, mut warned) = (Arc::new(Semaphore::new(HANDSHAKES_MAX)), None::<Instant>);
+        let mut warn = |reason: &str| {
+            if warned.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
                 warned = Some(Instant::now());
-                tracing::warn!(is_monitoring, "connections are refused: {why}");
+                tracing::warn!(is_monitoring, "connections are refused: {reason}");
             }
         };
-        while let Ok(turn) = Arc::clone(&turns).acquire_owned().await {
+        while let Ok(handshake) = Arc::clone(&handshakes).acquire_owned().await {
             let stream = match self.tcp.accept().await {
                 Ok((stream, _)) => stream,
                 Err(error) => {
                     warn(&error.to_string());
-                    sleep(AGAIN).await;
+                    sleep(ACCEPT_RETRY).await;
                     continue;
                 }
             };
@@ -88,43 +100,47 @@ impl Listener {
                 warn("too many are open; see max_connections and the limit of open files");
                 continue;
             };
-            let accepted = move |connection| Accepted { connection, permit, is_monitoring };
+            let accepted =
+                move |connection| AcceptedConnection { connection, permit, is_monitoring };
             let _ = stream.set_nodelay(true);
             let Some(certificates) = &self.certificates else {
-                let _ = to.send(accepted(Connection::Plain(stream))).await;
+                let _ = to.send(accepted(ClientConnection::Plain(stream))).await;
                 continue;
             };
             let (acceptor, to) = (TlsAcceptor::from(certificates()), to.clone());
             tokio::spawn(async move {
-                let _turn = turn;
-                match timeout(HANDSHAKE, acceptor.accept(stream)).await {
-                    Ok(Ok(tls)) => drop(to.send(accepted(Connection::Tls(Box::new(tls)))).await),
-                    Ok(Err(error)) => tracing::debug!(%error, "a client has not come in"),
-                    Err(_) => tracing::debug!("a client has not come in: it took too long"),
+                let _handshake = handshake;
+                match timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await {
+                    Ok(Ok(tls)) => {
+                        drop(to.send(accepted(ClientConnection::Tls(Box::new(tls)))).await)
+                    }
+                    Ok(Err(error)) => tracing::debug!(%error, "a client's TLS handshake failed"),
+                    Err(_) => tracing::debug!("a client's TLS handshake timed out"),
                 }
             });
         }
     }
 }
 
-/// The user by whose certificate a connection was made.
+/// The user name in the client certificate of a connection.
 #[derive(Clone, Debug)]
-pub(crate) struct Peer(pub(crate) Arc<str>);
+pub(crate) struct CertificateUser(pub(crate) Arc<str>);
 
-/// A connection of a client.
-pub(crate) enum Connection {
+/// A client connection, plain or TLS.
+pub(crate) enum ClientConnection {
     Plain(TcpStream),
     Tls(Box<TlsStream<TcpStream>>),
 }
 
-impl Connection {
-    /// The user whose certificate the client has shown, if there is one.
-    pub(crate) fn peer(&self) -> Option<Peer> {
+impl ClientConnection {
+    /// Returns the user named by the client's certificate, if it presented one with a single,
+    /// non-empty common name.
+    pub(crate) fn peer(&self) -> Option<CertificateUser> {
         let Self::Tls(stream) = self else { return None };
-        common_name(stream.get_ref().1.peer_certificates()?.first()?).map(Peer)
+        common_name(stream.get_ref().1.peer_certificates()?.first()?).map(CertificateUser)
     }
 
-    fn stream(&mut self) -> Pin<&mut dyn Both> {
+    fn stream(&mut self) -> Pin<&mut dyn AsyncStream> {
         match self {
             Self::Plain(stream) => Pin::new(stream),
             Self::Tls(stream) => Pin::new(&mut **stream),
@@ -132,7 +148,8 @@ impl Connection {
     }
 }
 
-/// The common name of a certificate; nothing if there is none, or more than one.
+/// Returns the common name of an X.509 certificate's subject, if it has exactly one and that is not
+/// empty.
 fn common_name(certificate: &[u8]) -> Option<Arc<str>> {
     let (_, certificate) = X509Certificate::from_der(certificate).ok()?;
     let mut names = certificate.subject().iter_common_name();
@@ -140,11 +157,11 @@ fn common_name(certificate: &[u8]) -> Option<Arc<str>> {
     name.as_str().ok().filter(|name| !name.is_empty()).map(Arc::from)
 }
 
-trait Both: AsyncRead + AsyncWrite + Unpin {}
+trait AsyncStream: AsyncRead + AsyncWrite + Unpin {}
 
-impl<T: AsyncRead + AsyncWrite + Unpin> Both for T {}
+impl<T: AsyncRead + AsyncWrite + Unpin> AsyncStream for T {}
 
-impl AsyncRead for Connection {
+impl AsyncRead for ClientConnection {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -154,7 +171,7 @@ impl AsyncRead for Connection {
     }
 }
 
-impl AsyncWrite for Connection {
+impl AsyncWrite for ClientConnection {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

@@ -1,87 +1,91 @@
-//! Elections among clients: `v3electionpb.Election`.
+//! Leader election among clients: the service `v3electionpb.Election`.
 
-use quorate_mvcc::{Caller, Done, KeyValue, Operation, Order, Put};
+use quorate_mvcc::{Caller, CommandResult, KeyValue, Put, SortDirection, TxnOperation};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
-use crate::answers;
-use crate::gate::Gate;
-use crate::guard::caller;
+use crate::access::caller;
+use crate::api_server::ApiServer;
+use crate::grpc_errors;
+use crate::lock_queue::{
+    LockQueueEntry, LockWaitError, as_unknown, first_entry, prefix_range, queue_prefix,
+};
 use crate::proto::v3electionpb as pb;
 use crate::proto::v3electionpb::election_server::Election;
-use crate::refused;
 use crate::replica::{Replica, Unavailable};
-use crate::rivals::{Lost, Place, first, prefix, rivals, unknown};
+use crate::response_conversion;
 
-/// For how many seconds somebody leads who names no lease.
-const SECONDS: i64 = 60;
+/// The TTL in seconds of the lease that is granted to a candidate that supplies none.
+const DEFAULT_LEASE_TTL: i64 = 60;
 
-/// The place that a client says it has.
-fn place(leader: Option<pb::LeaderKey>) -> Result<Place, Status> {
+/// Converts a client's `LeaderKey` to the entry that the client claims to hold in the election's
+/// queue of candidates.
+fn entry_from_leader_key(leader: Option<pb::LeaderKey>) -> Result<LockQueueEntry, Status> {
     let missing = || Status::unknown("\"leader\" field must be provided");
     let pb::LeaderKey { name, key, rev, lease } = leader.ok_or_else(missing)?;
-    Ok(Place { name, key, created: rev, lease, value: Vec::new() })
+    Ok(LockQueueEntry { name, key, created: rev, lease, value: Vec::new() })
 }
 
 fn not_leader() -> Status {
     Status::unknown("election: not leader")
 }
 
-impl<R: Replica> Gate<R> {
-    /// Gives the leader another value.
-    async fn proclaimed(
+impl<R: Replica> ApiServer<R> {
+    /// Replaces the value of an election leader's key, provided that its entry in the queue of
+    /// candidates still exists.
+    async fn update_leader_value(
         &self,
         caller: &Caller,
-        place: &Place,
+        entry: &LockQueueEntry,
         value: Vec<u8>,
     ) -> Result<Option<crate::proto::etcdserverpb::ResponseHeader>, Status> {
-        let (key, lease, value) = (place.key.clone(), place.lease, value.into());
-        let put = Operation::Put(Put { key, value, lease, ..Put::default() });
-        match self.done(caller, &place.if_there(put)).await.map_err(unknown)? {
-            (Done::Txn(done), header) if done.succeeded => Ok(header),
-            (Done::Txn(_), _) => Err(not_leader()),
-            _ => Err(refused::other()),
+        let (key, lease, value) = (entry.key.clone(), entry.lease, value.into());
+        let put = TxnOperation::Put(Put { key, value, lease, ..Put::default() });
+        match self.propose(caller, &entry.if_exists(put)).await.map_err(as_unknown)? {
+            (CommandResult::Txn(result), header) if result.succeeded => Ok(header),
+            (CommandResult::Txn(_), _) => Err(not_leader()),
+            _ => Err(grpc_errors::unexpected_result()),
         }
     }
 
-    /// Whoever leads, if the caller may know.
-    fn leads(&self, caller: &Caller, name: &[u8]) -> Result<Option<KeyValue>, Status> {
+    /// Returns the key of the current leader of election `name`, if the caller may read it.
+    fn current_leader(&self, caller: &Caller, name: &[u8]) -> Result<Option<KeyValue>, Status> {
         let found = self.replica.read(|store| {
-            store.users().allow_read(caller, &prefix(&rivals(name)))?;
-            Ok(first(store, name, Order::Ascending, 0))
+            store.users().check_read(caller, &prefix_range(&queue_prefix(name)))?;
+            Ok(first_entry(store, name, SortDirection::Ascending, 0))
         });
-        found.map_err(|error| unknown(refused::user(error)))
+        found.map_err(|error| as_unknown(grpc_errors::auth_error(error)))
     }
 }
 
 #[tonic::async_trait]
-impl<R: Replica> Election for Gate<R> {
+impl<R: Replica> Election for ApiServer<R> {
     type ObserveStream = ReceiverStream<Result<pb::LeaderResponse, Status>>;
 
-    /// Waits until nobody leads who came before. Whoever has a place by this lease keeps it, with
-    /// the new value.
+    /// Joins the election and waits until all earlier candidates are gone. A candidate that is
+    /// already queued with this lease keeps its position and gets the new value.
     async fn campaign(
         &self,
         request: Request<pb::CampaignRequest>,
     ) -> Result<Response<pb::CampaignResponse>, Status> {
-        self.pass(request.metadata(), false).map_err(unknown)?;
+        self.precheck(request.metadata(), false).map_err(as_unknown)?;
         let caller = caller(request.extensions());
         let pb::CampaignRequest { name, lease, value } = request.into_inner();
         let lease = match lease {
-            0 => self.grant(&caller, 0, SECONDS).await.map_err(unknown)?.0,
+            0 => self.grant(&caller, 0, DEFAULT_LEASE_TTL).await.map_err(as_unknown)?.0,
             lease => lease,
         };
-        let place = self.place(&caller, &name, lease, &value).await.map_err(unknown)?;
-        if place.value != value {
-            self.proclaimed(&caller, &place, value).await?;
+        let entry = self.enqueue(&caller, &name, lease, &value).await.map_err(as_unknown)?;
+        if entry.value != value {
+            self.update_leader_value(&caller, &entry, value).await?;
         }
-        let revision = match self.wait(&caller, &place).await {
+        let revision = match self.wait_for_turn(&caller, &entry).await {
             Ok(revision) => revision,
-            Err(Lost::Key) => return Err(not_leader()),
-            Err(Lost::Status(status)) => return Err(unknown(status)),
+            Err(LockWaitError::KeyDeleted) => return Err(not_leader()),
+            Err(LockWaitError::Status(status)) => return Err(as_unknown(status)),
         };
-        let Place { name, key, created: rev, lease, .. } = place;
+        let LockQueueEntry { name, key, created: rev, lease, .. } = entry;
         let leader = Some(pb::LeaderKey { name, key, rev, lease });
         Ok(Response::new(pb::CampaignResponse { header: self.header(revision), leader }))
     }
@@ -90,10 +94,11 @@ impl<R: Replica> Election for Gate<R> {
         &self,
         request: Request<pb::ProclaimRequest>,
     ) -> Result<Response<pb::ProclaimResponse>, Status> {
-        self.pass(request.metadata(), false).map_err(unknown)?;
+        self.precheck(request.metadata(), false).map_err(as_unknown)?;
         let caller = caller(request.extensions());
         let pb::ProclaimRequest { leader, value } = request.into_inner();
-        let header = self.proclaimed(&caller, &place(leader)?, value).await?;
+        let header =
+            self.update_leader_value(&caller, &entry_from_leader_key(leader)?, value).await?;
         Ok(Response::new(pb::ProclaimResponse { header }))
     }
 
@@ -101,64 +106,66 @@ impl<R: Replica> Election for Gate<R> {
         &self,
         request: Request<pb::LeaderRequest>,
     ) -> Result<Response<pb::LeaderResponse>, Status> {
-        self.pass(request.metadata(), false).map_err(unknown)?;
-        self.barrier().await.map_err(unknown)?;
-        let leads = self.leads(&caller(request.extensions()), &request.get_ref().name)?;
-        let leads = leads.ok_or_else(|| Status::unknown("election: no leader"))?;
-        let kv = Some(answers::key_value(leads));
-        Ok(Response::new(pb::LeaderResponse { header: self.header_now(), kv }))
+        self.precheck(request.metadata(), false).map_err(as_unknown)?;
+        self.barrier().await.map_err(as_unknown)?;
+        let leader = self.current_leader(&caller(request.extensions()), &request.get_ref().name)?;
+        let leader = leader.ok_or_else(|| Status::unknown("election: no leader"))?;
+        let kv = Some(response_conversion::key_value(leader));
+        Ok(Response::new(pb::LeaderResponse { header: self.current_header(), kv }))
     }
 
-    /// Tells who leads, and with which value, whenever that changes. It is silent while nobody
-    /// does.
+    /// Streams the leader's key and value whenever they change. Sends nothing while there is no
+    /// leader.
     async fn observe(
         &self,
         request: Request<pb::LeaderRequest>,
     ) -> Result<Response<Self::ObserveStream>, Status> {
-        self.pass(request.metadata(), false).map_err(unknown)?;
+        self.precheck(request.metadata(), false).map_err(as_unknown)?;
         let caller = caller(request.extensions());
-        let (gate, name) = (self.clone(), request.into_inner().name);
-        gate.leads(&caller, &name)?;
-        let (to, answers) = mpsc::channel(1);
+        let (api, name) = (self.clone(), request.into_inner().name);
+        api.current_leader(&caller, &name)?;
+        let (to, responses) = mpsc::channel(1);
         tokio::spawn(async move {
-            let (mut revisions, mut told) = (gate.replica.revisions(), None);
+            let (mut revisions, mut last_sent) = (api.replica.revisions(), None);
             loop {
                 revisions.mark_unchanged();
-                let leads = match gate.leads(&caller, &name) {
-                    Ok(leads) => leads,
-                    // It may not know any more.
+                let leader = match api.current_leader(&caller, &name) {
+                    Ok(leader) => leader,
+                    // The caller has lost its read permission.
                     Err(status) => return drop(to.send(Err(status)).await),
                 };
-                if leads.is_some() && leads != told {
-                    let kv = leads.clone().map(answers::key_value);
-                    let answer = pb::LeaderResponse { header: gate.header_now(), kv };
-                    if to.send(Ok(answer)).await.is_err() {
+                if leader.is_some() && leader != last_sent {
+                    let kv = leader.clone().map(response_conversion::key_value);
+                    let response = pb::LeaderResponse { header: api.current_header(), kv };
+                    if to.send(Ok(response)).await.is_err() {
                         return;
                     }
-                    told = leads;
+                    last_sent = leader;
                 }
                 tokio::select! {
                     changed = revisions.changed() => if changed.is_err() { return },
                     () = to.closed() => return,
-                    () = gate.ends() => {
-                        let _ = to.try_send(Err(refused::unavailable(Unavailable::Stopped)));
+                    () = api.shutdown() => {
+                        let _ = to.try_send(Err(grpc_errors::unavailable(Unavailable::Stopped)));
                         return;
                     }
                 }
             }
         });
-        Ok(Response::new(ReceiverStream::new(answers)))
+        Ok(Response::new(ReceiverStream::new(responses)))
     }
 
-    /// Gives the lead up. Whoever does not lead any more has nothing to do.
+    /// Gives up the caller's leadership of a client election by deleting its key. Does nothing if
+    /// that key is gone.
     async fn resign(
         &self,
         request: Request<pb::ResignRequest>,
     ) -> Result<Response<pb::ResignResponse>, Status> {
-        self.pass(request.metadata(), false).map_err(unknown)?;
+        self.precheck(request.metadata(), false).map_err(as_unknown)?;
         let caller = caller(request.extensions());
-        let place = place(request.into_inner().leader)?;
-        let (_, header) = self.done(&caller, &place.leave()).await.map_err(unknown)?;
+        let entry = entry_from_leader_key(request.into_inner().leader)?;
+        let (_, header) =
+            self.propose(&caller, &entry.delete_command()).await.map_err(as_unknown)?;
         Ok(Response::new(pb::ResignResponse { header }))
     }
 }

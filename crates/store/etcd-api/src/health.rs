@@ -1,14 +1,14 @@
-//! Whether this server is well: `grpc.health.v1.Health`.
+//! The standard gRPC health check service, `grpc.health.v1.Health`.
 
 use tonic::{Request, Response, Status};
 
-use crate::gate::Gate;
+use crate::api_server::ApiServer;
 use crate::proto::health::health_check_response::ServingStatus;
 use crate::proto::health::health_server::Health;
 use crate::proto::health::{HealthCheckRequest, HealthCheckResponse};
 use crate::replica::Replica;
 
-/// The services that are offered; the empty name is the server itself.
+/// The gRPC services that the health check knows; the empty name is the server itself.
 const SERVICES: [&str; 9] = [
     "",
     "etcdserverpb.KV",
@@ -22,8 +22,9 @@ const SERVICES: [&str; 9] = [
 ];
 
 #[tonic::async_trait]
-impl<R: Replica> Health for Gate<R> {
-    /// A server that answers serves: what needs a leader says by itself that there is none.
+impl<R: Replica> Health for ApiServer<R> {
+    /// Always reports `SERVING` for a known service. Requests that need a leader report its absence
+    /// themselves.
     async fn check(
         &self,
         request: Request<HealthCheckRequest>,

@@ -1,4 +1,4 @@
-//! What is asked over plain HTTP: probes, `/metrics` and `/version`.
+//! The plain HTTP endpoints: health probes, `/metrics` and `/version`.
 
 use std::sync::Arc;
 
@@ -8,26 +8,30 @@ use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 
-use crate::counts::Counts;
-use crate::gate::Gate;
-use crate::metrics::Scrape;
+use crate::api_server::ApiServer;
+use crate::grpc_metrics::GrpcMetrics;
+use crate::metrics::MetricsScrape;
 use crate::replica::Replica;
-use crate::{CLUSTER_VERSION, VERSION, refused};
+use crate::{CLUSTER_VERSION, VERSION, grpc_errors};
 
-/// A check of `/livez` or `/readyz`.
+/// One of the health checks behind the HTTP endpoints `/livez` and `/readyz`.
 #[derive(Clone, Copy)]
-enum Check {
+enum HealthCheck {
     DataCorruption,
     SerializableRead,
     LinearizableRead,
     NonLearner,
 }
 
-const LIVE: &[Check] = &[Check::SerializableRead];
-const READY: &[Check] =
-    &[Check::DataCorruption, Check::SerializableRead, Check::LinearizableRead, Check::NonLearner];
+const LIVE: &[HealthCheck] = &[HealthCheck::SerializableRead];
+const READY: &[HealthCheck] = &[
+    HealthCheck::DataCorruption,
+    HealthCheck::SerializableRead,
+    HealthCheck::LinearizableRead,
+    HealthCheck::NonLearner,
+];
 
-impl Check {
+impl HealthCheck {
     fn name(self) -> &'static str {
         match self {
             Self::DataCorruption => "data_corruption",
@@ -37,15 +41,18 @@ impl Check {
         }
     }
 
-    /// The reason why the check fails, if it does.
+    /// Runs this health check on the replica, and returns the reason if it fails.
     async fn failure(self, replica: &impl Replica) -> Option<String> {
         match self {
             Self::DataCorruption => {
                 replica.status().corrupt.then(|| "alarm activated: CORRUPT".into())
             }
-            // It passes once the store can be read, also without a leader: a restart brings none.
+            // This passes even without a leader, because restarting the member would not produce
+            // one.
             Self::SerializableRead => replica.read(|_| None),
-            Self::LinearizableRead => replica.barrier().await.err().map(|why| why.to_string()),
+            Self::LinearizableRead => {
+                replica.barrier().await.err().map(|reason| reason.to_string())
+            }
             Self::NonLearner => {
                 replica.status().learner.then(|| "not supported for learner".into())
             }
@@ -53,16 +60,16 @@ impl Check {
     }
 }
 
-/// The probes and `/metrics`. None of them tells what is stored.
-pub(crate) fn monitoring<R: Replica>(gate: Gate<R>, counts: Arc<Counts>) -> Router {
-    let metrics = |State(gate): State<Gate<R>>| async move {
-        let mut scrape = Scrape::default();
-        counts.scrape(&mut scrape);
+/// Returns the routes of the probes and `/metrics`. None of them reveals stored data.
+pub(crate) fn monitoring<R: Replica>(api: ApiServer<R>, grpc_metrics: Arc<GrpcMetrics>) -> Router {
+    let metrics = |State(api): State<ApiServer<R>>| async move {
+        let mut scrape = MetricsScrape::default();
+        grpc_metrics.scrape(&mut scrape);
         scrape.process();
         let help = "The version of etcd whose interface is served.";
         scrape.gauge("etcd_server_version", help, &[("server_version", VERSION)], 1);
         let kind = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
-        (kind, gate.replica.metrics() + &scrape.text())
+        (kind, api.replica.metrics() + &scrape.text())
     };
     let mut router =
         Router::new().route("/health", get(health::<R>)).route("/metrics", get(metrics));
@@ -71,74 +78,80 @@ pub(crate) fn monitoring<R: Replica>(gate: Gate<R>, counts: Arc<Counts>) -> Rout
         for (path, checks) in each.chain([(root.into(), all)]) {
             router = router.route(
                 &path,
-                get(move |State(gate): State<Gate<R>>, uri| probe(gate, checks, uri)),
+                get(move |State(api): State<ApiServer<R>>, uri| probe(api, checks, uri)),
             );
         }
     }
-    router.with_state(gate)
+    router.with_state(api)
 }
 
-/// The values of a parameter in the query of a URI.
-fn values<'a>(uri: &'a Uri, name: &str) -> Vec<&'a str> {
+/// Returns the values of the query parameter `name`.
+fn query_values<'a>(uri: &'a Uri, name: &str) -> Vec<&'a str> {
     let pairs = uri.query().unwrap_or_default().split('&');
     let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
     pairs.filter(|(key, _)| *key == name).map(|(_, value)| value).collect()
 }
 
-/// Runs checks. `?exclude=NAME` leaves one out, and `?verbose` lists them also if all pass.
-async fn probe<R: Replica>(gate: Gate<R>, checks: &[Check], uri: Uri) -> (StatusCode, String) {
-    let (excluded, mut lines, mut passes) = (values(&uri, "exclude"), String::new(), true);
+/// Serves `/livez` or `/readyz` by running health checks. `?exclude=NAME` leaves one out, and
+/// `?verbose` lists them even if all pass.
+async fn probe<R: Replica>(
+    api: ApiServer<R>,
+    checks: &[HealthCheck],
+    uri: Uri,
+) -> (StatusCode, String) {
+    let (excluded, mut lines, mut passes) = (query_values(&uri, "exclude"), String::new(), true);
     for check in checks {
         let name = check.name();
         if excluded.contains(&name) {
             continue;
         }
-        let failure = check.failure(&*gate.replica).await;
+        let failure = check.failure(&*api.replica).await;
         passes &= failure.is_none();
         lines += &match failure {
             None => format!("[+]{name} ok\n"),
-            Some(why) => format!("[-]{name} failed: {why}\n"),
+            Some(reason) => format!("[-]{name} failed: {reason}\n"),
         };
     }
     match passes {
         false => (StatusCode::SERVICE_UNAVAILABLE, lines + "\n"),
-        true if values(&uri, "verbose").is_empty() => (StatusCode::OK, "ok\n".into()),
+        true if query_values(&uri, "verbose").is_empty() => (StatusCode::OK, "ok\n".into()),
         true => (StatusCode::OK, lines + "ok\n"),
     }
 }
 
-/// A member is healthy if it knows a leader and no alarm, and can answer a linearizable read.
-/// `?exclude=NOSPACE` leaves that alarm out, and `?serializable=true` asks for no leader.
-async fn health<R: Replica>(State(gate): State<Gate<R>>, uri: Uri) -> (StatusCode, String) {
-    let (excluded, alarms) = (values(&uri, "exclude"), gate.alarms());
+/// Serves `/health`. A member is healthy if it knows a leader, has no alarm and can serve a
+/// linearizable read. `?exclude=NOSPACE` ignores that alarm, and `?serializable=true` requires no
+/// leader.
+async fn health<R: Replica>(State(api): State<ApiServer<R>>, uri: Uri) -> (StatusCode, String) {
+    let (excluded, alarms) = (query_values(&uri, "exclude"), api.alarms());
     let mut alarms = alarms.iter().map(|alarm| alarm.alarm().as_str_name());
     let alarm = alarms.find(|alarm| !excluded.contains(alarm));
-    let read = match values(&uri, "serializable").first() {
-        Some(&"true") => Check::SerializableRead,
-        _ => Check::LinearizableRead,
+    let read = match query_values(&uri, "serializable").first() {
+        Some(&"true") => HealthCheck::SerializableRead,
+        _ => HealthCheck::LinearizableRead,
     };
     let failure = match (alarm, read) {
         (Some(alarm), _) => Some(format!("ALARM {alarm}")),
-        (_, Check::LinearizableRead) if gate.replica.status().leader == 0 => {
+        (_, HealthCheck::LinearizableRead) if api.replica.status().leader == 0 => {
             Some("RAFT NO LEADER".into())
         }
-        _ => read.failure(&*gate.replica).await.map(|why| format!("RANGE ERROR:{why}")),
+        _ => read.failure(&*api.replica).await.map(|reason| format!("RANGE ERROR:{reason}")),
     };
     match failure {
         None => (StatusCode::OK, r#"{"health":"true","reason":""}"#.into()),
-        // etcd ends a line only where something is wrong.
-        Some(why) => {
-            let json = format!(r#"{{"health":"false","reason":"{why}"}}"#);
+        // etcd appends a newline only to the unhealthy response.
+        Some(reason) => {
+            let json = format!(r#"{{"health":"false","reason":"{reason}"}}"#);
             (StatusCode::SERVICE_UNAVAILABLE, json + "\n")
         }
     }
 }
 
-/// What nobody offers, in the words of whoever asks.
-pub(crate) async fn missing(uri: Uri, headers: HeaderMap) -> Response {
+/// Responds to an unknown path: `Unimplemented` for a gRPC client, 404 otherwise.
+pub(crate) async fn not_found(uri: Uri, headers: HeaderMap) -> Response {
     let kind = headers.get(header::CONTENT_TYPE).map_or(&b""[..], |kind| kind.as_bytes());
     if kind.starts_with(b"application/grpc") {
-        return refused::missing(uri.path()).into_http();
+        return grpc_errors::unimplemented(uri.path()).into_http();
     }
     (StatusCode::NOT_FOUND, "404 page not found\n").into_response()
 }

@@ -1,10 +1,11 @@
-//! The same interface as JSON over plain HTTP: `POST /v3/...`.
+//! The JSON gateway: the etcd API as `POST /v3/...` over plain HTTP.
 //!
-//! Nothing is answered here. A request becomes the message that a client of gRPC would send, by the
-//! texts of the interface, and goes the same way; so does what is answered, back.
+//! The gateway only translates. It converts a request to the protobuf message that a gRPC client
+//! would send, using the service descriptors, dispatches it as a gRPC call, and converts the
+//! response back.
 
-mod calls;
 mod messages;
+mod routes;
 
 use std::sync::Arc;
 
@@ -19,49 +20,48 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status};
 
-use crate::calls::Calls;
-use crate::connection::Peer;
-use crate::json::calls::{Call, call};
-use crate::json::messages::{Frames, Objects};
-use crate::refused::missing;
+use crate::connection::CertificateUser;
+use crate::grpc_dispatch::GrpcDispatcher;
+use crate::grpc_errors::unimplemented;
+use crate::json::messages::{GrpcMessageReader, JsonObjectReader};
+use crate::json::routes::{JsonGatewayMethod, call};
 use crate::replica::Replica;
 
-/// Headers of a request that begin so are metadata of the call.
+/// The prefix of the request headers that become gRPC metadata.
 const METADATA: &str = "grpc-metadata-";
 
-/// Answers requests in JSON by the calls of gRPC.
-pub(crate) fn router<R: Replica>(services: Arc<Calls<R>>) -> Router {
-    // The second is the older name of the first.
+/// Returns the routes that serve JSON requests through the gRPC services.
+pub(crate) fn router<R: Replica>(services: Arc<GrpcDispatcher<R>>) -> Router {
+    // `/v3beta` is the older name of `/v3`.
     let paths = ["/v3/{*path}", "/v3beta/{*path}"];
     paths
         .into_iter()
-        .fold(Router::new(), |all, path| all.route(path, any(asked::<R>)))
+        .fold(Router::new(), |all, path| all.route(path, any(handle::<R>)))
         .with_state(services)
 }
 
-async fn asked<R: Replica>(
-    State(services): State<Arc<Calls<R>>>,
+async fn handle<R: Replica>(
+    State(services): State<Arc<GrpcDispatcher<R>>>,
     Path(path): Path<String>,
     request: Request<Body>,
 ) -> Response {
     let refusal = match (call(&path), request.method()) {
         (Some(call), &Method::POST) => {
-            let answered = answer(&services, call, request).await;
-            return allowed(answered.unwrap_or_else(|status| refused(&status)));
+            let response = forward(&services, call, request).await;
+            return with_cors(response.unwrap_or_else(|status| error_response(&status)));
         }
-        (Some(_), &Method::OPTIONS) => allowed(StatusCode::OK.into_response()),
+        (Some(_), &Method::OPTIONS) => with_cors(StatusCode::OK.into_response()),
         (Some(_), _) => (StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n").into_response(),
-        (None, _) => refused(&Status::not_found("Not Found")),
+        (None, _) => error_response(&Status::not_found("Not Found")),
     };
-    // A body that is left unread ends the connection, on which the client may send more.
-    let _ =
-        axum::body::to_bytes(request.into_body(), services.gate.options.max_request_bytes).await;
+    // Drain the body; otherwise the connection closes while the client may want to reuse it.
+    let _ = axum::body::to_bytes(request.into_body(), services.api.options.max_request_bytes).await;
     refusal
 }
 
-/// Lets pages of other sites ask too, as etcd does. A browser sends no certificate for them, and a
-/// token only if the page has one.
-fn allowed(mut response: Response) -> Response {
+/// Adds CORS headers that allow any origin, as etcd does. For such requests a browser sends no
+/// client certificate, and a token only if the page has one.
+fn with_cors(mut response: Response) -> Response {
     let all = [
         (header::ACCESS_CONTROL_ALLOW_HEADERS, "accept, content-type, authorization"),
         (header::ACCESS_CONTROL_ALLOW_METHODS, "POST, GET, OPTIONS, PUT, DELETE"),
@@ -73,53 +73,59 @@ fn allowed(mut response: Response) -> Response {
     response
 }
 
-/// Sends a call to the services, and gives what they answer.
-async fn answer<R: Replica>(
-    services: &Calls<R>,
-    call: Call,
+/// Forwards a JSON request to its gRPC service and converts the response.
+async fn forward<R: Replica>(
+    services: &GrpcDispatcher<R>,
+    call: JsonGatewayMethod,
     request: Request<Body>,
 ) -> Result<Response, Status> {
     let (parts, body) = request.into_parts();
-    let body = Objects::new(body, services.gate.options.max_request_bytes);
-    let sent = if call.asks_many { many(&call, body).await? } else { one(&call, body).await? };
-    let mut asked = Request::post(call.path()).body(sent).map_err(broken)?;
-    metadata(&parts.headers, asked.headers_mut());
-    if let Some(peer) = parts.extensions.get::<Peer>() {
-        asked.extensions_mut().insert(peer.clone());
+    let body = JsonObjectReader::new(body, services.api.options.max_request_bytes);
+    let sent = if call.client_streaming {
+        streaming_body(&call, body).await?
+    } else {
+        unary_body(&call, body).await?
+    };
+    let mut grpc_request = Request::post(call.path()).body(sent).map_err(internal_error)?;
+    copy_metadata(&parts.headers, grpc_request.headers_mut());
+    if let Some(peer) = parts.extensions.get::<CertificateUser>() {
+        grpc_request.extensions_mut().insert(peer.clone());
     }
-    let method = services.method(asked.uri().path()).ok_or_else(|| missing(asked.uri().path()))?;
-    let services = services.call(method, asked).await;
+    let method = services
+        .method(grpc_request.uri().path())
+        .ok_or_else(|| unimplemented(grpc_request.uri().path()))?;
+    let services = services.call(method, grpc_request).await;
     if let Some(status) = Status::from_header_map(services.headers()) {
         return if status.code() == Code::Ok { Ok(json(Body::empty())) } else { Err(status) };
     }
-    let mut frames = Frames::new(Body::new(services.into_body()));
+    let mut frames = GrpcMessageReader::new(Body::new(services.into_body()));
     let first = match frames.next().await {
-        Some(first) => call.write(&first?)?,
+        Some(first) => call.decode_response(&first?)?,
         None => return frames.status().map(|()| json(Body::empty())),
     };
-    if !call.answers_many {
-        // How it ended is said after the message.
+    if !call.server_streaming {
+        // The call's status arrives in the trailers, after the message.
         while frames.next().await.transpose()?.is_some() {}
         frames.status()?;
         return Ok(json(Body::from(first)));
     }
-    Ok(json(Body::from_stream(lines(call, first, frames))))
+    Ok(json(Body::from_stream(stream_lines(call, first, frames))))
 }
 
-/// The answers of a stream: each is a line and a chunk of its own, and so is the reason for its
-/// end, if it is none that was asked for.
-fn lines(
-    call: Call,
+/// Streams each response as one JSON line in its own chunk. If the stream fails, the last line is
+/// the error.
+fn stream_lines(
+    call: JsonGatewayMethod,
     first: String,
-    mut frames: Frames,
+    mut frames: GrpcMessageReader,
 ) -> ReceiverStream<Result<String, std::convert::Infallible>> {
-    let (to, lines) = mpsc::channel(1);
+    let (to, stream_lines) = mpsc::channel(1);
     tokio::spawn(async move {
         let mut next = Ok(first);
         loop {
             let (line, ends) = match next {
                 Ok(answer) => (format!("{{\"result\":{answer}}}\n"), false),
-                Err(status) => (ended(&status), true),
+                Err(status) => (error_line(&status), true),
             };
             if to.send(Ok(line)).await.is_err() || ends {
                 return;
@@ -129,7 +135,7 @@ fn lines(
                 () = to.closed() => return,
             };
             next = match more {
-                Some(frame) => frame.and_then(|frame| call.write(&frame)),
+                Some(frame) => frame.and_then(|frame| call.decode_response(&frame)),
                 None => match frames.status() {
                     Ok(()) => return,
                     Err(status) => Err(status),
@@ -137,23 +143,29 @@ fn lines(
             };
         }
     });
-    ReceiverStream::new(lines)
+    ReceiverStream::new(stream_lines)
 }
 
-/// The first object of a body, as a message.
-async fn one(call: &Call, mut objects: Objects) -> Result<Body, Status> {
+/// Encodes the first JSON object of the body as a gRPC request body.
+async fn unary_body(
+    call: &JsonGatewayMethod,
+    mut objects: JsonObjectReader,
+) -> Result<Body, Status> {
     let message = match objects.next().await? {
-        Some(object) => call.read(&object)?,
-        None => call.read(b"{}")?,
+        Some(object) => call.encode_request(&object)?,
+        None => call.encode_request(b"{}")?,
     };
     Ok(Body::from(message))
 }
 
-/// All objects of a body, as they come.
-async fn many(call: &Call, mut objects: Objects) -> Result<Body, Status> {
+/// Encodes each JSON object of the body as a gRPC message, as it arrives.
+async fn streaming_body(
+    call: &JsonGatewayMethod,
+    mut objects: JsonObjectReader,
+) -> Result<Body, Status> {
     let unknown = |status: Status| Status::unknown(status.message());
     let first = match objects.next().await.map_err(unknown)? {
-        Some(object) => call.read(&object).map_err(unknown)?,
+        Some(object) => call.encode_request(&object).map_err(unknown)?,
         None => return Ok(Body::empty()),
     };
     let (to, messages) = mpsc::channel::<Result<Bytes, Status>>(1);
@@ -165,8 +177,8 @@ async fn many(call: &Call, mut objects: Objects) -> Result<Body, Status> {
                 return;
             }
             next = match objects.next().await {
-                Ok(Some(object)) => call.read(&object).map(Some),
-                ended => ended.map(|_| None),
+                Ok(Some(object)) => call.encode_request(&object).map(Some),
+                error_line => error_line.map(|_| None),
             };
         }
         if let Err(status) = next {
@@ -176,8 +188,9 @@ async fn many(call: &Call, mut objects: Objects) -> Result<Body, Status> {
     Ok(Body::from_stream(ReceiverStream::new(messages)))
 }
 
-/// Copies the metadata of a call from the headers of a request.
-fn metadata(from: &HeaderMap, to: &mut HeaderMap) {
+/// Copies gRPC metadata from the headers of a JSON gateway request: `grpc-metadata-*`,
+/// `authorization` and `grpc-timeout`.
+fn copy_metadata(from: &HeaderMap, to: &mut HeaderMap) {
     to.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     to.insert(header::TE, HeaderValue::from_static("trailers"));
     for (name, value) in from {
@@ -200,7 +213,7 @@ fn json(body: Body) -> Response {
     (headers, body).into_response()
 }
 
-/// The status of HTTP for one of gRPC.
+/// Maps a gRPC status code to an HTTP status.
 fn http_status(code: Code) -> StatusCode {
     match code {
         Code::Ok => StatusCode::OK,
@@ -220,15 +233,15 @@ fn http_status(code: Code) -> StatusCode {
     }
 }
 
-fn refused(status: &Status) -> Response {
+fn error_response(status: &Status) -> Response {
     let (text, code) = (status.message(), status.code() as i32);
     let json = serde_json::json!({ "error": text, "message": text, "code": code });
     let kind = [(header::CONTENT_TYPE, "application/json")];
     (http_status(status.code()), kind, json.to_string()).into_response()
 }
 
-/// The last line of a stream that ends for a reason.
-fn ended(status: &Status) -> String {
+/// Formats a gRPC error as the last JSON line of a streamed gateway response.
+fn error_line(status: &Status) -> String {
     let http = http_status(status.code());
     let why = serde_json::json!({
         "grpc_code": status.code() as i32,
@@ -239,6 +252,6 @@ fn ended(status: &Status) -> String {
     serde_json::json!({ "error": why }).to_string()
 }
 
-fn broken(error: impl std::fmt::Display) -> Status {
+fn internal_error(error: impl std::fmt::Display) -> Status {
     Status::internal(error.to_string())
 }

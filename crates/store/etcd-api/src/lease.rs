@@ -1,37 +1,40 @@
-//! Leases: `etcdserverpb.Lease`.
+//! Implements etcd's gRPC lease service (`etcdserverpb.Lease`): grant, revoke, keep-alive, time to
+//! live and list.
 
-use quorate_mvcc::{Caller, Command, Done};
+use quorate_mvcc::{Caller, Command, CommandResult};
 use tokio::sync::mpsc;
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::gate::Gate;
-use crate::guard::caller;
+use crate::access::caller;
+use crate::api_server::ApiServer;
+use crate::grpc_errors;
 use crate::proto::etcdserverpb as pb;
 use crate::proto::etcdserverpb::lease_server::Lease;
-use crate::refused;
-use crate::replica::{LeaseTime, Replica, Unavailable};
+use crate::replica::{LeaseTtl, Replica, Unavailable};
 
-/// The number of leases of one stream that are renewed at once; answers keep the order.
-const AT_ONCE: usize = 256;
+/// The maximum number of concurrent renewals per keep-alive stream. Responses stay in request
+/// order.
+const KEEP_ALIVE_PIPELINE: usize = 256;
 
-/// The time that is told of a lease that has ended.
-const ENDED: i64 = -1;
+/// The TTL reported for a lease that has expired or does not exist.
+const EXPIRED_TTL: i64 = -1;
 
-/// A number that a server gives to a lease: positive, and taken by no other with all likelihood.
-fn drawn() -> i64 {
+/// Returns a random positive lease ID, which is unique with high probability.
+fn random_lease_id() -> i64 {
     use std::hash::{BuildHasher, RandomState};
-    // Each state has keys of its own, which are random.
-    let drawn = RandomState::new().hash_one(std::time::SystemTime::now());
-    ((drawn >> 1) as i64).max(1)
+    // Each `RandomState` has its own random keys.
+    let random = RandomState::new().hash_one(std::time::SystemTime::now());
+    ((random >> 1) as i64).max(1)
 }
 
-impl<R: Replica> Gate<R> {
-    /// Grants a lease, whose number is drawn if it is 0: the number, and for how many seconds.
+impl<R: Replica> ApiServer<R> {
+    /// Grants a lease, with a random ID if `id` is 0. Returns the ID, the granted TTL in seconds
+    /// and the response header.
     ///
     /// # Errors
-    /// If the number is negative or taken, the time is too long, or the group does not answer.
+    /// Fails if the ID is negative or taken, the TTL is too large, or the cluster is unavailable.
     pub(crate) async fn grant(
         &self,
         caller: &Caller,
@@ -42,30 +45,27 @@ impl<R: Replica> Gate<R> {
             let advice = "quorate: a lease ID must be positive: pass 0 to have one chosen";
             return Err(Status::invalid_argument(advice));
         }
-        let id = if id == 0 { drawn() } else { id };
+        let id = if id == 0 { random_lease_id() } else { id };
         let ttl = ttl.max(self.replica.lease_seconds_min());
-        match self.done(caller, &Command::Grant { id, ttl }).await? {
-            (Done::Lease(_), header) => Ok((id, ttl, header)),
-            _ => Err(refused::other()),
+        match self.propose(caller, &Command::Grant { id, ttl }).await? {
+            (CommandResult::Lease(_), header) => Ok((id, ttl, header)),
+            _ => Err(grpc_errors::unexpected_result()),
         }
     }
 
-    /// The time of a lease of clients, whose numbers are above 0.
-    async fn time(&self, id: i64, renew: bool) -> Result<Option<LeaseTime>, Status> {
+    /// Returns the granted and the remaining TTL of a client's lease, renewing it first if `renew`
+    /// is set. Returns `None` for an ID that is not positive, since it is never a client lease.
+    async fn lease_time(&self, id: i64, renew: bool) -> Result<Option<LeaseTtl>, Status> {
         if id <= 0 {
             return Ok(None);
         }
-        self.replica.lease(id, renew).await.map_err(refused::unavailable)
+        self.replica.lease(id, renew).await.map_err(grpc_errors::unavailable)
     }
 
-    async fn renewed(
-        &self,
-        caller: &Caller,
-        id: i64,
-    ) -> Result<pb::LeaseKeepAliveResponse, Status> {
-        let may = self.replica.read(|store| store.permit_lease(caller, id));
-        may.map_err(refused::error)?;
-        let time = self.time(id, true).await?;
+    async fn renew(&self, caller: &Caller, id: i64) -> Result<pb::LeaseKeepAliveResponse, Status> {
+        let authorised = self.replica.read(|store| store.authorise_lease(caller, id));
+        authorised.map_err(grpc_errors::store_error)?;
+        let time = self.lease_time(id, true).await?;
         let header = self.header(self.replica.read(|store| store.revision()));
         let ttl = time.map_or(0, |time| time.granted);
         Ok(pb::LeaseKeepAliveResponse { header, id, ttl })
@@ -73,14 +73,14 @@ impl<R: Replica> Gate<R> {
 }
 
 #[tonic::async_trait]
-impl<R: Replica> Lease for Gate<R> {
+impl<R: Replica> Lease for ApiServer<R> {
     type LeaseKeepAliveStream = ReceiverStream<Result<pb::LeaseKeepAliveResponse, Status>>;
 
     async fn lease_grant(
         &self,
         request: Request<pb::LeaseGrantRequest>,
     ) -> Result<Response<pb::LeaseGrantResponse>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         let pb::LeaseGrantRequest { ttl, id } = *request.get_ref();
         let (id, ttl, header) = self.grant(&caller(request.extensions()), id, ttl).await?;
         let error = String::new();
@@ -91,83 +91,93 @@ impl<R: Replica> Lease for Gate<R> {
         &self,
         request: Request<pb::LeaseRevokeRequest>,
     ) -> Result<Response<pb::LeaseRevokeResponse>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         let revoke = Command::Revoke(request.get_ref().id);
-        match self.done(&caller(request.extensions()), &revoke).await? {
-            (Done::Lease(_), header) => Ok(Response::new(pb::LeaseRevokeResponse { header })),
-            _ => Err(refused::other()),
+        match self.propose(&caller(request.extensions()), &revoke).await? {
+            (CommandResult::Lease(_), header) => {
+                Ok(Response::new(pb::LeaseRevokeResponse { header }))
+            }
+            _ => Err(grpc_errors::unexpected_result()),
         }
     }
 
-    /// Renews each lease that is named, in that order. One that has ended is no error.
+    /// Renews each requested lease and responds in request order. An expired lease gets TTL 0, not
+    /// an error.
     async fn lease_keep_alive(
         &self,
         request: Request<Streaming<pb::LeaseKeepAliveRequest>>,
     ) -> Result<Response<Self::LeaseKeepAliveStream>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         let caller = caller(request.extensions());
-        let (gate, mut requests) = (self.clone(), request.into_inner());
-        let (to, answers) = mpsc::channel(AT_ONCE);
-        let (begun, mut renewals) = mpsc::channel(AT_ONCE);
+        let (api, mut requests) = (self.clone(), request.into_inner());
+        let (to, responses) = mpsc::channel(KEEP_ALIVE_PIPELINE);
+        let (begun, mut renewals) = mpsc::channel(KEEP_ALIVE_PIPELINE);
         tokio::spawn(async move {
-            let asks = async {
+            let receive = async {
                 while let Some(Ok(request)) = requests.next().await {
-                    let (gate, caller) = (gate.clone(), caller.clone());
-                    let renewal =
-                        tokio::spawn(async move { gate.renewed(&caller, request.id).await });
+                    let (api, caller) = (api.clone(), caller.clone());
+                    let renewal = tokio::spawn(async move { api.renew(&caller, request.id).await });
                     if begun.send(renewal).await.is_err() {
                         return;
                     }
                 }
             };
             tokio::select! {
-                () = asks => {}
-                () = gate.ends() => {}
+                () = receive => {}
+                () = api.shutdown() => {}
             }
         });
         tokio::spawn(async move {
             while let Some(renewal) = renewals.recv().await {
-                let stopped = |_| Err(refused::unavailable(Unavailable::Stopped));
-                let answer = renewal.await.unwrap_or_else(stopped);
-                let failed = answer.is_err();
-                if to.send(answer).await.is_err() || failed {
+                let stopped = |_| Err(grpc_errors::unavailable(Unavailable::Stopped));
+                let response = renewal.await.unwrap_or_else(stopped);
+                let failed = response.is_err();
+                if to.send(response).await.is_err() || failed {
                     return;
                 }
             }
         });
-        Ok(Response::new(ReceiverStream::new(answers)))
+        Ok(Response::new(ReceiverStream::new(responses)))
     }
 
     async fn lease_time_to_live(
         &self,
         request: Request<pb::LeaseTimeToLiveRequest>,
     ) -> Result<Response<pb::LeaseTimeToLiveResponse>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         let pb::LeaseTimeToLiveRequest { id, keys } = *request.get_ref();
-        let time = self.time(id, false).await?;
+        let time = self.lease_time(id, false).await?;
         let caller = caller(request.extensions());
         let found = self.replica.read(|store| {
-            let has = store.lease(id).filter(|_| keys);
-            match has {
-                Some(_) => store.permit_lease_keys(&caller, id)?,
-                None => store.users().check(&caller)?,
+            let attached = store.lease(id).filter(|_| keys);
+            match attached {
+                Some(_) => store.authorise_lease_keys(&caller, id)?,
+                None => store.users().check_authenticated(&caller)?,
             }
-            let has = has.map(|lease| lease.keys.iter().map(|key| key.to_vec()).collect());
-            Ok((store.revision(), has.unwrap_or_default()))
+            let attached =
+                attached.map(|lease| lease.keys.iter().map(|key| key.to_vec()).collect());
+            Ok((store.revision(), attached.unwrap_or_default()))
         });
-        let (revision, has) = found.map_err(refused::error)?;
-        let (ttl, granted_ttl) = time.map_or((ENDED, 0), |LeaseTime { granted, left }| {
-            (i64::try_from(left.as_secs()).unwrap_or(i64::MAX), granted)
-        });
+        let (revision, attached) = found.map_err(grpc_errors::store_error)?;
+        let (ttl, granted_ttl) =
+            time.map_or((EXPIRED_TTL, 0), |LeaseTtl { granted, remaining: left }| {
+                (i64::try_from(left.as_secs()).unwrap_or(i64::MAX), granted)
+            });
         let header = self.header(revision);
-        Ok(Response::new(pb::LeaseTimeToLiveResponse { header, id, ttl, granted_ttl, keys: has }))
+        Ok(Response::new(pb::LeaseTimeToLiveResponse {
+            header,
+            id,
+            ttl,
+            granted_ttl,
+            keys: attached,
+        }))
     }
 
     async fn lease_leases(
         &self,
         request: Request<pb::LeaseLeasesRequest>,
     ) -> Result<Response<pb::LeaseLeasesResponse>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         let (revision, leases) = self.replica.read(|store| {
             let all = store.leases().map(|(id, _)| pb::LeaseStatus { id }).collect();
             (store.revision(), all)

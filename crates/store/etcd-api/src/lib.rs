@@ -1,60 +1,73 @@
-//! etcd's interface, as gRPC and as JSON, over a replicated store, so that its clients and
-//! `etcdctl` can use it: reads and writes of keys, transactions and compactions, watches, leases,
-//! locks and elections, and what is asked of a member.
+//! Serves the etcd v3 API, over gRPC and JSON, on top of a replicated store, so that etcd clients
+//! and `etcdctl` work unchanged. It covers key-value requests, transactions, compaction, watches,
+//! leases, locks, elections, auth, membership and maintenance.
 //!
-//! Whoever has a replica implements [`Replica`] and calls [`serve`]. Answers, errors and their
-//! texts are those of etcd 3.5.30.
+//! Implement [`Replica`] and call [`serve`]. Responses, error codes and error texts match etcd
+//! 3.5.30. `examples/single_member.rs` is a complete single-member server.
+//!
+//! ```
+//! use std::sync::Arc;
+//!
+//! use quorate_etcd_api::{Listener, Replica, serve};
+//!
+//! async fn run(replica: Arc<impl Replica>) -> std::io::Result<()> {
+//!     let port = tokio::net::TcpListener::bind("127.0.0.1:2379").await?;
+//!     serve(replica, vec![Listener::plain(port)], std::future::pending()).await;
+//!     Ok(())
+//! }
+//! ```
 
+mod access;
 mod alarms;
-mod answers;
-mod authority;
-mod batched;
+mod api_server;
+mod auth;
 mod blocking;
-mod calls;
 mod client;
 mod cluster;
 mod compactor;
 mod connection;
-mod counts;
 mod election;
-mod gate;
-mod guard;
+mod grpc_dispatch;
+mod grpc_errors;
+mod grpc_metrics;
 mod health;
 mod http;
+mod http2_authority_workaround;
 mod json;
 mod kv;
 mod lease;
 mod lock;
+mod lock_queue;
 mod login;
 mod maintenance;
 mod metrics;
 mod options;
 pub mod proto;
 mod range_stream;
-mod refused;
 mod replica;
-mod requests;
-mod rivals;
+mod request_conversion;
+mod response_conversion;
 mod serve;
 mod snapshot;
-mod users;
 mod watch;
 mod watch_index;
+mod write_batching;
 
 pub use client::connect;
-pub use connection::{Certificates, Listener};
-pub use metrics::{Histogram, Scrape};
+pub use connection::{Listener, TlsConfigProvider};
+pub use metrics::{Histogram, MetricsScrape};
 pub use options::{Options, Retention};
 pub use replica::{
-    ChangeRefused, ClusterChange, LeaseTime, Member, Outcome, Replica, Status, Unavailable,
+    ClusterChange, LeaseTtl, Member, MemberChangeError, ProposalOutcome, Replica, ReplicaStatus,
+    Unavailable,
 };
 pub use serve::serve;
 
-/// The version of etcd whose answers are given.
+/// The etcd version whose behaviour this server reproduces and reports.
 pub const VERSION: &str = "3.5.30";
 
-/// The version of the cluster and of the format of snapshots, as etcd reports them.
+/// The cluster version and storage version that are reported to clients.
 const CLUSTER_VERSION: &str = "3.5.0";
 
-/// The default of [`Options::max_request_bytes`], as in etcd.
+/// The default size limit of a write request ([`Options::max_request_bytes`]): 1.5 MiB, as in etcd.
 pub const REQUEST_MAX: usize = 3 << 19;

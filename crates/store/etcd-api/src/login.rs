@@ -1,7 +1,7 @@
-//! What clients show: passwords, and tokens in their place.
+//! Client credentials: passwords, and the tokens issued in exchange for them.
 
 mod passwords;
 mod sessions;
 
-pub(crate) use self::passwords::Passwords;
-pub(crate) use self::sessions::{Sessions, drawn, hash};
+pub(crate) use self::passwords::PasswordHasher;
+pub(crate) use self::sessions::{SessionRenewals, hash, random_secret};

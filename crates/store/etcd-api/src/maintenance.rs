@@ -1,42 +1,42 @@
-//! What is asked of a single member: `etcdserverpb.Maintenance`.
+//! The per-member maintenance service, `etcdserverpb.Maintenance`.
 
 use std::sync::Arc;
 
 use tonic::codegen::BoxStream;
 use tonic::{Request, Response, Status};
 
-use crate::gate::Gate;
-use crate::guard::caller;
+use crate::access::caller;
+use crate::api_server::ApiServer;
 use crate::proto::etcdserverpb as pb;
 use crate::proto::etcdserverpb::alarm_request::AlarmAction;
 use crate::proto::etcdserverpb::downgrade_request::DowngradeAction;
 use crate::proto::etcdserverpb::maintenance_server::Maintenance;
 use crate::replica::{Member, Replica, Unavailable};
-use crate::{CLUSTER_VERSION, alarms, refused};
+use crate::{CLUSTER_VERSION, alarms, grpc_errors};
 
 fn size(bytes: u64) -> i64 {
     i64::try_from(bytes).unwrap_or(i64::MAX)
 }
 
 #[tonic::async_trait]
-impl<R: Replica> Maintenance for Gate<R> {
+impl<R: Replica> Maintenance for ApiServer<R> {
     type SnapshotStream = BoxStream<pb::SnapshotResponse>;
 
     async fn alarm(
         &self,
         request: Request<pb::AlarmRequest>,
     ) -> Result<Response<pb::AlarmResponse>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         if request.get_ref().action() != AlarmAction::Get {
             let caller = caller(request.extensions());
-            let may = || self.replica.read(|store| store.users().check_root(&caller));
-            // The role may have been granted at another member.
-            if may().is_err() {
+            let check_root = || self.replica.read(|store| store.users().check_root(&caller));
+            // The role may have just been granted through another member.
+            if check_root().is_err() {
                 self.barrier().await?;
             }
-            may().map_err(refused::user)?;
+            check_root().map_err(grpc_errors::auth_error)?;
         }
-        let alarms = self.answer_alarm(*request.get_ref()).await?;
+        let alarms = self.handle_alarm(*request.get_ref()).await?;
         let header = self.header(self.replica.read(|store| store.revision()));
         Ok(Response::new(pb::AlarmResponse { header, alarms }))
     }
@@ -45,7 +45,7 @@ impl<R: Replica> Maintenance for Gate<R> {
         &self,
         request: Request<pb::StatusRequest>,
     ) -> Result<Response<pb::StatusResponse>, Status> {
-        self.pass(request.metadata(), true)?;
+        self.precheck(request.metadata(), true)?;
         let status = self.replica.status();
         let leaderless = (status.leader == 0).then(|| Unavailable::NoLeader.to_string());
         let alarms = self.alarms().into_iter().map(alarms::text);
@@ -70,21 +70,22 @@ impl<R: Replica> Maintenance for Gate<R> {
         &self,
         request: Request<pb::HashKvRequest>,
     ) -> Result<Response<pb::HashKvResponse>, Status> {
-        self.pass(request.metadata(), false)?;
-        let asked = request.get_ref().revision;
+        self.precheck(request.metadata(), false)?;
+        let requested = request.get_ref().revision;
         let replica = Arc::clone(&self.replica);
-        // It goes through all that is kept of the past, which others do not wait for.
-        let read =
-            move || replica.read(|store| (store.hash(asked), store.revision(), store.compacted()));
+        // Hashing scans the whole retained history, so it runs on a blocking thread.
+        let read = move || {
+            replica.read(|store| (store.hash(requested), store.revision(), store.compacted()))
+        };
         let (hash, revision, compacted) = tokio::task::spawn_blocking(read)
             .await
             .map_err(|error| Status::internal(error.to_string()))?;
         Ok(Response::new(pb::HashKvResponse {
             header: self.header(revision),
-            hash: hash.map_err(refused::error)?,
-            // As etcd says that it never was.
+            hash: hash.map_err(grpc_errors::store_error)?,
+            // etcd reports -1 if the store was never compacted.
             compact_revision: compacted.unwrap_or(-1),
-            hash_revision: if asked == 0 { revision } else { asked },
+            hash_revision: if requested == 0 { revision } else { requested },
         }))
     }
 
@@ -92,53 +93,56 @@ impl<R: Replica> Maintenance for Gate<R> {
         &self,
         _: Request<pb::HashRequest>,
     ) -> Result<Response<pb::HashResponse>, Status> {
-        Err(refused::missing("a hash of the file of the database (ask for HashKV)"))
+        Err(grpc_errors::unimplemented("a hash of the file of the database (ask for HashKV)"))
     }
 
     async fn snapshot(
         &self,
         request: Request<pb::SnapshotRequest>,
     ) -> Result<Response<Self::SnapshotStream>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         Ok(Response::new(self.clone().snapshot()?))
     }
 
-    /// There is nothing to do: what is compacted leaves the disk by itself, with the log.
+    /// Answers etcd's `Defragment` request without doing anything, because the disk space of
+    /// compacted data is reclaimed automatically with the log.
     async fn defragment(
         &self,
         request: Request<pb::DefragmentRequest>,
     ) -> Result<Response<pb::DefragmentResponse>, Status> {
-        self.pass(request.metadata(), true)?;
+        self.precheck(request.metadata(), true)?;
         Ok(Response::new(pb::DefragmentResponse { header: None }))
     }
 
-    /// Lets another member lead: only the leader can.
+    /// Transfers leadership to another voter. The request must be sent to the leader.
     async fn move_leader(
         &self,
         request: Request<pb::MoveLeaderRequest>,
     ) -> Result<Response<pb::MoveLeaderResponse>, Status> {
-        self.pass(request.metadata(), false)?;
+        self.precheck(request.metadata(), false)?;
         let (to, status) = (request.get_ref().target_id, self.replica.status());
-        let votes = |member: &Member| member.id == to && !member.learner;
+        let is_voting_target = |member: &Member| member.id == to && !member.learner;
         if status.leader != status.member {
             return Err(Status::failed_precondition("etcdserver: not leader"));
         }
-        if !self.replica.members().iter().any(votes) {
+        if !self.replica.members().iter().any(is_voting_target) {
             return Err(Status::failed_precondition("etcdserver: bad leader transferee"));
         }
-        self.replica.hand_over(to).await.map_err(refused::unavailable)?;
+        self.replica.transfer_leadership(to).await.map_err(grpc_errors::unavailable)?;
         Ok(Response::new(pb::MoveLeaderResponse { header: None }))
     }
 
-    /// There is no older version of etcd to go to, so no downgrade is valid or in progress.
+    /// Always fails: there is no older etcd version to downgrade to, so no downgrade is valid or in
+    /// progress.
     async fn downgrade(
         &self,
         request: Request<pb::DowngradeRequest>,
     ) -> Result<Response<pb::DowngradeResponse>, Status> {
-        self.pass(request.metadata(), false)?;
-        let asked = request.get_ref();
-        let numbers: Option<Vec<u64>> = asked.version.split('.').map(|n| n.parse().ok()).collect();
-        Err(match (asked.action(), numbers.as_deref()) {
+        self.precheck(request.metadata(), false)?;
+        let requested = request.get_ref();
+        let numbers: Option<Vec<u64>> =
+            requested.version.split('.').map(|n| n.parse().ok()).collect();
+        Err(match (requested.action(), numbers.as_deref()) {
             (DowngradeAction::Cancel, _) => {
                 Status::failed_precondition("etcdserver: no inflight downgrade job")
             }

@@ -14,54 +14,62 @@ pub struct Histogram(prometheus::Histogram);
 impl Default for Histogram {
     fn default() -> Self {
         let bounds = (0..17).map(|at| Duration::from_micros(125 << at).as_secs_f64());
-        // It gets its name and its help text in `Scrape::histogram`.
+        // It gets its name and its help text in `MetricsScrape::histogram`.
         let options = HistogramOpts::new("seconds", "seconds").buckets(bounds.collect());
         Self(prometheus::Histogram::with_opts(options).expect("the name and the bounds are valid"))
     }
 }
 
 impl Histogram {
-    /// Counts something that took so long.
-    pub fn observe(&self, took: Duration) {
-        self.0.observe(took.as_secs_f64());
+    /// Records one duration in the histogram.
+    pub fn observe(&self, duration: Duration) {
+        self.0.observe(duration.as_secs_f64());
     }
 
-    /// True if nothing was counted.
+    /// Returns whether no duration has been recorded.
     pub fn is_empty(&self) -> bool {
         self.0.get_sample_count() == 0
     }
 }
 
-/// The labels of a sample, as names with values.
-type Labels<'a> = &'a [(&'a str, &'a str)];
+/// The labels of a Prometheus sample, as pairs of name and value.
+type MetricLabels<'a> = &'a [(&'a str, &'a str)];
 
-/// The samples of one request for `/metrics`. Samples with one name must be of one type.
+/// The Prometheus samples collected for one request to `/metrics`. Samples with one name must be of
+/// one type.
 #[derive(Default, Debug)]
-pub struct Scrape(BTreeMap<String, MetricFamily>);
+pub struct MetricsScrape(BTreeMap<String, MetricFamily>);
 
-impl Scrape {
-    /// Adds a number that can rise and fall.
-    pub fn gauge(&mut self, name: &str, help: &str, labels: Labels<'_>, value: u64) {
+impl MetricsScrape {
+    /// Adds a gauge sample: a value that can rise and fall.
+    pub fn gauge(&mut self, name: &str, help: &str, labels: MetricLabels<'_>, value: u64) {
         let (mut metric, mut gauge) = (Metric::default(), Gauge::default());
         gauge.set_value(value as f64);
         metric.set_gauge(gauge);
         self.add(name, help, labels, MetricType::GAUGE, metric);
     }
 
-    /// Adds a number that only rises.
-    pub fn counter(&mut self, name: &str, help: &str, labels: Labels<'_>, value: u64) {
+    /// Adds a counter sample: a value that only rises.
+    pub fn counter(&mut self, name: &str, help: &str, labels: MetricLabels<'_>, value: u64) {
         let (mut metric, mut counter) = (Metric::default(), Counter::default());
         counter.set_value(value as f64);
         metric.set_counter(counter);
         self.add(name, help, labels, MetricType::COUNTER, metric);
     }
 
-    /// Adds a distribution, in seconds.
-    pub fn histogram(&mut self, name: &str, help: &str, labels: Labels<'_>, value: &Histogram) {
+    /// Adds a histogram of durations, in seconds.
+    pub fn histogram(
+        &mut self,
+        name: &str,
+        help: &str,
+        labels: MetricLabels<'_>,
+        value: &Histogram,
+    ) {
         self.add(name, help, labels, MetricType::HISTOGRAM, value.0.metric());
     }
 
-    /// Adds the CPU time, memory, threads and open files of this process. Only Linux reports them.
+    /// Adds metrics for the CPU time, memory, threads and open files of this OS process. Only Linux
+    /// reports them.
     pub(crate) fn process(&mut self) {
         #[cfg(target_os = "linux")]
         {
@@ -71,7 +79,7 @@ impl Scrape {
         }
     }
 
-    /// All samples in the text format of Prometheus, in the order of their names.
+    /// Renders all samples in the Prometheus text format, sorted by name.
     pub fn text(self) -> String {
         let families: Vec<_> = self.0.into_values().collect();
         // Only a family without a name or without samples is refused.
@@ -82,9 +90,9 @@ impl Scrape {
         &mut self,
         name: &str,
         help: &str,
-        labels: Labels<'_>,
+        labels: MetricLabels<'_>,
         kind: MetricType,
-        mut of: Metric,
+        mut metric: Metric,
     ) {
         let label = |(name, value): &(&str, &str)| {
             let mut pair = LabelPair::default();
@@ -92,7 +100,7 @@ impl Scrape {
             pair.set_value((*value).into());
             pair
         };
-        of.set_label(labels.iter().map(label).collect());
+        metric.set_label(labels.iter().map(label).collect());
         let family = self.0.entry(name.into()).or_insert_with(|| {
             let mut family = MetricFamily::default();
             family.set_name(name.into());
@@ -100,7 +108,7 @@ impl Scrape {
             family.set_field_type(kind);
             family
         });
-        family.mut_metric().push(of);
+        family.mut_metric().push(metric);
     }
 }
 
@@ -109,8 +117,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bucket_has_all_that_took_no_longer_than_its_bound() {
-        let (histogram, mut scrape) = (Histogram::default(), Scrape::default());
+    fn histogram_buckets_are_cumulative_and_inclusive() {
+        let (histogram, mut scrape) = (Histogram::default(), MetricsScrape::default());
         for micros in [0, 125, 126, 250, 1_000, 8_192_000, 8_192_001] {
             histogram.observe(Duration::from_micros(micros));
         }

@@ -1,4 +1,5 @@
-//! The settings of a server. Members of one group may have different ones.
+//! The settings of the etcd API server, such as request limits and automatic compaction. Members of
+//! one cluster may have different ones.
 
 use std::time::Duration;
 
@@ -6,20 +7,21 @@ use quorate_mvcc::OPERATIONS_MAX;
 
 use crate::REQUEST_MAX;
 
-/// The settings of a server. The defaults are those of etcd, where etcd has the setting.
+/// The settings of the etcd API server: request limits, timeouts and automatic compaction. The
+/// defaults are those of etcd, where etcd has the setting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Options {
-    /// The largest request that changes something, in bytes.
+    /// The size limit of a write request, in bytes. Raise it to store larger values.
     pub max_request_bytes: usize,
-    /// The largest number of operations or comparisons on each side of a transaction.
+    /// The maximum number of comparisons in a transaction, and of operations in each branch.
     pub max_txn_ops: usize,
     /// The largest number of open client connections. Further ones are closed at once.
     pub max_connections: usize,
-    /// The time without an event after which a watch with `progress_notify` is told the revision.
-    /// It is checked once a second.
+    /// The idle time after which a watcher with `progress_notify` is sent the current revision. It
+    /// is checked once a second.
     pub watch_progress_interval: Duration,
-    /// The time in which a client must send a whole header, or answer a ping of HTTP/2. A silent
-    /// connection is sent a ping after twice this time.
+    /// The time within which a client must send a complete header or answer an HTTP/2 ping. An idle
+    /// connection is pinged after twice this time.
     pub client_timeout: Duration,
     /// The history that automatic compaction keeps; `None` if only clients compact.
     pub retention: Option<Retention>,
@@ -38,11 +40,13 @@ impl Default for Options {
     }
 }
 
-/// The history that automatic compaction keeps at least.
+/// The minimum amount of history that automatic compaction retains.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Retention {
-    /// The revisions of this time. Compaction runs once in this time, and at least once an hour.
+    /// Automatic compaction retains the revisions written within this period. It runs once per
+    /// period, and at least once an hour.
     Period(Duration),
-    /// This number of revisions. Compaction runs every five minutes.
+    /// Automatic compaction retains this number of the latest revisions. It runs every five
+    /// minutes.
     Revisions(u64),
 }

@@ -1,232 +1,241 @@
-//! What the interface asks of the replica behind it.
+//! The `Replica` trait: what the etcd API requires of the replicated store behind it.
 
 use std::future::Future;
 use std::path::PathBuf;
 use std::time::Duration;
 use std::{error, fmt};
 
-use quorate_mvcc::{Done, Error, Store};
+use quorate_mvcc::{CommandResult, Error, Store};
 use tokio::sync::watch;
 
 use crate::options::Options;
 
-/// A member of a group that keeps a [`Store`] by a replicated log, as the interface sees it. It is
-/// asked by many tasks at once.
+/// A cluster member that maintains a [`Store`] through a replicated log. Many tasks call it
+/// concurrently.
 pub trait Replica: Send + Sync + 'static {
-    /// Lets somebody read a snapshot of the store as it is here. Nobody waits for that.
+    /// Runs `read` on a consistent view of the local store, without blocking writers.
     fn read<T>(&self, read: impl FnOnce(&Store) -> T) -> T;
 
-    /// Replicates a command, which is the bytes of a [`quorate_mvcc::Command`], and answers once
-    /// it is applied to the store here. Whoever goes away meanwhile drops what is waited for: the
-    /// command may be done all the same.
+    /// Replicates an encoded [`quorate_mvcc::Command`], and resolves once it is applied locally. If
+    /// the future is dropped, the command may still be applied.
     ///
     /// # Errors
-    /// If that did not happen, or is not known: [`Unavailable::is_unknown`] says which.
+    /// Fails if the command was not applied or its outcome is unknown;
+    /// [`Unavailable::is_indeterminate`] tells which.
     fn propose(
         &self,
         command: Vec<u8>,
-    ) -> impl Future<Output = Result<Outcome, Unavailable>> + Send;
+    ) -> impl Future<Output = Result<ProposalOutcome, Unavailable>> + Send;
 
-    /// Answers once the store here has everything that anybody was told was done before this was
-    /// asked (Raft: ReadIndex; Ongaro 2014, 6.4).
+    /// Resolves once the local store contains every write that was acknowledged before this call
+    /// (Raft's ReadIndex; Ongaro 2014, 6.4).
     ///
     /// # Errors
-    /// If that cannot be said.
+    /// Fails if that cannot be confirmed.
     fn barrier(&self) -> impl Future<Output = Result<(), Unavailable>> + Send;
 
-    /// The revision of the store here, as it grows. Whatever is applied is seen soon after.
+    /// Subscribes to the local store's revision, which is published soon after each command is
+    /// applied.
     fn revisions(&self) -> watch::Receiver<i64>;
 
-    /// How long a lease lives if nobody renews it; `None` if there is no such lease. With `renew`
-    /// it is renewed first, unless it has ended. The same for a session, by its number below 0.
+    /// Returns the granted and remaining TTL of a lease, or `None` if it does not exist. With
+    /// `renew`, first renews it unless it has expired. A negative `id` denotes an auth session.
     ///
     /// # Errors
-    /// If that cannot be said. The lease may be renewed all the same.
+    /// Fails if the TTL cannot be determined. The lease may still have been renewed.
     fn lease(
         &self,
         id: i64,
         renew: bool,
-    ) -> impl Future<Output = Result<Option<LeaseTime>, Unavailable>> + Send;
+    ) -> impl Future<Output = Result<Option<LeaseTtl>, Unavailable>> + Send;
 
-    /// The shortest time that a lease is granted for, in seconds: long enough to elect a leader,
-    /// who has to hear of those who renew it.
+    /// Returns the minimum TTL of a lease, in seconds. It must be long enough to elect a leader and
+    /// for renewals to reach it.
     fn lease_seconds_min(&self) -> i64;
 
-    /// Lets another member lead, and answers once it does. To be asked of the leader.
+    /// Transfers leadership to `member`, and resolves once that member leads. Call it on the
+    /// leader.
     ///
     /// # Errors
-    /// If it does not lead in time.
-    fn hand_over(&self, member: u64) -> impl Future<Output = Result<(), Unavailable>> + Send;
+    /// Fails if the member does not become leader in time.
+    fn transfer_leadership(
+        &self,
+        member: u64,
+    ) -> impl Future<Output = Result<(), Unavailable>> + Send;
 
-    /// What the replica knows of itself. It is asked for every answer, so it is quick.
-    fn status(&self) -> Status;
+    /// Returns the replica's status. It is called for every response, so it must be cheap.
+    fn status(&self) -> ReplicaStatus;
 
-    /// The members, as far as is known here.
+    /// Returns this replica's view of the member list.
     fn members(&self) -> Vec<Member>;
 
-    /// Changes the members, and answers once it is so: the number of the member that is concerned.
+    /// Changes the membership, and resolves with the ID of the affected member once the change has
+    /// taken effect.
     ///
     /// # Errors
-    /// If it is refused, or did not happen in time. Then it may happen later.
+    /// Fails if the change is rejected or times out. After a timeout it may still take effect.
     fn change_members(
         &self,
         change: ClusterChange,
-    ) -> impl Future<Output = Result<u64, ChangeRefused>> + Send {
+    ) -> impl Future<Output = Result<u64, MemberChangeError>> + Send {
         let _ = change;
-        async { Err(ChangeRefused::Fixed) }
+        async { Err(MemberChangeError::StaticMembership) }
     }
 
-    /// The numbers of the members whose states differ from others', as far as is known here.
-    fn alarmed(&self) -> Vec<u64> {
+    /// Returns the IDs of the members whose state is known to have diverged (the CORRUPT alarm).
+    fn corrupt_members(&self) -> Vec<u64> {
         Vec::new()
     }
 
-    /// A sentence for each trouble of this member, such as a stall or a slow disk.
+    /// Returns a message for each current problem of this member, such as a stall or a slow disk.
     fn warnings(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// A folder with room for a file as large as the store, which is there while somebody is sent a
-    /// snapshot.
-    fn folder(&self) -> PathBuf {
+    /// Returns a directory for the temporary file, as large as the store, that exists while a
+    /// snapshot is sent to a client.
+    fn temp_dir(&self) -> PathBuf {
         std::env::temp_dir()
     }
 
-    /// The settings of the server. They are read once, when it starts.
+    /// Returns the server's settings. They are read once, at startup.
     fn options(&self) -> Options {
         Options::default()
     }
 
-    /// What `/metrics` answers: text in the format of Prometheus.
+    /// Returns the replica's own metrics for `/metrics`, in the Prometheus text format.
     fn metrics(&self) -> String {
         String::new()
     }
 }
 
-/// The time of a lease.
+/// The granted and remaining time to live of a lease.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct LeaseTime {
-    /// For how many seconds it was granted.
+pub struct LeaseTtl {
+    /// The TTL with which the lease was granted, in seconds.
     pub granted: i64,
-    /// How long it lives if nobody renews it.
-    pub left: Duration,
+    /// The time until the lease expires unless it is renewed.
+    pub remaining: Duration,
 }
 
-/// What became of a command.
+/// The outcome of a command that was committed and applied.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Outcome {
-    /// What the store answered.
-    pub answer: Result<Done, Error>,
-    /// The revision of the store right after that.
+pub struct ProposalOutcome {
+    /// The result or error that the store returned when it applied the proposed command.
+    pub result: Result<CommandResult, Error>,
+    /// The store's revision right after the command was applied.
     pub revision: i64,
-    /// The term in which it was applied.
+    /// The term in which the command was applied.
     pub term: u64,
 }
 
-/// What a replica knows of itself.
+/// The status of a replica, as reported in response headers and by `Maintenance.Status`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Status {
-    /// The number of the group.
+pub struct ReplicaStatus {
+    /// The ID of the cluster to which this replica belongs.
     pub cluster: u64,
-    /// Its own number; never 0.
+    /// This member's ID; never 0.
     pub member: u64,
-    /// The number of the leader; 0 if none is known.
+    /// The leader's member ID; 0 if no leader is known.
     pub leader: u64,
-    /// The term.
+    /// The replica's current Raft term.
     pub term: u64,
-    /// The last index that is known to be committed.
+    /// The highest log index known to be committed.
     pub committed: u64,
-    /// The last index that is applied.
+    /// The highest log index applied to the store.
     pub applied: u64,
-    /// The number of bytes that it takes on the disk.
+    /// The disk space allocated to this replica's data, in bytes.
     pub size: u64,
-    /// The number of these that are used.
+    /// The part of the replica's allocated disk space that is in use, in bytes.
     pub size_used: u64,
-    /// The version of the interface that is answered to clients, such as [`crate::VERSION`].
+    /// The etcd version reported to clients, such as [`crate::VERSION`].
     pub version: &'static str,
-    /// True if it has no vote.
+    /// True if this member is a non-voting learner.
     pub learner: bool,
-    /// True if no majority has its state: then it answers nothing about keys.
+    /// True if this member's state has diverged: no majority shares it. The member then serves no
+    /// key-value requests.
     pub corrupt: bool,
-    /// True if it has heard of no leader since it began: then it does not say what it has either,
-    /// which may be nothing.
-    pub waits: bool,
+    /// True if this member has not heard from a leader since it started. It then serves no reads
+    /// either, because its store may be empty.
+    pub awaits_leader: bool,
 }
 
-/// A member of the group.
+/// A member of the cluster, as reported to clients.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Member {
-    /// Its number.
+    /// The unique ID of this cluster member.
     pub id: u64,
-    /// Its name; empty until it has started.
+    /// The member's name; empty until it has started.
     pub name: String,
-    /// The addresses at which the others reach it, as URLs.
+    /// The URLs at which the other members reach this cluster member.
     pub peer_urls: Vec<String>,
-    /// The addresses at which clients reach it, as URLs.
+    /// The URLs at which clients reach this cluster member.
     pub client_urls: Vec<String>,
-    /// True if it has no vote.
+    /// True if the member is a non-voting learner.
     pub learner: bool,
 }
 
-/// A change of the members that a client asks for. Members are named by their numbers.
+/// A membership change requested by a client. Members are identified by ID.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ClusterChange {
-    /// Adds a member.
+    /// Membership change that adds a member to the cluster.
     Add {
-        /// The addresses at which the others reach it, as URLs.
+        /// The URLs at which the other members reach the new member.
         peers: Vec<String>,
-        /// True if it is not to vote.
+        /// True to add the new member as a non-voting learner.
         learner: bool,
     },
-    /// Removes one.
+    /// Membership change that removes the member with this ID from the cluster.
     Remove(u64),
-    /// Lets a learner vote.
+    /// Membership change that promotes the learner with this ID to a voter.
     Promote(u64),
-    /// The others reach one at other addresses.
-    Move(u64, Vec<String>),
+    /// Membership change that replaces the peer URLs of the member with this ID.
+    UpdatePeerUrls(u64, Vec<String>),
 }
 
-/// The reason why the members are not changed.
+/// The reason why a membership change failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum ChangeRefused {
-    /// It does not fit the members that there are.
+pub enum MemberChangeError {
+    /// The store rejected the membership change because it conflicts with the current member list.
     Store(Error),
-    /// It is not known whether it was made.
+    /// The cluster was unavailable, so the membership change may or may not take effect.
     Unavailable(Unavailable),
-    /// Too few of those that would be left are up.
+    /// The membership change was rejected because too few members of the resulting configuration
+    /// are up.
     Unhealthy,
-    /// Who is to vote does not run, or is far behind.
+    /// The learner to be promoted is down or too far behind the leader.
     NotInSync,
-    /// The members of this group never change.
-    Fixed,
+    /// This cluster does not support membership changes.
+    StaticMembership,
 }
 
-/// The reason why a replica does not do what it is asked, in etcd's words: clients compare them.
+/// The reason why a replica cannot serve a request. The texts are etcd's, because clients compare
+/// them.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Unavailable {
-    /// No leader is known, and nothing was done.
+    /// No leader is known. The request had no effect.
     NoLeader,
-    /// The leader changed. A command may be done all the same.
+    /// The request failed because the leader changed. Its command may still be applied.
     LeaderChanged,
-    /// It took too long. A command may be done all the same.
+    /// The request timed out. A command may still be applied.
     TimedOut,
-    /// It took too long, and the leader failed meanwhile. A command may be done all the same.
+    /// The request timed out after the leader failed. A command may still be applied.
     LeaderFailed,
-    /// It took too long, and others are out of reach. A command may be done all the same.
+    /// The request timed out while other members were unreachable. A command may still be applied.
     ConnectionLost,
-    /// The replica stops. A command may be done all the same.
+    /// The request failed because the replica is shutting down. Its command may still be applied.
     Stopped,
-    /// More is waiting than is taken, and nothing was done.
+    /// Too many requests are pending. The request had no effect.
     TooManyRequests,
-    /// There is no room for it, and nothing was done.
+    /// The replica is out of storage space. The request had no effect.
     NoSpace,
-    /// What the replica has is not what it should have, and nothing was done.
+    /// The replica's state has diverged from the cluster's. The request had no effect.
     Corrupt,
 }
 
 impl Unavailable {
-    /// True if a command may be done all the same, now or later.
-    pub fn is_unknown(self) -> bool {
+    /// Returns whether the command may have been applied, or may still be, despite the error.
+    pub fn is_indeterminate(self) -> bool {
         match self {
             Self::NoLeader | Self::TooManyRequests | Self::NoSpace | Self::Corrupt => false,
             Self::LeaderChanged

@@ -1,4 +1,4 @@
-//! The server.
+//! The server's accept loop, which serves gRPC and plain HTTP on the same ports.
 
 use std::convert::Infallible;
 use std::future::{Future, poll_fn};
@@ -20,45 +20,47 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tower::ServiceExt;
 
-use crate::authority::Lenient;
-use crate::batched::Batched;
-use crate::calls::Calls;
-use crate::connection::{Accepted, Listener};
-use crate::counts::Answered;
-use crate::gate::Gate;
+use crate::api_server::ApiServer;
+use crate::connection::{AcceptedConnection, Listener};
+use crate::grpc_dispatch::GrpcDispatcher;
+use crate::grpc_metrics::CountedResponseBody;
+use crate::http2_authority_workaround::Http2AuthorityRewriter;
 use crate::replica::Replica;
+use crate::write_batching::WriteBatchingStream;
 use crate::{http, json};
 
-/// The number of requests of one connection are worked on at once; the others wait.
-const STREAMS: u32 = 4096;
+/// The maximum number of concurrent requests per connection. Further ones wait.
+const STREAMS_MAX: u32 = 4096;
 
-/// The number of bytes of one request, and of all requests of one connection, are taken before they
-/// are asked for: many requests on few connections do not wait for each other.
-const WINDOW: u32 = 1 << 20;
+/// The HTTP/2 flow-control windows of a stream and of a connection, in bytes. They are large, so
+/// that many requests on few connections do not block each other.
+const STREAM_WINDOW: u32 = 1 << 20;
 const CONNECTION_WINDOW: u32 = 16 << 20;
 
-/// All that is answered: the calls of gRPC, and what is asked over plain HTTP.
-struct Server<R> {
-    calls: Arc<Calls<R>>,
+/// The request handlers: the gRPC services and the plain HTTP routes.
+struct RequestHandlers<R> {
+    grpc: Arc<GrpcDispatcher<R>>,
     plain: Router,
-    /// The part of `plain` that a port for monitoring serves.
+    /// The HTTP routes that a monitoring-only port serves: metrics and health checks.
     monitoring: Router,
 }
 
-/// Answers clients on all listeners until `shutdown`, and then what was asked before it. HTTP/1 and
-/// gRPC are told apart by themselves. To be called in a runtime of tokio with time and network.
+/// Serves clients on all `listeners` until `shutdown` resolves, then finishes the requests in
+/// progress. HTTP/1 and gRPC are detected automatically. It must run in a tokio runtime with timers
+/// and I/O enabled.
 pub async fn serve<R: Replica>(
     replica: Arc<R>,
     listeners: Vec<Listener>,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) {
     let (stop, stopped) = watch::channel(false);
-    let calls = Arc::new(Calls::new(Gate::new(replica, stopped)));
-    let (gate, options) = (calls.gate.clone(), *calls.gate.options);
-    let monitoring = http::monitoring(gate.clone(), calls.counts.clone());
+    let grpc = Arc::new(GrpcDispatcher::new(ApiServer::new(replica, stopped)));
+    let (api, options) = (grpc.api.clone(), *grpc.api.options);
+    let monitoring = http::monitoring(api.clone(), grpc.metrics.clone());
     let plain = monitoring.clone().route("/version", get(http::version));
-    let plain = plain.merge(json::router(calls.clone())).fallback(http::missing);
-    let server = Arc::new(Server { calls, plain, monitoring: monitoring.fallback(http::missing) });
+    let plain = plain.merge(json::router(grpc.clone())).fallback(http::not_found);
+    let server =
+        Arc::new(RequestHandlers { grpc, plain, monitoring: monitoring.fallback(http::not_found) });
     let clients = Arc::new(Semaphore::new(options.max_connections.min(Semaphore::MAX_PERMITS)));
     let (accepted, mut connections) = mpsc::channel(1);
     let (mut tasks, mut open, mut shutdown) = (JoinSet::new(), JoinSet::new(), pin!(shutdown));
@@ -66,12 +68,12 @@ pub async fn serve<R: Replica>(
         tasks.spawn(listener.accept(accepted.clone(), Arc::clone(&clients)));
     }
     if let Some(retention) = options.retention {
-        tasks.spawn(gate.compact_automatically(retention));
+        tasks.spawn(api.compact_automatically(retention));
     }
     loop {
         tokio::select! {
             Some(connection) = connections.recv() => {
-                open.spawn(Arc::clone(&server).converse(connection));
+                open.spawn(Arc::clone(&server).serve_connection(connection));
             }
             Some(_) = open.join_next() => {}
             () = &mut shutdown => break,
@@ -82,20 +84,20 @@ pub async fn serve<R: Replica>(
     while open.join_next().await.is_some() {}
 }
 
-impl<R: Replica> Server<R> {
-    /// Answers the requests of one connection until it is closed, or the server ends.
-    async fn converse(self: Arc<Self>, accepted: Accepted) {
-        let Accepted { connection, permit: _permit, is_monitoring } = accepted;
-        let (peer, has_asked) = (connection.peer(), AtomicBool::new(false));
+impl<R: Replica> RequestHandlers<R> {
+    /// Serves the requests of one connection until it closes or the server shuts down.
+    async fn serve_connection(self: Arc<Self>, accepted: AcceptedConnection) {
+        let AcceptedConnection { connection, permit: _permit, is_monitoring } = accepted;
+        let (peer, has_request) = (connection.peer(), AtomicBool::new(false));
         let service = service_fn(|mut request: Request<Incoming>| {
             if let Some(peer) = &peer {
                 request.extensions_mut().insert(peer.clone());
             }
-            has_asked.store(true, Relaxed);
-            Arc::clone(&self).answer(request, is_monitoring)
+            has_request.store(true, Relaxed);
+            Arc::clone(&self).route(request, is_monitoring)
         });
         let mut builder = Builder::new(TokioExecutor::new());
-        let timeout = self.calls.gate.options.client_timeout;
+        let timeout = self.grpc.api.options.client_timeout;
         builder.http1().timer(TokioTimer::new()).header_read_timeout(timeout);
         builder
             .http2()
@@ -103,36 +105,37 @@ impl<R: Replica> Server<R> {
             .keep_alive_interval(2 * timeout)
             .keep_alive_timeout(timeout)
             .auto_date_header(false)
-            .max_concurrent_streams(STREAMS)
-            .initial_stream_window_size(WINDOW)
+            .max_concurrent_streams(STREAMS_MAX)
+            .initial_stream_window_size(STREAM_WINDOW)
             .initial_connection_window_size(CONNECTION_WINDOW);
-        let stream = Batched::new(Lenient::new(connection));
-        // hyper has no timeout until it knows the version of HTTP. With HTTP/2 it writes then.
+        let stream = WriteBatchingStream::new(Http2AuthorityRewriter::new(connection));
+        // hyper applies no timeout until it has detected the HTTP version. For HTTP/2 it then
+        // writes to the stream, which shows that detection is over.
         let stays_silent = async {
             sleep(timeout).await;
-            !has_asked.load(Relaxed) && !stream.has_written()
+            !has_request.load(Relaxed) && !stream.has_written()
         };
-        let mut conversation = pin!(async {
+        let mut serving = pin!(async {
             let mut open = pin!(builder.serve_connection(TokioIo::new(stream.clone()), service));
-            // Whether it ends well or not, the client is gone.
+            // The result is ignored: either way the client is gone.
             tokio::select! {
                 biased;
                 _ = open.as_mut() => return,
                 true = stays_silent => return,
-                () = self.calls.gate.ends() => open.as_mut().graceful_shutdown(),
+                () = self.grpc.api.shutdown() => open.as_mut().graceful_shutdown(),
             }
             let _ = open.await;
         });
-        let (mut has_waited, mut has_ended) = (false, false);
+        let (mut has_yielded, mut has_ended) = (false, false);
         poll_fn(|cx| {
-            // The first call that answers wakes the connection, and tokio runs that next. It lets
-            // the other calls go first, so that their answers leave together.
-            has_waited = !has_waited;
-            if has_waited {
+            // The first call to finish wakes the connection task, which tokio runs next. Yield
+            // once, so that other calls finish too and their responses share a write.
+            has_yielded = !has_yielded;
+            if has_yielded {
                 cx.waker().wake_by_ref();
                 return Poll::Pending;
             }
-            has_ended = has_ended || conversation.as_mut().poll(cx).is_ready();
+            has_ended = has_ended || serving.as_mut().poll(cx).is_ready();
             match stream.poll_send(cx) {
                 Poll::Ready(sent) if has_ended || sent.is_err() => Poll::Ready(()),
                 _ => Poll::Pending,
@@ -141,15 +144,15 @@ impl<R: Replica> Server<R> {
         .await;
     }
 
-    async fn answer(
+    async fn route(
         self: Arc<Self>,
         request: Request<Incoming>,
         is_monitoring: bool,
-    ) -> Result<Response<Either<Answered, axum::body::Body>>, Infallible> {
+    ) -> Result<Response<Either<CountedResponseBody, axum::body::Body>>, Infallible> {
         let router = if is_monitoring { &self.monitoring } else { &self.plain };
-        Ok(match self.calls.method(request.uri().path()).filter(|_| !is_monitoring) {
-            Some(method) => self.calls.call(method, request).await.map(Either::Left),
-            // On the heap, or each call of gRPC would carry room for it.
+        Ok(match self.grpc.method(request.uri().path()).filter(|_| !is_monitoring) {
+            Some(method) => self.grpc.call(method, request).await.map(Either::Left),
+            // Boxed, or the future of every gRPC call would include its size.
             None => Box::pin(router.clone().oneshot(request)).await?.map(Either::Right),
         })
     }

@@ -1,31 +1,32 @@
-//! What happens to keys: `etcdserverpb.Watch`.
+//! Implements etcd's gRPC watch service (`etcdserverpb.Watch`), which streams changes of keys to
+//! clients.
 
 mod stream;
 
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::gate::{Gate, wants_leader};
-use crate::guard::caller;
+use crate::access::caller;
+use crate::api_server::{ApiServer, requires_leader};
+use crate::grpc_errors;
 use crate::proto::etcdserverpb as pb;
 use crate::proto::etcdserverpb::watch_server::Watch;
-use crate::refused;
 use crate::replica::{Replica, Unavailable};
-use crate::watch::stream::Watches;
+use crate::watch::stream::WatcherStream;
 
 #[tonic::async_trait]
-impl<R: Replica> Watch for Gate<R> {
-    type WatchStream = Watches<R>;
+impl<R: Replica> Watch for ApiServer<R> {
+    type WatchStream = WatcherStream<R>;
 
     async fn watch(
         &self,
         request: Request<Streaming<pb::WatchRequest>>,
     ) -> Result<Response<Self::WatchStream>, Status> {
-        self.pass(request.metadata(), false)?;
-        // A member that does not know what there is would tell the past as news.
-        if self.replica.status().waits {
-            return Err(refused::unavailable(Unavailable::NoLeader));
+        self.precheck(request.metadata(), false)?;
+        // A member that has not caught up would deliver old changes as new events.
+        if self.replica.status().awaits_leader {
+            return Err(grpc_errors::unavailable(Unavailable::NoLeader));
         }
-        let asks = (caller(request.extensions()), wants_leader(request.metadata()));
-        Ok(Response::new(Watches::new(self.clone(), request.into_inner(), asks)))
+        let client = (caller(request.extensions()), requires_leader(request.metadata()));
+        Ok(Response::new(WatcherStream::new(self.clone(), request.into_inner(), client)))
     }
 }

@@ -1,103 +1,108 @@
-//! The index of all watches of a server: it finds those whose keys have changed.
+//! An index of all watchers of a server by key range, which finds those whose keys have changed.
 //!
-//! One task reads every change once, and wakes only the streams that have something to tell. So a
-//! watch whose keys do not change costs a write next to nothing.
+//! A single task reads each change once and wakes only the affected streams, so idle watchers add
+//! almost no cost to a write.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Waker;
 use std::time::Duration;
 
-use quorate_mvcc::{Store, Wanted, Watched};
+use quorate_mvcc::{KeyRange, Store, WatchFilter};
 use tokio::sync::watch::Receiver;
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::replica::Replica;
 
-/// The interval at which all streams are woken, to check for a leader and to report progress.
+/// The interval at which all watch streams are woken, to check for a leader and to report progress.
 const TICK: Duration = Duration::from_secs(1);
 
-/// A watch: the number of its stream, and its own number there.
+/// Identifies a watcher by its stream's ID and its watch ID within that stream.
 type WatchId = (u64, i64);
 
-/// The index.
+/// Maps changed keys to the watch streams that must be woken.
 #[derive(Default)]
-pub(crate) struct Index(Mutex<State>);
+pub(crate) struct WatchIndex(Mutex<WatchIndexState>);
 
 #[derive(Default)]
-struct State {
-    /// The revision through which changes were looked at; `None` while no task does that.
+struct WatchIndexState {
+    /// The revision up to which the store's changes have been scanned for affected watchers; `None`
+    /// while the scanning task is not running.
     through: Option<i64>,
     keys: BTreeMap<Vec<u8>, BTreeSet<WatchId>>,
-    ranges: BTreeMap<Wanted, BTreeSet<WatchId>>,
-    streams: BTreeMap<u64, Stream>,
+    ranges: BTreeMap<KeyRange, BTreeSet<WatchId>>,
+    streams: BTreeMap<u64, WatchStreamWakeState>,
     opened: u64,
     ticks: u64,
     is_stopped: bool,
 }
 
 #[derive(Default)]
-struct Stream {
-    /// For each watch with changes since the last [`Subscription::take`], the first revision.
+struct WatchStreamWakeState {
+    /// The first changed revision of each watcher that has had changes since the last
+    /// [`WatchSubscription::take`].
     changed: BTreeMap<i64, i64>,
     waker: Option<Waker>,
 }
 
-impl Stream {
+impl WatchStreamWakeState {
     fn wake(&mut self) {
         self.waker.take().into_iter().for_each(Waker::wake);
     }
 }
 
-/// The changes for the watches of a stream since it last asked.
-pub(crate) struct Changed {
-    /// The revision through which this is known.
+/// The key changes found for the watchers of one stream since it last polled the watch index.
+pub(crate) struct PendingWatchChanges {
+    /// The revision up to which the watch index has scanned the store's changes.
     pub(crate) through: i64,
-    /// For each watch with a change, the revision before which it has none.
+    /// The first revision that may have changed each affected watcher's keys, by watch ID.
     pub(crate) first: BTreeMap<i64, i64>,
-    /// A number that grows once a second.
+    /// A counter that the watch index increments once a second, which triggers the periodic checks
+    /// of the watch streams.
     pub(crate) ticks: u64,
-    /// True if the server ends.
+    /// True if the server is shutting down.
     pub(crate) is_stopped: bool,
 }
 
-/// The entry of one stream in the index. It is removed when this is dropped.
-pub(crate) struct Subscription {
-    index: Arc<Index>,
-    number: u64,
-    watches: BTreeMap<i64, Wanted>,
+/// The registration of one watch stream in the index, removed on drop.
+pub(crate) struct WatchSubscription {
+    index: Arc<WatchIndex>,
+    stream_id: u64,
+    watches: BTreeMap<i64, KeyRange>,
 }
 
-impl Index {
-    fn state(&self) -> MutexGuard<'_, State> {
+impl WatchIndex {
+    fn state(&self) -> MutexGuard<'_, WatchIndexState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Enters a stream without watches. The first one starts the task that reads the changes.
+    /// Registers a watch stream, as yet without watchers, in the watch index. The first
+    /// registration starts the task that scans the store's changes.
     pub(crate) fn subscribe<R: Replica>(
         self: &Arc<Self>,
         replica: &Arc<R>,
         stopped: &Receiver<bool>,
-    ) -> Subscription {
+    ) -> WatchSubscription {
         let mut state = self.state();
         state.opened += 1;
-        let number = state.opened;
-        state.streams.insert(number, Stream::default());
+        let stream_id = state.opened;
+        state.streams.insert(stream_id, WatchStreamWakeState::default());
         if state.through.is_none() {
             state.through = Some(replica.read(Store::revision));
             tokio::spawn(Arc::clone(self).follow(Arc::clone(replica), stopped.clone()));
         }
-        Subscription { index: Arc::clone(self), number, watches: BTreeMap::new() }
+        WatchSubscription { index: Arc::clone(self), stream_id, watches: BTreeMap::new() }
     }
 
-    /// Reads the changes of a replica as long as there are streams.
+    /// Scans the replica's key changes and wakes the affected watch streams, for as long as any
+    /// stream is registered.
     async fn follow<R: Replica>(self: Arc<Self>, replica: Arc<R>, mut stopped: Receiver<bool>) {
         let (mut revisions, mut ticks) = (replica.revisions(), interval(TICK));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut is_stopped = false;
         while !is_stopped {
             revisions.mark_unchanged();
-            let Some(is_behind) = self.state().look(&*replica) else { return };
+            let Some(is_behind) = self.state().scan_changes(&*replica) else { return };
             is_stopped = tokio::select! {
                 () = tokio::task::yield_now(), if is_behind => continue,
                 Ok(()) = revisions.changed() => continue,
@@ -106,19 +111,20 @@ impl Index {
             };
             let mut state = self.state();
             (state.ticks, state.is_stopped) = (state.ticks + 1, is_stopped);
-            state.streams.values_mut().for_each(Stream::wake);
+            state.streams.values_mut().for_each(WatchStreamWakeState::wake);
         }
     }
 }
 
-impl State {
-    /// Notes the next changes. True if there are more; `None` if no stream is left.
-    fn look(&mut self, replica: &impl Replica) -> Option<bool> {
+impl WatchIndexState {
+    /// Scans the next batch of changes and wakes the affected streams. Returns whether more remain,
+    /// or `None` if no stream is left.
+    fn scan_changes(&mut self, replica: &impl Replica) -> Option<bool> {
         let through = self.through.take().filter(|_| !self.streams.is_empty())?;
-        let all = Watched { wanted: Wanted::all(), ..Watched::default() };
+        let all = WatchFilter { key_range: KeyRange::all(), ..WatchFilter::default() };
         let (read, now) = replica.read(|store| (store.events(&all, through + 1), store.revision()));
         let Self { keys, ranges, streams, .. } = self;
-        let mut note = |watches: &BTreeSet<WatchId>, revision: i64| {
+        let mut mark_changed = |watches: &BTreeSet<WatchId>, revision: i64| {
             for (stream, id) in watches {
                 let Some(stream) = streams.get_mut(stream) else { continue };
                 let first = stream.changed.entry(*id).or_insert(revision);
@@ -127,8 +133,11 @@ impl State {
             }
         };
         let Some(read) = read.ok().filter(|_| now >= through) else {
-            // The changes are compacted, or the store is another: each watch has to look itself.
-            keys.values().chain(ranges.values()).for_each(|all| note(all, through.min(now) + 1));
+            // The changes were compacted or the store was replaced, so every watcher must check for
+            // itself.
+            keys.values()
+                .chain(ranges.values())
+                .for_each(|all| mark_changed(all, through.min(now) + 1));
             self.through = Some(now);
             return Some(false);
         };
@@ -137,13 +146,13 @@ impl State {
         changed.sort_unstable();
         changed.dedup_by_key(|(key, _)| *key);
         for (key, revision) in &changed {
-            keys.get(*key).into_iter().for_each(|watches| note(watches, *revision));
+            keys.get(*key).into_iter().for_each(|watches| mark_changed(watches, *revision));
         }
-        for (wanted, watches) in ranges.iter().filter(|_| !changed.is_empty()) {
-            let from = &changed[changed.partition_point(|(one, _)| *one < &wanted.key[..])..];
-            let within = from.iter().take_while(|(one, _)| wanted.has(one));
+        for (key_range, watches) in ranges.iter().filter(|_| !changed.is_empty()) {
+            let from = &changed[changed.partition_point(|(one, _)| *one < &key_range.key[..])..];
+            let within = from.iter().take_while(|(one, _)| key_range.contains(one));
             if let Some(first) = within.map(|(_, revision)| *revision).min() {
-                note(watches, first);
+                mark_changed(watches, first);
             }
         }
         self.through = Some(read.next - 1);
@@ -151,42 +160,43 @@ impl State {
     }
 }
 
-impl Subscription {
-    /// Enters a watch, and returns the revision after which its changes are noted.
-    pub(crate) fn add(&mut self, id: i64, wanted: &Wanted) -> i64 {
+impl WatchSubscription {
+    /// Registers a watcher, and returns the revision after which its changes are tracked.
+    pub(crate) fn add(&mut self, id: i64, key_range: &KeyRange) -> i64 {
         let mut state = self.index.state();
-        let watches = match wanted.is_one() {
-            true => state.keys.entry(wanted.key.clone()).or_default(),
-            false => state.ranges.entry(wanted.clone()).or_default(),
+        let watches = match key_range.is_single_key() {
+            true => state.keys.entry(key_range.key.clone()).or_default(),
+            false => state.ranges.entry(key_range.clone()).or_default(),
         };
-        watches.insert((self.number, id));
-        self.watches.insert(id, wanted.clone());
+        watches.insert((self.stream_id, id));
+        self.watches.insert(id, key_range.clone());
         state.through.unwrap_or(i64::MAX - 1)
     }
 
     pub(crate) fn remove(&mut self, id: i64) {
-        fn leave<K: Ord>(all: &mut BTreeMap<K, BTreeSet<WatchId>>, key: &K, id: WatchId) {
+        fn remove_from<K: Ord>(all: &mut BTreeMap<K, BTreeSet<WatchId>>, key: &K, id: WatchId) {
             if all.get_mut(key).is_some_and(|watches| watches.remove(&id) && watches.is_empty()) {
                 all.remove(key);
             }
         }
-        let Some(wanted) = self.watches.remove(&id) else { return };
+        let Some(key_range) = self.watches.remove(&id) else { return };
         let mut state = self.index.state();
-        match wanted.is_one() {
-            true => leave(&mut state.keys, &wanted.key, (self.number, id)),
-            false => leave(&mut state.ranges, &wanted, (self.number, id)),
+        match key_range.is_single_key() {
+            true => remove_from(&mut state.keys, &key_range.key, (self.stream_id, id)),
+            false => remove_from(&mut state.ranges, &key_range, (self.stream_id, id)),
         }
     }
 
-    /// Takes what was noted for this stream. The waker is woken when there is more.
-    pub(crate) fn take(&self, waker: &Waker) -> Changed {
+    /// Takes the key changes that are pending for this watch stream, and registers `waker` for the
+    /// next ones.
+    pub(crate) fn take(&self, waker: &Waker) -> PendingWatchChanges {
         let state = &mut *self.index.state();
-        let first = state.streams.get_mut(&self.number).map(|stream| {
+        let first = state.streams.get_mut(&self.stream_id).map(|stream| {
             stream.waker.get_or_insert_with(|| waker.clone()).clone_from(waker);
             std::mem::take(&mut stream.changed)
         });
-        let State { through, ticks, is_stopped, .. } = *state;
-        Changed {
+        let WatchIndexState { through, ticks, is_stopped, .. } = *state;
+        PendingWatchChanges {
             through: through.unwrap_or(0),
             first: first.unwrap_or_default(),
             ticks,
@@ -195,11 +205,11 @@ impl Subscription {
     }
 }
 
-impl Drop for Subscription {
+impl Drop for WatchSubscription {
     fn drop(&mut self) {
         while let Some(id) = self.watches.keys().next().copied() {
             self.remove(id);
         }
-        self.index.state().streams.remove(&self.number);
+        self.index.state().streams.remove(&self.stream_id);
     }
 }

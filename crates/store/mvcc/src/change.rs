@@ -1,29 +1,31 @@
-//! One change of a key, and its bytes.
+//! A single change of a key (a put or a tombstone) and its binary encoding.
 
+use crate::codec::{ByteReader, CorruptData, put_bytes, put_signed, put_varint};
 use crate::request::KeyValue;
-use crate::wire::{Damaged, Reader, put_bytes, put_number, put_signed};
 
-/// The size that a change counts as besides its key and its value, in bytes.
-pub(crate) const CHANGE_BYTES: u64 = 64;
-/// The most bytes that key and value of a change have together. No request is as large.
+/// The bytes that each put or tombstone adds to the store's accounted size, on top of its key and
+/// value.
+pub(crate) const CHANGE_OVERHEAD_BYTES: u64 = 64;
+/// The maximum combined size of the key and value of a change, in bytes. No request is this large.
 const PAYLOAD_MAX: usize = 1 << 30;
 
-/// The moment of a change, in revisions of the store.
+/// The position of a change in the store's history: etcd's main revision and sub-revision.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Revision {
-    /// The revision of the request.
+    /// The store revision of the request that made the change.
     pub main: i64,
-    /// Its number within the request, from 0.
+    /// The sub-revision: the index of a key change among those of one request, from 0.
     pub sub: i64,
 }
 
 impl Revision {
-    /// The moment of the first change of a revision.
+    /// Returns the history position of the first key change of revision `main`, at sub-revision 0.
     pub(crate) const fn first(main: i64) -> Self {
         Self { main, sub: 0 }
     }
 
-    /// A moment after all changes of a revision.
+    /// Returns a history position after all key changes of revision `main`, with the largest
+    /// sub-revision.
     pub(crate) const fn last(main: i64) -> Self {
         Self { main, sub: i64::MAX }
     }
@@ -31,18 +33,18 @@ impl Revision {
 
 /// A put of a key, or its tombstone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Change<'a> {
+pub(crate) struct KeyChange<'a> {
     pub(crate) at: Revision,
     pub(crate) key: &'a [u8],
-    /// The number of puts since the key was created; 0 for a tombstone, whose other fields are
-    /// empty.
+    /// The number of puts since the key was created; 0 for a tombstone. A tombstone's `created` and
+    /// `lease` are also 0, and its `value` is empty.
     pub(crate) version: i64,
     pub(crate) created: i64,
     pub(crate) lease: i64,
     pub(crate) value: &'a [u8],
 }
 
-impl<'a> Change<'a> {
+impl<'a> KeyChange<'a> {
     pub(crate) fn tombstone(at: Revision, key: &'a [u8]) -> Self {
         Self { at, key, version: 0, created: 0, lease: 0, value: &[] }
     }
@@ -51,7 +53,8 @@ impl<'a> Change<'a> {
         self.version == 0
     }
 
-    /// True if a store can have it.
+    /// Returns whether the key, size, version and revisions are within the ranges that a store can
+    /// produce.
     pub(crate) fn is_valid(&self) -> bool {
         let is_past = |number: i64| (1..=self.at.main).contains(&number);
         !self.key.is_empty()
@@ -60,12 +63,13 @@ impl<'a> Change<'a> {
             && (self.is_tombstone() || is_past(self.version) && is_past(self.created))
     }
 
-    /// The number of bytes that it counts as.
+    /// Returns the bytes that this put or tombstone adds to the store's accounted size: key, value
+    /// and a fixed overhead.
     pub(crate) fn bytes(&self) -> u64 {
-        CHANGE_BYTES + (self.key.len() + self.value.len()) as u64
+        CHANGE_OVERHEAD_BYTES + (self.key.len() + self.value.len()) as u64
     }
 
-    /// A copy of what it puts; `None` for a tombstone.
+    /// Returns a copy of the key-value pair written, or `None` for a tombstone.
     pub(crate) fn key_value(&self) -> Option<KeyValue> {
         let Self { at, key, version, created, lease, value } = *self;
         (!self.is_tombstone()).then(|| KeyValue {
@@ -78,25 +82,25 @@ impl<'a> Change<'a> {
         })
     }
 
-    /// Appends its bytes, without its revision.
+    /// Appends the encoded change, without its revision, to `out`.
     pub(crate) fn write(&self, out: &mut Vec<u8>) {
         put_bytes(out, self.key);
-        put_number(out, self.version as u64);
+        put_varint(out, self.version as u64);
         if !self.is_tombstone() {
-            put_number(out, self.created as u64);
+            put_varint(out, self.created as u64);
             put_signed(out, self.lease);
             put_bytes(out, self.value);
         }
     }
 
-    /// Reads the change of a revision.
-    pub(crate) fn read(from: &mut Reader<'a>, at: Revision) -> Result<Self, Damaged> {
+    /// Decodes a put or tombstone whose revision, which is not part of the encoding, is `at`.
+    pub(crate) fn read(from: &mut ByteReader<'a>, at: Revision) -> Result<Self, CorruptData> {
         let mut change = Self::tombstone(at, from.bytes()?);
         change.version = from.at_most(at.main as u64)?;
         if !change.is_tombstone() {
             change.created = from.at_most(at.main as u64)?;
             (change.lease, change.value) = (from.signed()?, from.bytes()?);
         }
-        if change.is_valid() { Ok(change) } else { from.wrong() }
+        if change.is_valid() { Ok(change) } else { from.invalid() }
     }
 }

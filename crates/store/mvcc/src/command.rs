@@ -1,99 +1,106 @@
-//! What changes the store, as bytes for a log.
+//! The commands of the replicated log, their binary encoding and their application to the store.
 
 use std::sync::Arc;
 
+use crate::auth::{AuthChange, AuthError, Caller};
+use crate::codec::{ByteReader, Codec, CorruptData, put_bytes, put_flags, put_signed, put_varint};
 use crate::error::Error;
 use crate::members::MemberChange;
 use crate::request::{
-    Compare, Delete, Done, Operation, Order, Put, Quota, Range, Relation, Target, Txn, Wanted,
+    CommandResult, Compare, CompareOp, Delete, KeyRange, Put, Quota, Range, SortDirection,
+    SortField, Txn, TxnOperation,
 };
 use crate::store::Store;
-use crate::users::{Caller, Change, UserError};
 use crate::value::Bytes;
-use crate::wire::{Damaged, Reader, Written, put_bytes, put_flags, put_number, put_signed};
 
-/// The first byte of a command.
+/// The format version, which is the first byte of an encoded command.
 const VERSION: u8 = 1;
 
-/// The kinds of commands that came with users.
+/// The type tag of an encoded command that changes users, roles or sessions.
 const USERS: u8 = 16;
-const BY: u8 = 17;
+/// The type tag of the wrapper that attaches an authenticated caller to an encoded command.
+const AS_USER: u8 = 17;
 
-/// How deep transactions are in transactions at most, in a command that can be read back.
+/// The maximum nesting depth of transactions in a command that can be decoded.
 pub const DEPTH_MAX: usize = 64;
 
-const ORDERS: [Order; 3] = [Order::None, Order::Ascending, Order::Descending];
-const TARGETS: [Target; 5] =
-    [Target::Key, Target::Version, Target::Created, Target::Modified, Target::Value];
-const RELATIONS: [Relation; 4] =
-    [Relation::Equal, Relation::Greater, Relation::Less, Relation::NotEqual];
+const ORDERS: [SortDirection; 3] =
+    [SortDirection::None, SortDirection::Ascending, SortDirection::Descending];
+const TARGETS: [SortField; 5] =
+    [SortField::Key, SortField::Version, SortField::Created, SortField::Modified, SortField::Value];
+const RELATIONS: [CompareOp; 4] =
+    [CompareOp::Equal, CompareOp::Greater, CompareOp::Less, CompareOp::NotEqual];
 
-/// A request that changes the store.
+/// A command of the replicated log that changes the key-value store, its leases, its members or its
+/// users.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Command {
-    /// Writes a key.
+    /// Replicated command that writes the value of one key.
     Put(Put),
-    /// Removes keys.
+    /// Replicated command that deletes a key or a range of keys.
     Delete(Delete),
-    /// All or nothing.
+    /// Executes a transaction atomically.
     Txn(Txn),
-    /// Forgets what was before a revision.
+    /// Compacts the history before the given revision.
     Compact(i64),
-    /// Grants a lease.
+    /// Replicated command that grants a lease with the given ID and TTL.
     Grant {
-        /// Its number.
+        /// The ID of the lease to grant.
         id: i64,
-        /// For how many seconds.
+        /// The time to live of the lease to grant, in seconds.
         ttl: i64,
     },
-    /// Ends a lease.
+    /// Revokes the lease with the given ID.
     Revoke(i64),
-    /// Counts the time of leases in a term.
-    CountIn(u64),
-    /// Ends leases whose time is over, each in a revision of its own, and sessions, if it was
-    /// counted in a term and still is.
+    /// Records the term whose leader now tracks lease expiry. `Expire` commands of earlier terms
+    /// are then ignored.
+    SetLessorTerm(u64),
+    /// Revokes expired leases, each in its own revision, and ends expired auth sessions. Has no
+    /// effect unless `term` is still the lessor's term.
     Expire {
-        /// Their numbers.
+        /// The IDs of the expired leases; an expired auth session appears as its negated number.
         ids: Vec<i64>,
-        /// The term.
+        /// The term of the leader that observed that the leases had expired.
         term: u64,
     },
-    /// Sets how large the store may become. Alarms stay.
+    /// Sets the storage quota. Active alarms are unaffected.
     Quota(Quota),
-    /// Raises or ends the alarm that there is no room.
+    /// Activates or deactivates the NOSPACE alarm.
     Alarm {
-        /// In whose name.
+        /// The ID of the member to which the alarm is attributed.
         member: u64,
-        /// True if it is raised.
+        /// True to activate the alarm, false to deactivate it.
         raised: bool,
     },
-    /// Changes the list of members.
+    /// Replicated command that changes the store's list of cluster members.
     Members(MemberChange),
-    /// All members can take part in this version of the group from now on, and in no older one.
+    /// Raises the cluster version. From then on all members support this version and no older one
+    /// is used.
     Version(u16),
-    /// Changes users, roles or sessions.
-    Users(Change),
-    /// Another command, if this user may give it.
-    By(Caller, Box<Self>),
+    /// Replicated command that changes the auth state: users, roles or login sessions.
+    Users(AuthChange),
+    /// Wraps a command with its authenticated caller, whose permissions are checked when it is
+    /// applied.
+    AsUser(Caller, Box<Self>),
 }
 
 impl Command {
-    /// As bytes. A transaction that has others in it more than [`DEPTH_MAX`] deep can be written,
-    /// and is refused when it is read.
+    /// Encodes the command. A transaction nested deeper than [`DEPTH_MAX`] can be encoded, but
+    /// fails to decode.
     pub fn encode(&self) -> Vec<u8> {
-        self.encode_by(&Caller::Nobody)
+        self.encode_as(&Caller::Anonymous)
     }
 
-    /// As bytes, as a command of a user if the caller is one.
-    pub fn encode_by(&self, caller: &Caller) -> Vec<u8> {
+    /// Encodes the command, wrapped in `AsUser` if `caller` is an authenticated user.
+    pub fn encode_as(&self, caller: &Caller) -> Vec<u8> {
         let mut out = vec![VERSION];
-        self.put_by(caller, &mut out);
+        self.put_as(caller, &mut out);
         out
     }
 
-    fn put_by(&self, caller: &Caller, out: &mut Vec<u8>) {
+    fn put_as(&self, caller: &Caller, out: &mut Vec<u8>) {
         if matches!(caller, Caller::User { .. }) {
-            with_kind(out, BY, caller);
+            with_kind(out, AS_USER, caller);
         }
         self.put(out);
     }
@@ -116,24 +123,24 @@ impl Command {
                 out.push(5);
                 put_signed(out, *id);
             }
-            Self::CountIn(term) => {
+            Self::SetLessorTerm(term) => {
                 out.push(6);
-                put_number(out, *term);
+                put_varint(out, *term);
             }
             Self::Expire { ids, term } => {
                 out.push(7);
-                put_number(out, ids.len() as u64);
+                put_varint(out, ids.len() as u64);
                 ids.iter().for_each(|id| put_signed(out, *id));
-                put_number(out, *term);
+                put_varint(out, *term);
             }
             Self::Quota(Quota { bytes, member }) => {
                 out.push(8);
-                put_number(out, *bytes);
-                put_number(out, *member);
+                put_varint(out, *bytes);
+                put_varint(out, *member);
             }
             Self::Alarm { member, raised } => {
                 out.push(9);
-                put_number(out, *member);
+                put_varint(out, *member);
                 put_flags(out, [*raised]);
             }
             Self::Members(change) => {
@@ -142,44 +149,44 @@ impl Command {
             }
             Self::Version(version) => {
                 out.push(11);
-                put_number(out, u64::from(*version));
+                put_varint(out, u64::from(*version));
             }
             Self::Users(change) => with_kind(out, USERS, change),
-            Self::By(caller, command) => command.put_by(caller, out),
+            Self::AsUser(caller, command) => command.put_as(caller, out),
         }
     }
 
-    /// From bytes. What is allocated is bounded by their length times a constant.
+    /// Decodes a command. Allocation is linear in the length of `bytes`.
     ///
     /// # Errors
-    /// If no command is written so.
-    pub fn decode(bytes: &[u8]) -> Result<Self, Damaged> {
-        Self::read(Reader::new(bytes))
+    /// Fails if `bytes` is not a valid encoding.
+    pub fn decode(bytes: &[u8]) -> Result<Self, CorruptData> {
+        Self::read(ByteReader::new(bytes))
     }
 
-    /// The same, from a row on from a place, which holds it to its end. A value that is most of the
-    /// row is not copied.
+    /// Decodes the command that occupies `buffer` from offset `from` to its end. A value that makes
+    /// up most of the buffer is shared instead of copied.
     ///
     /// # Errors
-    /// If no command is written so.
-    pub fn decode_within(whole: &Bytes, from: usize) -> Result<Self, Damaged> {
-        if from > whole.len() {
-            Err(Damaged::Short)
+    /// Fails if the bytes are not a valid encoding.
+    pub fn decode_within(buffer: &Bytes, from: usize) -> Result<Self, CorruptData> {
+        if from > buffer.len() {
+            Err(CorruptData::Truncated)
         } else {
-            Self::read(Reader::within(whole, from))
+            Self::read(ByteReader::within(buffer, from))
         }
     }
 
-    fn read(mut from: Reader<'_>) -> Result<Self, Damaged> {
+    fn read(mut from: ByteReader<'_>) -> Result<Self, CorruptData> {
         if from.byte()? != VERSION {
-            return Err(Damaged::Version);
+            return Err(CorruptData::Version);
         }
         let kind = from.byte()?;
         let command = match kind {
-            BY => {
+            AS_USER => {
                 let caller = Caller::read(&mut from, 0)?;
                 let kind = from.byte()?;
-                Self::By(caller, Self::read_kind(kind, &mut from)?.into())
+                Self::AsUser(caller, Self::read_kind(kind, &mut from)?.into())
             }
             kind => Self::read_kind(kind, &mut from)?,
         };
@@ -187,8 +194,8 @@ impl Command {
         Ok(command)
     }
 
-    /// A command of one kind, which is none of a user.
-    fn read_kind(kind: u8, from: &mut Reader<'_>) -> Result<Self, Damaged> {
+    /// Decodes the body of a command with type tag `kind`, which must not be `AS_USER`.
+    fn read_kind(kind: u8, from: &mut ByteReader<'_>) -> Result<Self, CorruptData> {
         Ok(match kind {
             0 => Self::Put(Put::read(from, 0)?),
             1 => Self::Delete(Delete::read(from, 0)?),
@@ -196,9 +203,9 @@ impl Command {
             3 => Self::Compact(from.signed()?),
             4 => Self::Grant { id: from.signed()?, ttl: from.signed()? },
             5 => Self::Revoke(from.signed()?),
-            6 => Self::CountIn(from.number()?),
+            6 => Self::SetLessorTerm(from.number()?),
             7 => {
-                let ids = (0..from.many()?).map(|_| from.signed()).collect::<Result<_, _>>()?;
+                let ids = (0..from.length()?).map(|_| from.signed()).collect::<Result<_, _>>()?;
                 Self::Expire { ids, term: from.number()? }
             }
             8 => Self::Quota(Quota { bytes: from.number()?, member: from.number()? }),
@@ -207,103 +214,106 @@ impl Command {
                 Self::Alarm { member, raised }
             }
             10 => Self::Members(MemberChange::read(from)?),
-            11 => Self::Version(from.number()?.try_into().or_else(|_| from.wrong())?),
-            USERS => Self::Users(Change::read(from, 0)?),
-            _ => return from.wrong(),
+            11 => Self::Version(from.number()?.try_into().or_else(|_| from.invalid())?),
+            USERS => Self::Users(AuthChange::read(from, 0)?),
+            _ => return from.invalid(),
         })
     }
 
-    /// The command itself, whoever gives it.
+    /// Returns the command without its `AsUser` wrapper.
     pub fn inner(&self) -> &Self {
-        if let Self::By(_, command) = self { command } else { self }
+        if let Self::AsUser(_, command) = self { command } else { self }
     }
 }
 
 impl Store {
-    /// Does what a command says. A compaction leaves its garbage to [`Store::collect_garbage`].
+    /// Applies a command. A compaction leaves its garbage to [`Store::collect_garbage`].
     ///
     /// # Errors
-    /// If it is refused. Nothing has changed then, but that there may be an alarm.
-    pub fn apply(&mut self, command: &Command) -> Result<Done, Error> {
-        self.permit(&Caller::Nobody, command)?;
+    /// Fails if the command is rejected. The store is then unchanged, except that the NOSPACE alarm
+    /// may have been raised.
+    pub fn apply(&mut self, command: &Command) -> Result<CommandResult, Error> {
+        self.authorise(&Caller::Anonymous, command)?;
         let command = command.inner();
-        self.check_space(command)?;
+        self.check_quota(command)?;
         Ok(match command {
-            Command::Put(put) => Done::Put(self.put(put)?),
-            Command::Delete(delete) => Done::Delete(self.delete(delete)?),
-            Command::Txn(txn) => Done::Txn(self.txn(txn)?),
+            Command::Put(put) => CommandResult::Put(self.put(put)?),
+            Command::Delete(delete) => CommandResult::Delete(self.delete(delete)?),
+            Command::Txn(txn) => CommandResult::Txn(self.txn(txn)?),
             Command::Compact(revision) => {
                 self.begin_compaction(*revision)?;
-                Done::Compact(self.revision())
+                CommandResult::Compact(self.revision())
             }
             Command::Grant { id, ttl } => {
                 self.grant(*id, *ttl)?;
-                Done::Lease(self.revision())
+                CommandResult::Lease(self.revision())
             }
             Command::Revoke(id) => {
                 self.revoke(*id)?;
-                Done::Lease(self.revision())
+                CommandResult::Lease(self.revision())
             }
-            Command::CountIn(term) => {
-                self.count_in(*term);
-                Done::Lease(self.revision())
+            Command::SetLessorTerm(term) => {
+                self.set_lessor_term(*term);
+                CommandResult::Lease(self.revision())
             }
             Command::Expire { ids, term } => {
                 self.expire(ids, *term);
-                Done::Lease(self.revision())
+                CommandResult::Lease(self.revision())
             }
             Command::Quota(quota) => {
                 self.quota = *quota;
-                Done::Alarm(false)
+                CommandResult::Alarm(false)
             }
-            Command::Alarm { member, raised } => Done::Alarm(self.set_alarm(*member, *raised)),
-            Command::Members(change) => Done::Member(self.members.change(change)?),
+            Command::Alarm { member, raised } => {
+                CommandResult::Alarm(self.set_alarm(*member, *raised))
+            }
+            Command::Members(change) => CommandResult::Member(self.members.change(change)?),
             Command::Version(version) => {
                 self.version = self.version.max(*version);
-                Done::Lease(self.revision())
+                CommandResult::Lease(self.revision())
             }
             Command::Users(change) => {
-                let began = Arc::make_mut(&mut self.users).change(change)?;
-                began.map_or_else(|| Done::Users(self.revision()), Done::Login)
+                let session = Arc::make_mut(&mut self.users).change(change)?;
+                session.map_or_else(|| CommandResult::Users(self.revision()), CommandResult::Login)
             }
-            // Nobody writes one in another.
-            Command::By(..) => return Err(UserError::NoUser.into()),
+            // A nested `AsUser` never comes from the log.
+            Command::AsUser(..) => return Err(AuthError::EmptyUserName.into()),
         })
     }
 }
 
-fn with_kind(out: &mut Vec<u8>, kind: u8, what: &impl Written) {
+fn with_kind(out: &mut Vec<u8>, kind: u8, body: &impl Codec) {
     out.push(kind);
-    what.write(out);
+    body.write(out);
 }
 
-impl<T: Written> Written for Vec<T> {
+impl<T: Codec> Codec for Vec<T> {
     fn write(&self, out: &mut Vec<u8>) {
-        put_number(out, self.len() as u64);
+        put_varint(out, self.len() as u64);
         self.iter().for_each(|one| one.write(out));
     }
 
-    fn read(from: &mut Reader<'_>, depth: usize) -> Result<Self, Damaged> {
+    fn read(from: &mut ByteReader<'_>, depth: usize) -> Result<Self, CorruptData> {
         let mut all = Self::new();
-        for _ in 0..from.many()? {
+        for _ in 0..from.length()? {
             all.push(T::read(from, depth)?);
         }
         Ok(all)
     }
 }
 
-impl Written for Wanted {
+impl Codec for KeyRange {
     fn write(&self, out: &mut Vec<u8>) {
         put_bytes(out, &self.key);
         put_bytes(out, &self.end);
     }
 
-    fn read(from: &mut Reader<'_>, _: usize) -> Result<Self, Damaged> {
+    fn read(from: &mut ByteReader<'_>, _: usize) -> Result<Self, CorruptData> {
         Ok(Self { key: from.bytes()?.into(), end: from.bytes()?.into() })
     }
 }
 
-impl Written for Put {
+impl Codec for Put {
     fn write(&self, out: &mut Vec<u8>) {
         put_bytes(out, &self.key);
         put_bytes(out, &self.value);
@@ -311,29 +321,29 @@ impl Written for Put {
         put_flags(out, [self.previous, self.ignore_value, self.ignore_lease]);
     }
 
-    fn read(from: &mut Reader<'_>, _: usize) -> Result<Self, Damaged> {
+    fn read(from: &mut ByteReader<'_>, _: usize) -> Result<Self, CorruptData> {
         let (key, value, lease) = (from.bytes()?.into(), from.value()?, from.signed()?);
         let [previous, ignore_value, ignore_lease] = from.flags()?;
         Ok(Self { key, value, lease, previous, ignore_value, ignore_lease })
     }
 }
 
-impl Written for Delete {
+impl Codec for Delete {
     fn write(&self, out: &mut Vec<u8>) {
-        self.wanted.write(out);
+        self.key_range.write(out);
         put_flags(out, [self.previous]);
     }
 
-    fn read(from: &mut Reader<'_>, depth: usize) -> Result<Self, Damaged> {
-        let wanted = Wanted::read(from, depth)?;
+    fn read(from: &mut ByteReader<'_>, depth: usize) -> Result<Self, CorruptData> {
+        let key_range = KeyRange::read(from, depth)?;
         let [previous] = from.flags()?;
-        Ok(Self { wanted, previous })
+        Ok(Self { key_range, previous })
     }
 }
 
-impl Written for Range {
+impl Codec for Range {
     fn write(&self, out: &mut Vec<u8>) {
-        self.wanted.write(out);
+        self.key_range.write(out);
         put_signed(out, self.limit);
         put_signed(out, self.revision);
         out.extend([self.order as u8, self.target as u8]);
@@ -343,13 +353,13 @@ impl Written for Range {
         }
     }
 
-    fn read(from: &mut Reader<'_>, depth: usize) -> Result<Self, Damaged> {
-        let wanted = Wanted::read(from, depth)?;
+    fn read(from: &mut ByteReader<'_>, depth: usize) -> Result<Self, CorruptData> {
+        let key_range = KeyRange::read(from, depth)?;
         let (limit, revision) = (from.signed()?, from.signed()?);
         let (order, target) = (from.one_of(&ORDERS)?, from.one_of(&TARGETS)?);
         let [keys_only, count_only] = from.flags()?;
         Ok(Self {
-            wanted,
+            key_range,
             limit,
             revision,
             order,
@@ -364,7 +374,7 @@ impl Written for Range {
     }
 }
 
-impl Written for Compare {
+impl Codec for Compare {
     fn write(&self, out: &mut Vec<u8>) {
         let (kind, relation) = match self {
             Self::Version(_, relation, _) => (0, relation),
@@ -374,31 +384,31 @@ impl Written for Compare {
             Self::Lease(_, relation, _) => (4, relation),
         };
         out.extend([kind, *relation as u8]);
-        self.wanted().write(out);
+        self.key_range().write(out);
         match self {
-            Self::Version(.., said)
-            | Self::Created(.., said)
-            | Self::Modified(.., said)
-            | Self::Lease(.., said) => put_signed(out, *said),
-            Self::Value(.., said) => put_bytes(out, said),
+            Self::Version(.., operand)
+            | Self::Created(.., operand)
+            | Self::Modified(.., operand)
+            | Self::Lease(.., operand) => put_signed(out, *operand),
+            Self::Value(.., operand) => put_bytes(out, operand),
         }
     }
 
-    fn read(from: &mut Reader<'_>, depth: usize) -> Result<Self, Damaged> {
+    fn read(from: &mut ByteReader<'_>, depth: usize) -> Result<Self, CorruptData> {
         let kind = from.one_of(&[0, 1, 2, 3, 4])?;
         let relation = from.one_of(&RELATIONS)?;
-        let wanted = Wanted::read(from, depth)?;
+        let key_range = KeyRange::read(from, depth)?;
         Ok(match kind {
-            0 => Self::Version(wanted, relation, from.signed()?),
-            1 => Self::Created(wanted, relation, from.signed()?),
-            2 => Self::Modified(wanted, relation, from.signed()?),
-            3 => Self::Value(wanted, relation, from.bytes()?.into()),
-            _ => Self::Lease(wanted, relation, from.signed()?),
+            0 => Self::Version(key_range, relation, from.signed()?),
+            1 => Self::Created(key_range, relation, from.signed()?),
+            2 => Self::Modified(key_range, relation, from.signed()?),
+            3 => Self::Value(key_range, relation, from.bytes()?.into()),
+            _ => Self::Lease(key_range, relation, from.signed()?),
         })
     }
 }
 
-impl Written for Operation {
+impl Codec for TxnOperation {
     fn write(&self, out: &mut Vec<u8>) {
         match self {
             Self::Put(put) => with_kind(out, 0, put),
@@ -408,25 +418,25 @@ impl Written for Operation {
         }
     }
 
-    fn read(from: &mut Reader<'_>, depth: usize) -> Result<Self, Damaged> {
+    fn read(from: &mut ByteReader<'_>, depth: usize) -> Result<Self, CorruptData> {
         Ok(match from.byte()? {
             0 => Self::Put(Put::read(from, depth)?),
             1 => Self::Delete(Delete::read(from, depth)?),
             2 if depth < DEPTH_MAX => Self::Txn(Txn::read(from, depth + 1)?),
             3 => Self::Range(Range::read(from, depth)?),
-            _ => return from.wrong(),
+            _ => return from.invalid(),
         })
     }
 }
 
-impl Written for Txn {
+impl Codec for Txn {
     fn write(&self, out: &mut Vec<u8>) {
         self.compare.write(out);
         self.success.write(out);
         self.failure.write(out);
     }
 
-    fn read(from: &mut Reader<'_>, depth: usize) -> Result<Self, Damaged> {
+    fn read(from: &mut ByteReader<'_>, depth: usize) -> Result<Self, CorruptData> {
         let compare = Vec::read(from, depth)?;
         Ok(Self { compare, success: Vec::read(from, depth)?, failure: Vec::read(from, depth)? })
     }

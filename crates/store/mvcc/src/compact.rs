@@ -1,47 +1,51 @@
-//! Compaction: forgetting what was at earlier revisions.
+//! Compaction: discards the history before a revision.
 //!
-//! A compaction takes effect at once, for every answer and for the size of the store. The memory
-//! and the disk of its garbage are freed later, at any pace: no answer depends on that.
+//! A compaction takes effect immediately for all responses and for the store's size. The memory and
+//! disk space of its garbage are freed later, incrementally; no response depends on how far that
+//! has got.
 
 use crate::error::Error;
 use crate::store::Store;
 
-/// The work of removing one version, in bytes that take as long to rewrite.
+/// The cost of garbage-collecting one version of a key, expressed as the number of bytes that take
+/// as long to rewrite.
 const VERSION_WORK: usize = 256;
-/// The work of one call of [`Store::collect_garbage`].
+/// The work budget of one call of [`Store::collect_garbage`], in bytes rewritten.
 const STEP_WORK: usize = 64 << 10;
 
 impl Store {
-    /// Forgets what was before a revision, which can still be read, and collects the garbage.
+    /// Discards the history before `revision` and collects all garbage. `revision` itself stays
+    /// readable.
     ///
     /// # Errors
-    /// If it is compacted so far already, or the revision has not come.
+    /// Fails if `revision` is already compacted or is in the future.
     pub fn compact(&mut self, revision: i64) -> Result<(), Error> {
         self.begin_compaction(revision)?;
         while self.collect_garbage() {}
         Ok(())
     }
 
-    /// The same in logarithmic time. The garbage is left to [`Store::collect_garbage`].
+    /// Compacts to `revision` in logarithmic time, leaving the garbage to
+    /// [`Store::collect_garbage`].
     pub(crate) fn begin_compaction(&mut self, revision: i64) -> Result<(), Error> {
         if revision <= self.changes.compacted {
             return Err(Error::Compacted);
         }
         if revision > self.revision {
-            return Err(Error::Future);
+            return Err(Error::FutureRevision);
         }
         self.changes.compact(revision);
-        self.removed = Default::default();
+        self.legacy_tombstones = Default::default();
         Ok(())
     }
 
-    /// True if a compaction has left garbage that is not collected.
+    /// Returns whether a compaction has left garbage that is not yet collected.
     pub fn has_garbage(&self) -> bool {
-        self.index.past.has_garbage(self.changes.compacted) || self.changes.has_garbage()
+        self.index.superseded.has_garbage(self.changes.compacted) || self.changes.has_garbage()
     }
 
-    /// Collects some garbage: a few hundred versions, or about one value if that is large. True if
-    /// more is left.
+    /// Collects a bounded amount of garbage: a few hundred versions, or about one large value.
+    /// Returns whether more remains.
     pub fn collect_garbage(&mut self) -> bool {
         let mut work = 0;
         while work < STEP_WORK
@@ -52,9 +56,9 @@ impl Store {
         self.has_garbage()
     }
 
-    /// Removes one version that is garbage, and returns the work; `None` if there is none.
+    /// Removes one compacted version and returns the cost of doing so, or `None` if there is none.
     pub(crate) fn collect_version(&mut self) -> Option<usize> {
-        let (key, version) = self.index.past.pop_garbage(self.changes.compacted)?;
+        let (key, version) = self.index.superseded.pop_garbage(self.changes.compacted)?;
         self.index.drop_tombstone(&key, self.changes.compacted);
         if version.is_put() {
             self.changes.remove(version.at);
@@ -62,7 +66,8 @@ impl Store {
         Some(VERSION_WORK)
     }
 
-    /// A copy whose change log has no garbage. That takes as long as collecting it.
+    /// Returns a copy whose change log has no compacted versions. This costs as much as collecting
+    /// them.
     pub(crate) fn without_garbage(&self) -> Self {
         let mut copy = self.clone();
         while copy.collect_version().is_some() {}

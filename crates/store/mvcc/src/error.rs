@@ -1,52 +1,54 @@
-//! What is refused, in etcd's words: clients compare them.
+//! The store's errors. Their texts are etcd's where etcd has the same error, because clients
+//! compare them.
 
 use std::{error, fmt};
 
-use crate::users::UserError;
+use crate::auth::AuthError;
 
-/// The reason why a request is refused. Nothing has changed then.
+/// The reason why a request was rejected. A rejected request changes nothing, except that it may
+/// raise the NOSPACE alarm.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Error {
-    /// There is no key in it.
-    NoKey,
-    /// A put that keeps what is there, and nothing is there.
+    /// The request has an empty key.
+    EmptyKey,
+    /// A put with `ignore_value` or `ignore_lease` names a key that does not exist.
     KeyNotFound,
-    /// A put that keeps the value, and has one.
+    /// A put has both `ignore_value` and a value.
     ValueProvided,
-    /// A put that keeps the lease, and has one.
+    /// A put has both `ignore_lease` and a lease.
     LeaseProvided,
-    /// There is no such lease.
+    /// The request was rejected because it names a lease that does not exist.
     LeaseNotFound,
-    /// There is a lease with this number.
+    /// A lease with this ID already exists, or the ID is not positive.
     LeaseExists,
-    /// A lease is asked for longer than there can be one.
-    LeaseTooLong,
+    /// The requested TTL exceeds `TTL_MAX`.
+    LeaseTtlTooLarge,
     /// A transaction has too many operations.
     TooManyOperations,
     /// A transaction changes a key twice.
     DuplicateKey,
-    /// There is no such order.
-    SortOption,
-    /// There is no such member.
-    NoMember,
-    /// Another member has that address.
+    /// The sort order or sort target is invalid.
+    InvalidSortOption,
+    /// The request was rejected because it names a cluster member that does not exist.
+    MemberNotFound,
+    /// Another member already has this peer URL.
     PeerExists,
-    /// There is a learner, and another was to come.
+    /// A learner cannot be added because the cluster already has one.
     TooManyLearners,
-    /// Who is to vote does so.
+    /// The member to be promoted is already a voter.
     NotLearner,
-    /// The group has had as many members as it can.
-    NoSeat,
-    /// The store is as large as it may be.
+    /// All member slots have been used; the slots of removed members are never reused.
+    MemberSlotsExhausted,
+    /// The storage quota is exceeded.
     NoSpace,
-    /// What was at that revision is compacted.
+    /// The requested revision has been compacted.
     Compacted,
-    /// That revision has not come.
-    Future,
-    /// The answer would have more than 2 GiB.
-    AnswerTooLarge,
-    /// It is about users, or its sender may not ask for it.
-    Users(UserError),
+    /// The requested revision is above the store's current revision.
+    FutureRevision,
+    /// The response would exceed 2 GiB.
+    ResponseTooLarge,
+    /// An authentication, authorisation or user management error.
+    Users(AuthError),
 }
 
 impl fmt::Display for Error {
@@ -54,35 +56,35 @@ impl fmt::Display for Error {
         f.write_str("etcdserver: ")?;
         f.write_str(match self {
             Self::Users(error) => return error.fmt(f),
-            Self::NoKey => "key is not provided",
+            Self::EmptyKey => "key is not provided",
             Self::KeyNotFound => "key not found",
             Self::ValueProvided => "value is provided",
             Self::LeaseProvided => "lease is provided",
             Self::LeaseNotFound => "requested lease not found",
             Self::LeaseExists => "lease already exists",
-            Self::LeaseTooLong => "too large lease TTL",
+            Self::LeaseTtlTooLarge => "too large lease TTL",
             Self::TooManyOperations => "too many operations in txn request",
             Self::DuplicateKey => "duplicate key given in txn request",
-            Self::SortOption => "invalid sort option",
-            Self::NoMember => "member not found",
+            Self::InvalidSortOption => "invalid sort option",
+            Self::MemberNotFound => "member not found",
             Self::PeerExists => "Peer URLs already exists",
             Self::TooManyLearners => "too many learner members in cluster",
             Self::NotLearner => "can only promote a learner member",
-            Self::NoSeat => {
+            Self::MemberSlotsExhausted => {
                 "this group has had as many members as it can: make a new one from a backup"
             }
             Self::NoSpace => "mvcc: database space exceeded",
-            Self::AnswerTooLarge => "the answer would have more than 2 GiB: ask for fewer keys",
+            Self::ResponseTooLarge => "the answer would have more than 2 GiB: ask for fewer keys",
             Self::Compacted => "mvcc: required revision has been compacted",
-            Self::Future => "mvcc: required revision is a future revision",
+            Self::FutureRevision => "mvcc: required revision is a future revision",
         })
     }
 }
 
 impl error::Error for Error {}
 
-impl From<UserError> for Error {
-    fn from(error: UserError) -> Self {
+impl From<AuthError> for Error {
+    fn from(error: AuthError) -> Self {
         Self::Users(error)
     }
 }

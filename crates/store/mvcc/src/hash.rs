@@ -1,33 +1,36 @@
-//! All that there is, as one number.
+//! Hashes of the store's contents, for detecting divergence between replicas.
 
 use std::ops::ControlFlow;
 
-use crate::change::{Change, Revision};
+use crate::change::{KeyChange, Revision};
+use crate::codec;
 use crate::error::Error;
-use crate::request::Wanted;
+use crate::request::KeyRange;
 use crate::store::Store;
-use crate::wire;
 
 impl Store {
-    /// The hash of every change that is kept up to a revision; 0 stands for now, and up to a
-    /// negative one there is none. Equal to that of etcd 3.4.23 for the same requests: CRC-32C of
-    /// the word `key`, and for each change its revision and what is there then in protobuf. A key
-    /// that was removed exactly at the revision of the last compaction counts as forgotten, as it
-    /// does there.
+    /// Returns the hash of all retained changes up to `revision`, equal to the `HashKV` of etcd
+    /// 3.4.23 after the same requests. Revision 0 means the current one; a negative revision covers
+    /// no changes.
+    ///
+    /// The hash is the CRC-32C of the bucket name `key` followed by each change's revision and
+    /// protobuf key-value pair. As in etcd, a key deleted exactly at the compaction revision is
+    /// left out.
     ///
     /// # Errors
-    /// If what was at that revision is compacted, or it has not come.
+    /// Fails if `revision` is in the future, or is positive and at or below the compaction
+    /// revision.
     pub fn hash(&self, revision: i64) -> Result<u32, Error> {
         let compacted = self.changes.compacted;
         if revision > 0 && revision <= compacted {
             return Err(Error::Compacted);
         }
         if revision > self.revision {
-            return Err(Error::Future);
+            return Err(Error::FutureRevision);
         }
         let until = if revision == 0 { self.revision } else { revision };
-        let has_keys = self.index.size(&Wanted::all(), until).0 > 0;
-        let is_kept = |change: &Change<'_>| {
+        let has_keys = self.index.size(&KeyRange::all(), until).0 > 0;
+        let is_retained = |change: &KeyChange<'_>| {
             self.index.get(change.key, until).is_some_and(|(_, put)| put.at == change.at)
         };
         let (mut hash, mut bytes) = (crc32c::crc32c(b"key"), Vec::new());
@@ -36,7 +39,7 @@ impl Store {
                 return ControlFlow::Break(());
             }
             if change.at.main > compacted
-                || !change.is_tombstone() && (!has_keys || is_kept(&change))
+                || !change.is_tombstone() && (!has_keys || is_retained(&change))
             {
                 bytes.clear();
                 put_change(&mut bytes, &change);
@@ -47,22 +50,22 @@ impl Store {
         Ok(hash)
     }
 
-    /// A digest of the changes that are kept after one revision and through another, or through an
-    /// earlier one if more than `most` are before it; and through which. It is made of checksums
-    /// that were computed when the changes were applied, so no value is read.
+    /// Digests the retained changes in revisions `after + 1..=through`, stopping at the first
+    /// revision boundary after `limit` changes. Returns the last revision covered and the digest.
+    /// It combines checksums computed when the changes were applied, so no value is read.
     ///
-    /// `None` while garbage among these changes waits for [`Store::collect_garbage`].
-    pub fn digest(&self, after: i64, through: i64, most: usize) -> Option<(i64, u64)> {
+    /// Returns `None` while garbage among these changes waits for [`Store::collect_garbage`].
+    pub fn digest(&self, after: i64, through: i64, limit: usize) -> Option<(i64, u64)> {
         let compacted = self.changes.compacted;
-        if after < compacted && self.index.past.has_garbage(compacted) {
+        if after < compacted && self.index.superseded.has_garbage(compacted) {
             return None;
         }
         let slots = self.changes.slots(Revision::last(after)).map(|(slot, _)| slot);
         let slots = slots.take_while(|slot| slot.at().main <= through);
         let slots = slots.filter(|slot| !slot.is_tombstone || slot.at().main > compacted);
         let (mut digest, mut last) = (0_u64, after);
-        for (many, slot) in slots.enumerate() {
-            if many >= most && slot.at().main > last {
+        for (count, slot) in slots.enumerate() {
+            if count >= limit && slot.at().main > last {
                 return Some((last, digest));
             }
             last = slot.at().main;
@@ -76,7 +79,7 @@ impl Store {
 const FNV_PRIME: u64 = 0x0100_0000_01b3;
 
 /// Appends the key and the value that a change has in etcd's database.
-fn put_change(out: &mut Vec<u8>, change: &Change<'_>) {
+fn put_change(out: &mut Vec<u8>, change: &KeyChange<'_>) {
     out.extend(change.at.main.to_be_bytes());
     out.push(b'_');
     out.extend(change.at.sub.to_be_bytes());
@@ -92,7 +95,7 @@ fn put_change(out: &mut Vec<u8>, change: &Change<'_>) {
 fn put_bytes(out: &mut Vec<u8>, field: u8, bytes: &[u8]) {
     if !bytes.is_empty() {
         out.push(field << 3 | 2);
-        wire::put_number(out, bytes.len() as u64);
+        codec::put_varint(out, bytes.len() as u64);
         out.extend(bytes);
     }
 }
@@ -100,6 +103,6 @@ fn put_bytes(out: &mut Vec<u8>, field: u8, bytes: &[u8]) {
 fn put_number(out: &mut Vec<u8>, field: u8, number: i64) {
     if number != 0 {
         out.push(field << 3);
-        wire::put_number(out, number as u64);
+        codec::put_varint(out, number as u64);
     }
 }

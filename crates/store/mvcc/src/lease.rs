@@ -1,20 +1,20 @@
-//! Leases: keys that are removed together once nobody renews what they live by.
+//! Leases: sets of keys that are deleted together when the lease is revoked or expires.
 //!
-//! The store knows which leases there are, for how long each was granted, and which keys live by
-//! it. It reads no clock. Whoever counts the time asks for [`Store::expire`], with the term in
-//! which it counts: if another counts meanwhile, nothing happens.
+//! The store records each lease, its granted TTL and its attached keys, but reads no clock. The
+//! leader tracks expiry and proposes [`Store::expire`] with its term; the command is ignored if a
+//! later leader has taken over.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
 
+use crate::auth::SESSION_TTL;
 use crate::error::Error;
-use crate::leased::{Keys, Lease};
-use crate::request::Wanted;
-use crate::store::{REMOVED_AT_ONCE, Store};
-use crate::users::SESSION_TTL;
+use crate::lease_keys::{Lease, LeaseKeys};
+use crate::request::KeyRange;
+use crate::store::{DELETE_BATCH, Store};
 use crate::value::Bytes;
 
-/// The longest time that a lease can be granted for, in seconds.
+/// The maximum TTL of a lease, in seconds.
 pub const TTL_MAX: i64 = 9_000_000_000;
 
 fn probe(id: i64) -> impl Fn(&i64) -> Ordering {
@@ -22,79 +22,80 @@ fn probe(id: i64) -> impl Fn(&i64) -> Ordering {
 }
 
 impl Store {
-    /// A lease, if it is there.
+    /// Returns the lease with this ID, if it exists.
     pub fn lease(&self, id: i64) -> Option<&Lease> {
         self.leases.get(probe(id)).map(|(_, lease)| lease)
     }
 
-    /// All leases, by number.
+    /// Returns all leases in order of ID.
     pub fn leases(&self) -> impl Iterator<Item = (i64, &Lease)> {
         self.leases.iter().map(|(id, lease)| (*id, lease))
     }
 
-    /// Everything whose time is counted, with the seconds for which it was granted: each lease by
-    /// its number, and each session by its number below 0.
-    pub fn counted(&self) -> impl Iterator<Item = (i64, i64)> {
+    /// Returns the ID and granted TTL, in seconds, of everything that can expire: each lease by its
+    /// ID, and each auth session by its negated number.
+    pub fn ttls(&self) -> impl Iterator<Item = (i64, i64)> {
         let leases = self.leases.iter().map(|(id, lease)| (*id, lease.ttl));
         leases.chain(self.users.sessions().map(|number| (-number, SESSION_TTL)))
     }
 
-    /// The seconds for which a lease or a session was granted, by its number as in
-    /// [`Store::counted`]; `None` if it has ended.
-    pub fn granted(&self, id: i64) -> Option<i64> {
+    /// Returns the granted TTL in seconds of the lease with this ID, or of the auth session whose
+    /// negated number it is (as in [`Store::ttls`]); `None` if it has ended.
+    pub fn granted_ttl(&self, id: i64) -> Option<i64> {
         match id.checked_neg() {
             Some(session) if session > 0 => self.users.has_session(session).then_some(SESSION_TTL),
             _ => self.lease(id).map(|lease| lease.ttl),
         }
     }
 
-    /// The term in which the time of leases is counted; 0 if it never was.
-    pub fn lessor(&self) -> u64 {
-        self.lessor
+    /// Returns the term whose leader tracks lease expiry, or 0 if none has yet.
+    pub fn lessor_term(&self) -> u64 {
+        self.lessor_term
     }
 
-    /// Grants a lease for so many seconds. The revision stays.
+    /// Grants a lease with a TTL of `ttl` seconds. The revision does not change.
     ///
     /// # Errors
-    /// If the number is taken or not positive, or the time is longer than [`TTL_MAX`].
+    /// Fails if the ID is taken or not positive, or the TTL exceeds [`TTL_MAX`].
     pub fn grant(&mut self, id: i64, ttl: i64) -> Result<(), Error> {
         if ttl > TTL_MAX {
-            return Err(Error::LeaseTooLong);
+            return Err(Error::LeaseTtlTooLarge);
         }
         if id <= 0 || self.lease(id).is_some() {
             return Err(Error::LeaseExists);
         }
-        let lease = Lease { ttl: ttl.max(0), keys: Keys::default() };
+        let lease = Lease { ttl: ttl.max(0), keys: LeaseKeys::default() };
         self.leases.edit(probe(id), |entry| *entry = Some((id, lease)));
         Ok(())
     }
 
-    /// Ends a lease, and removes its keys in one revision, in their order. The revision stays if it
-    /// has none.
+    /// Revokes a lease and deletes its keys, in key order and in one revision. The revision does
+    /// not change if it has no keys.
     ///
     /// # Errors
-    /// If there is no such lease.
+    /// Fails if the lease does not exist.
     pub fn revoke(&mut self, id: i64) -> Result<(), Error> {
         let (_, lease) = self.leases.edit(probe(id), Option::take).ok_or(Error::LeaseNotFound)?;
-        let mut step = self.step();
+        let mut step = self.write_txn();
         let mut keys = lease.keys.iter().peekable();
         while keys.peek().is_some() {
-            step.remove(step.store.index.puts(keys.by_ref().take(REMOVED_AT_ONCE)));
+            step.remove(step.store.index.puts(keys.by_ref().take(DELETE_BATCH)));
         }
-        step.end();
+        step.commit();
         Ok(())
     }
 
-    /// The time of leases is counted in this term from now on, unless it is in a later one.
-    pub fn count_in(&mut self, term: u64) {
-        self.lessor = self.lessor.max(term);
+    /// Records that the leader of `term` tracks lease expiry, unless a later term is already
+    /// recorded.
+    pub fn set_lessor_term(&mut self, term: u64) {
+        self.lessor_term = self.lessor_term.max(term);
     }
 
-    /// Ends leases and sessions whose time is over, each lease in a revision of its own, if time is
-    /// counted in this term.
+    /// Ends the expired leases and sessions `ids`, each lease in its own revision. Does nothing
+    /// unless `term` is the lessor's term.
     pub fn expire(&mut self, ids: &[i64], term: u64) {
-        if term == self.lessor {
-            // One that somebody has revoked before is not there any more.
+        if term == self.lessor_term {
+            // A lease may have been revoked in the meantime; that error is ignored.
             for id in ids {
                 match id.checked_neg() {
                     Some(session) if session > 0 => {
@@ -113,16 +114,16 @@ impl Store {
                 continue;
             }
             self.leases.edit(probe(id), |lease| {
-                let Some((_, Lease { keys: Keys(keys), .. })) = lease else { return };
+                let Some((_, Lease { keys: LeaseKeys(keys), .. })) = lease else { return };
                 keys.edit(|other| other.cmp(key), |one| *one = has_key.then(|| (key.clone(), ())));
             });
         }
     }
 
-    /// Notes which keys live by which lease, once the leases of a store that is loaded are there.
+    /// Attaches every key to its lease, after the leases of a loaded store have been added.
     pub(crate) fn attach_all(&mut self) {
         if self.leases.summary().count > 0 {
-            let (index, all) = (self.index.clone(), Wanted::all());
+            let (index, all) = (self.index.clone(), KeyRange::all());
             index.range(&all, i64::MAX).for_each(|(key, put)| self.attach(key, 0, put.lease));
         }
     }

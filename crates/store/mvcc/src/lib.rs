@@ -1,65 +1,79 @@
-//! Keys, values and revisions: the state machine that a replicated log drives, as etcd 3.4 has it.
+//! A multi-version (MVCC) key-value store with the semantics of etcd 3.4: the state machine that
+//! the replicated log drives.
 //!
-//! Every request that changes anything raises the revision by one, whatever it changes; within it,
-//! changes are numbered from 0. What was at an earlier revision can be read until it is compacted.
-//! Nothing here reads a clock, draws a lot or fails for want of room: whoever is given the same
-//! requests has the same state, and [`Store::hash`] says so in a number.
+//! Each request that modifies keys increments the revision by one; its changes get sub-revisions
+//! from 0. An earlier revision can be read until it is compacted. The store is deterministic: it
+//! reads no clock, uses no randomness and does not depend on free disk space. Replicas that apply
+//! the same commands have the same state, which [`Store::hash`] verifies.
 //!
-//! A clone of a [`Store`] takes constant time, and is a snapshot that later changes leave alone.
+//! Cloning a [`Store`] takes constant time and yields a snapshot that later changes do not affect.
 //!
-//! Source: etcd's `rpc.proto` and `kv.proto`, and what 3.4.23 answers where these leave it open.
+//! Source: etcd's `rpc.proto` and `kv.proto`, and the responses of etcd 3.4.23 where these leave
+//! the behaviour open.
+//!
+//! ```
+//! use quorate_mvcc::{Put, Store};
+//!
+//! let mut store = Store::default();
+//! let put = Put { key: b"a".to_vec(), ..Put::default() };
+//! assert!(store.put(&put).is_ok());
+//! assert_eq!(store.revision(), 2);
+//! ```
 
-mod answer;
-mod archive;
+mod auth;
+mod authorise;
 mod change;
-mod changes;
-mod check;
+mod change_log;
+mod codec;
 mod command;
 mod compact;
-mod compare;
 mod error;
-mod event;
 mod hash;
+mod history_export;
 mod index;
-mod kept;
 mod lease;
-mod leased;
+mod lease_keys;
 mod lessor;
 mod members;
-mod permit;
+mod persistent_btree;
+mod quota;
 mod range;
 mod request;
-mod saving;
+mod request_cost;
+mod response_size;
 mod snapshot;
-mod space;
+mod snapshot_encoder;
 mod store;
-mod tree;
 mod txn;
-mod users;
+mod txn_compare;
+mod validate;
 mod value;
-mod wire;
-mod work;
+mod value_spill_archive;
+mod watch_event_reader;
 
-pub use archive::Archive;
-pub use changes::RECENT_BYTES;
-pub use check::OPERATIONS_MAX;
+pub use auth::{
+    AuthChange, AuthError, AuthStore, Caller, PermissionType, ROOT, Role, SESSION_TTL, SecretHash,
+    User,
+};
+pub use change_log::RECENT_BYTES;
+pub use codec::CorruptData;
 pub use command::{Command, DEPTH_MAX};
 pub use error::Error;
-pub use event::{Event, Events, Watched};
-pub use kept::{Builder, Kept};
+pub use history_export::{RetainedChange, StoreBuilder};
 pub use lease::TTL_MAX;
-pub use leased::{Keys, Lease};
+pub use lease_keys::{Lease, LeaseKeys};
 pub use lessor::Lessor;
 pub use members::{Member, MemberChange, Members};
 pub use request::{
-    Compare, Delete, Deleted, Done, KeyValue, Operation, Order, Put, PutDone, Quota, Range, Ranged,
-    Relation, Target, Txn, TxnDone, Wanted,
+    CommandResult, Compare, CompareOp, Delete, DeleteResult, KeyRange, KeyValue, Put, PutResult,
+    Quota, Range, RangeResult, SortDirection, SortField, Txn, TxnOperation, TxnResult,
 };
-pub use saving::Saving;
-pub use snapshot::Loading;
+pub use request_cost::LONG_WORK;
+pub use snapshot::SnapshotDecoder;
+pub use snapshot_encoder::SnapshotEncoder;
 pub use store::{Revision, Store};
-pub use users::{Access, Caller, Change, ROOT, Role, SESSION_TTL, Secret, User, UserError, Users};
+pub use validate::OPERATIONS_MAX;
 pub use value::Bytes;
 pub use value::Value;
-pub use wire::Damaged;
-pub use work::LONG_WORK;
+pub use value_spill_archive::ValueSpillArchive;
+pub use watch_event_reader::{Event, WatchEventBatch, WatchFilter};

@@ -1,57 +1,63 @@
-//! Reading.
+//! Executes range requests: lookup, filtering, sorting and limits.
 
-use crate::answer::AnswerSize;
 use crate::error::Error;
-use crate::index::Version;
-use crate::request::{Order, Range, Ranged, Target};
+use crate::index::KeyVersion;
+use crate::request::{Range, RangeResult, SortDirection, SortField};
+use crate::response_size::ResponseSize;
 use crate::store::Store;
 
 impl Store {
-    /// Reads keys, where the store's revision is `now`. Only the values that are returned or sorted
-    /// by are read.
+    /// Executes a range request, taking `now` as the current revision. Only the values that are
+    /// returned or sorted by are loaded.
     pub(crate) fn read(
         &self,
         range: &Range,
         now: i64,
-        size: &mut AnswerSize,
-    ) -> Result<Ranged, Error> {
+        size: &mut ResponseSize,
+    ) -> Result<RangeResult, Error> {
         if range.revision > now {
-            return Err(Error::Future);
+            return Err(Error::FutureRevision);
         }
         let revision = if range.revision <= 0 { now } else { range.revision };
         if revision < self.changes.compacted {
             return Err(Error::Compacted);
         }
-        let count = || self.index.size(&range.wanted, revision).0 as i64;
+        let count = || self.index.size(&range.key_range, revision).0 as i64;
         if range.count_only {
-            return Ok(Ranged { revision: now, count: count(), ..Ranged::default() });
+            return Ok(RangeResult { revision: now, count: count(), ..RangeResult::default() });
         }
         let limit = usize::try_from(range.limit).ok().filter(|limit| *limit > 0);
         let limit = limit.unwrap_or(usize::MAX);
-        // As etcd does: without an order or bounds, only one more than the limit is sorted.
-        let is_in_order = range.target == Target::Key && range.order != Order::Descending;
-        let stops = is_in_order || range.order == Order::None && !range.picks();
-        let most = if stops { limit.saturating_add(1) } else { usize::MAX };
-        let there = self.index.range(&range.wanted, revision);
-        let mut found: Vec<_> = there.filter(|(_, one)| range.picked(one)).take(most).collect();
-        let is_all = found.len() < most && !range.picks();
+        // As in etcd, without a sort order or revision filter only the first `limit + 1` keys are
+        // sorted.
+        let is_in_order =
+            range.target == SortField::Key && range.order != SortDirection::Descending;
+        let stops =
+            is_in_order || range.order == SortDirection::None && !range.has_revision_filter();
+        let fetch_limit = if stops { limit.saturating_add(1) } else { usize::MAX };
+        let visible = self.index.range(&range.key_range, revision);
+        let mut found: Vec<_> = visible
+            .filter(|(_, one)| range.passes_revision_filter(one))
+            .take(fetch_limit)
+            .collect();
+        let is_all = found.len() < fetch_limit && !range.has_revision_filter();
         let count = if is_all { found.len() as i64 } else { count() };
         // The sorts are stable, so that ties stay in the order of their keys in either direction.
-        let is_reversed = range.order == Order::Descending;
+        let is_reversed = range.order == SortDirection::Descending;
         if is_reversed {
             found.reverse();
         }
         match range.target {
-            Target::Key => {}
-            Target::Version => found.sort_by_key(|(_, one)| one.number),
-            Target::Created => found.sort_by_key(|(_, one)| one.created),
-            Target::Modified => found.sort_by_key(|(_, one)| one.at.main),
-            Target::Value => {
-                AnswerSize::default().add(&found, true)?;
+            SortField::Key => {}
+            SortField::Version => found.sort_by_key(|(_, one)| one.number),
+            SortField::Created => found.sort_by_key(|(_, one)| one.created),
+            SortField::Modified => found.sort_by_key(|(_, one)| one.at.main),
+            SortField::Value => {
+                ResponseSize::default().add(&found, true)?;
                 found.sort_by_cached_key(|(_, one)| self.value(*one));
             }
         }
-        if is_reversed && range.target != Target::Key {
+        if is_reversed && range.target != SortField::Key {
             found.reverse();
         }
         let more = found.len() > limit;
@@ -59,20 +65,19 @@ impl Store {
         size.add(&found, !range.keys_only)?;
         let found = found.into_iter();
         let found = found.map(|(key, one)| self.key_value(key, one, !range.keys_only)).collect();
-        Ok(Ranged { revision: now, found, more, count })
+        Ok(RangeResult { revision: now, found, more, count })
     }
 }
 
 impl Range {
-    fn picks(&self) -> bool {
+    fn has_revision_filter(&self) -> bool {
         let bounds = [self.modified_min, self.modified_max, self.created_min, self.created_max];
         bounds.iter().any(|bound| *bound != 0)
     }
 
-    fn picked(&self, one: &Version) -> bool {
-        let within = |least: i64, most: i64, at: i64| {
-            (least == 0 || at >= least) && (most == 0 || at <= most)
-        };
+    fn passes_revision_filter(&self, one: &KeyVersion) -> bool {
+        let within =
+            |min: i64, max: i64, at: i64| (min == 0 || at >= min) && (max == 0 || at <= max);
         within(self.modified_min, self.modified_max, one.at.main)
             && within(self.created_min, self.created_max, one.created)
     }

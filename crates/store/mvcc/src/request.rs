@@ -1,207 +1,211 @@
-//! Requests and their answers.
+//! The requests of the key-value API and their results, after etcd's `rpc.proto`.
 
 use crate::value::{Bytes, Value};
 
-/// A key with all that is known of it.
+/// A key with its value and metadata, like etcd's `mvccpb.KeyValue`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct KeyValue {
-    /// The key.
+    /// The key of this stored key-value pair.
     pub key: Bytes,
-    /// The revision at which its life began.
+    /// The revision at which the key was last created (`create_revision`).
     pub created: i64,
-    /// The revision at which it changed last.
+    /// The revision at which the key was last modified (`mod_revision`).
     pub modified: i64,
-    /// How often it was put in this life.
+    /// The number of puts since the key was last created.
     pub version: i64,
-    /// The value.
+    /// The value stored under the key.
     pub value: Value,
-    /// The lease that it lives by; 0 for none.
+    /// The ID of the lease to which the key is attached; 0 for none.
     pub lease: i64,
 }
 
-/// Which keys are wanted: one, or all from it on up to another that is not wanted any more. An end
-/// of one zero byte stands for no end.
+/// A single key, or the half-open range `[key, end)`. As in etcd, an `end` of one zero byte means
+/// that there is no upper bound.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Wanted {
-    /// The first key.
+pub struct KeyRange {
+    /// The first key of the range, or the only key if `end` is empty.
     pub key: Vec<u8>,
-    /// The end; empty for the first key alone.
+    /// The exclusive end of the range; empty for a single key.
     pub end: Vec<u8>,
 }
 
-/// What is sorted by.
+/// The field by which the results of a range request are sorted.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub enum Target {
-    /// The key.
+pub enum SortField {
+    /// Sorts the results of a range request by key.
     #[default]
     Key,
-    /// How often it was put.
+    /// Sorts the results of a range request by version: the number of puts since the key was
+    /// created.
     Version,
-    /// The revision at which its life began.
+    /// Sorts the results of a range request by the revision at which each key was created.
     Created,
-    /// The revision at which it changed last.
+    /// Sorts the results of a range request by the revision at which each key was last modified.
     Modified,
-    /// The value.
+    /// Sorts the results of a range request by value.
     Value,
 }
 
-/// In which order.
+/// The direction in which the results of a range request are sorted.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub enum Order {
-    /// As it is: by key; by anything else from the least on.
+pub enum SortDirection {
+    /// The range request specifies no sort direction, so its results are ascending.
     #[default]
     None,
-    /// From the least on.
+    /// Sorts the results of a range request with the lowest first.
     Ascending,
-    /// From the greatest on.
+    /// Sorts the results of a range request with the highest first.
     Descending,
 }
 
-/// Reads keys.
+/// A request to read a range of keys.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Range {
-    /// Which.
-    pub wanted: Wanted,
-    /// How many at most; all, if it is not above 0.
+    /// The key or range of keys that the request reads.
+    pub key_range: KeyRange,
+    /// The maximum number of keys returned; unlimited if not positive.
     pub limit: i64,
-    /// At which revision; now, if it is not above 0.
+    /// The revision to read at; the current one if not positive.
     pub revision: i64,
-    /// In which order.
-    pub order: Order,
-    /// By what.
-    pub target: Target,
-    /// Without values.
+    /// The direction in which the range request's results are sorted.
+    pub order: SortDirection,
+    /// The field of the key-value pairs by which the range request's results are sorted.
+    pub target: SortField,
+    /// True if the range request returns only the keys, without their values.
     pub keys_only: bool,
-    /// How many there are, and nothing else.
+    /// True if the range request returns only the number of keys.
     pub count_only: bool,
-    /// Only those that changed last at this revision or later, if it is not 0.
+    /// The lowest modification revision of a returned key; 0 for no bound.
     pub modified_min: i64,
-    /// Only those that changed last at this revision or earlier, if it is not 0.
+    /// The highest modification revision of a returned key; 0 for no bound.
     pub modified_max: i64,
-    /// Only those whose life began at this revision or later, if it is not 0.
+    /// The lowest creation revision of a returned key; 0 for no bound.
     pub created_min: i64,
-    /// Only those whose life began at this revision or earlier, if it is not 0.
+    /// The highest creation revision of a returned key; 0 for no bound.
     pub created_max: i64,
 }
 
-/// What was read.
+/// The result of a range request.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Ranged {
-    /// The revision of the store.
+pub struct RangeResult {
+    /// The store's current revision when the range request was executed.
     pub revision: i64,
-    /// The keys.
+    /// The key-value pairs that the range request returns.
     pub found: Vec<KeyValue>,
-    /// True if there are more than the limit.
+    /// True if the range has further keys that the request's limit cut off.
     pub more: bool,
-    /// How many are wanted, whatever the limit and the bounds on revisions.
+    /// The number of keys in the range, ignoring the limit and the revision filters.
     pub count: i64,
 }
 
-/// Writes a key.
+/// A request to write a key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Put {
-    /// The key.
+    /// The key that the put writes.
     pub key: Vec<u8>,
-    /// The value.
+    /// The value that the put writes.
     pub value: Value,
-    /// The lease; 0 for none.
+    /// The ID of the lease to attach the key to; 0 for none.
     pub lease: i64,
-    /// True if the answer has what was there.
+    /// True to return the previous key-value pair (etcd's `prev_kv`).
     pub previous: bool,
-    /// Keep the value that is there.
+    /// True if the put keeps the key's current value instead of writing `value`.
     pub ignore_value: bool,
-    /// Keep the lease that is there.
+    /// True if the put keeps the key's current lease instead of using `lease`.
     pub ignore_lease: bool,
 }
 
-/// What was written.
+/// The result of a put.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct PutDone {
-    /// The revision of the write.
+pub struct PutResult {
+    /// The store revision at which the put was applied.
     pub revision: i64,
-    /// What was there, if that was wanted.
+    /// The key-value pair that the put overwrote, if it was requested and existed.
     pub previous: Option<KeyValue>,
 }
 
-/// Removes keys.
+/// A request to delete a range of keys.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Delete {
-    /// Which.
-    pub wanted: Wanted,
-    /// True if the answer has what was there.
+    /// The key or range of keys that the request deletes.
+    pub key_range: KeyRange,
+    /// True to return the deleted key-value pairs (etcd's `prev_kv`).
     pub previous: bool,
 }
 
-/// What was removed.
+/// The result of a delete request.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Deleted {
-    /// The revision of the store after it.
+pub struct DeleteResult {
+    /// The store's revision after the deletion.
     pub revision: i64,
-    /// The number of keys.
+    /// The number of keys deleted.
     pub deleted: i64,
-    /// What was there, if that was wanted.
+    /// The deleted key-value pairs, if they were requested.
     pub previous: Vec<KeyValue>,
 }
 
-/// How two things compare.
+/// The operator of a comparison in a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub enum Relation {
-    /// What is there is as said.
+pub enum CompareOp {
+    /// A transaction's comparison holds if the key's stored field equals the operand.
     #[default]
     Equal,
-    /// It is greater.
+    /// A transaction's comparison holds if the key's stored field is greater than the operand.
     Greater,
-    /// It is less.
+    /// A transaction's comparison holds if the key's stored field is less than the operand.
     Less,
-    /// It is not as said.
+    /// A transaction's comparison holds if the key's stored field differs from the operand.
     NotEqual,
 }
 
-/// What is compared: what is said of it.
+/// A condition of a transaction, which compares one field of every key in a range with an operand.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Compare {
-    /// How often it was put.
-    Version(Wanted, Relation, i64),
-    /// The revision at which its life began.
-    Created(Wanted, Relation, i64),
-    /// The revision at which it changed last.
-    Modified(Wanted, Relation, i64),
-    /// The value.
-    Value(Wanted, Relation, Vec<u8>),
-    /// The lease.
-    Lease(Wanted, Relation, i64),
+    /// Transaction condition that compares each key's version, the number of puts since its
+    /// creation, with the operand.
+    Version(KeyRange, CompareOp, i64),
+    /// Transaction condition that compares each key's creation revision with the operand.
+    Created(KeyRange, CompareOp, i64),
+    /// Transaction condition that compares the revision of each key's last modification with the
+    /// operand.
+    Modified(KeyRange, CompareOp, i64),
+    /// Transaction condition that compares each key's value with the operand.
+    Value(KeyRange, CompareOp, Vec<u8>),
+    /// Transaction condition that compares each key's lease ID with the operand.
+    Lease(KeyRange, CompareOp, i64),
 }
 
-/// A part of a transaction.
+/// An operation in a branch of a transaction.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub enum Operation {
-    /// Reads.
+pub enum TxnOperation {
+    /// Transaction operation that reads a range of keys.
     Range(Range),
-    /// Writes.
+    /// Transaction operation that writes a key.
     Put(Put),
-    /// Removes.
+    /// Transaction operation that deletes a range of keys.
     Delete(Delete),
-    /// Compares again: with what was there before the whole transaction.
+    /// Runs a nested transaction, whose comparisons see the state before the outermost transaction.
     Txn(Txn),
 }
 
-/// All or nothing.
+/// An atomic if-then-else transaction, as in etcd.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Txn {
-    /// What has to hold.
+    /// The transaction's conditions: the success branch runs if all hold, and the failure branch
+    /// otherwise.
     pub compare: Vec<Compare>,
-    /// What to do if all of it does.
-    pub success: Vec<Operation>,
-    /// What to do if not.
-    pub failure: Vec<Operation>,
+    /// The operations to execute if all conditions hold.
+    pub success: Vec<TxnOperation>,
+    /// The operations to execute if any condition fails.
+    pub failure: Vec<TxnOperation>,
 }
 
-/// The largest size of a store.
+/// The storage quota: the size above which the store raises the NOSPACE alarm.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Quota {
-    /// The number of bytes; 0 if none is set.
+    /// The storage quota in bytes; 0 if none is set, in which case the default applies.
     pub bytes: u64,
-    /// The member in whose name an alarm is raised: the one that set the quota.
+    /// The member that set the quota, to which a NOSPACE alarm is attributed.
     pub member: u64,
 }
 
@@ -211,87 +215,91 @@ impl Quota {
     /// The largest quota, in bytes. It is the largest that etcd recommends.
     pub const BYTES_MAX: u64 = 8 << 30;
 
-    /// The number of bytes that the store may have.
+    /// Returns the effective storage quota in bytes: the default if none is set, and at most the
+    /// largest allowed.
     pub fn limit(self) -> u64 {
         if self.bytes == 0 { Self::BYTES_DEFAULT } else { self.bytes.min(Self::BYTES_MAX) }
     }
 }
 
-/// What was done.
+/// The result of applying a command or an operation of a transaction.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Done {
-    /// What was read.
-    Range(Ranged),
-    /// What was written.
-    Put(PutDone),
-    /// What was removed.
-    Delete(Deleted),
-    /// What a transaction did; the revision of an inner one is 0.
-    Txn(TxnDone),
-    /// What was forgotten; this is the revision of the store.
+pub enum CommandResult {
+    /// The result of a range request.
+    Range(RangeResult),
+    /// The result of a put.
+    Put(PutResult),
+    /// The result of a delete request.
+    Delete(DeleteResult),
+    /// The result of a transaction. The revision of a nested transaction is 0.
+    Txn(TxnResult),
+    /// A compaction succeeded; holds the store's revision.
     Compact(i64),
-    /// Leases changed; this is the revision of the store.
+    /// A lease command, `SetLessorTerm` or `Version` succeeded; holds the store's revision.
     Lease(i64),
-    /// True if there is the alarm that was to be raised, or was the one that was to end.
+    /// The result of an alarm command: true if it activated a NOSPACE alarm or deactivated an
+    /// active one. Setting the quota yields false.
     Alarm(bool),
-    /// The list of members was changed: the number of the member that is concerned.
+    /// A change of the member list succeeded; holds the number of the affected member, or 0 for
+    /// `Bootstrap`.
     Member(u16),
-    /// Users or roles changed; this is the revision of the store.
+    /// An auth command other than a login succeeded; holds the store's revision.
     Users(i64),
-    /// A session began: its number.
+    /// A login succeeded; holds the number of the new session.
     Login(i64),
 }
 
-/// What a transaction did.
+/// The result of a transaction.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct TxnDone {
-    /// The revision of the store after it.
+pub struct TxnResult {
+    /// The store's revision after the transaction; 0 for a nested transaction.
     pub revision: i64,
-    /// True if all that was compared held.
+    /// True if all comparisons held, so that the success branch ran.
     pub succeeded: bool,
-    /// What came of each operation.
-    pub done: Vec<Done>,
+    /// The result of each operation of the executed branch.
+    pub results: Vec<CommandResult>,
 }
 
-impl Wanted {
-    /// One key.
+impl KeyRange {
+    /// Returns the range that contains only `key`.
     pub fn one(key: &[u8]) -> Self {
         Self { key: key.into(), end: Vec::new() }
     }
 
-    /// All keys from one on, up to another.
+    /// Returns the half-open range `[key, end)`.
     pub fn from(key: &[u8], end: &[u8]) -> Self {
         Self { key: key.into(), end: end.into() }
     }
 
-    /// All keys.
+    /// Returns the range of all keys.
     pub fn all() -> Self {
         Self::from(b"\0", b"\0")
     }
 
-    /// True if it is no more than a key.
-    pub fn is_one(&self) -> bool {
+    /// Returns whether the range names a single key.
+    pub fn is_single_key(&self) -> bool {
         self.end.is_empty()
     }
 
-    /// True if there is no end.
-    pub(crate) fn is_open(&self) -> bool {
+    /// Returns whether the range has no upper bound.
+    pub(crate) fn is_unbounded(&self) -> bool {
         self.end == b"\0"
     }
 
-    /// True if no key can be wanted: the end is not after the first.
+    /// Returns whether the range can contain no key because its end is not after its start.
     pub fn is_empty(&self) -> bool {
-        !self.is_one() && !self.is_open() && self.end <= self.key
+        !self.is_single_key() && !self.is_unbounded() && self.end <= self.key
     }
 
-    /// True if a key is wanted.
-    pub fn has(&self, key: &[u8]) -> bool {
-        if self.is_open() { *self.key <= *key } else { self.has_as_written(key) }
+    /// Returns whether `key` is in the range.
+    pub fn contains(&self, key: &[u8]) -> bool {
+        if self.is_unbounded() { *self.key <= *key } else { self.contains_literally(key) }
     }
 
-    /// True if a key is between the two by their bytes alone.
-    pub(crate) fn has_as_written(&self, key: &[u8]) -> bool {
-        match self.is_one() {
+    /// Returns whether `key` is in the range, comparing an `end` of one zero byte literally instead
+    /// of treating it as unbounded.
+    pub(crate) fn contains_literally(&self, key: &[u8]) -> bool {
+        match self.is_single_key() {
             true => self.key == key,
             false => *self.key <= *key && *key < *self.end,
         }

@@ -1,320 +1,350 @@
-//! The whole store as bytes, with all that is kept of the past.
+//! The snapshot format: the whole store, including its retained revision history, as bytes.
 
-use crate::change::{Change, Revision};
+use crate::auth::AuthStore;
+use crate::change::{KeyChange, Revision};
+use crate::codec::{ByteReader, Codec, CorruptData, put_bytes, put_varint};
 use crate::lease::TTL_MAX;
 use crate::members::Members;
 use crate::request::Quota;
 use crate::store::Store;
-use crate::users::Users;
 use crate::value::Bytes;
-use crate::wire::{Damaged, Reader, Written, put_bytes, put_number};
 
-/// The part of a store that is written.
+/// The version of the snapshot format. Each version adds sections to the previous one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Form {
+pub(crate) enum SnapshotFormat {
     Plain,
     Leases,
-    All,
+    AdminState,
     Version,
 }
 
-impl Form {
-    /// The first bytes of such a saved store.
-    pub(crate) fn begin(self) -> [u8; 8] {
+impl SnapshotFormat {
+    /// Returns the magic bytes that start a snapshot of this format.
+    pub(crate) fn magic(self) -> [u8; 8] {
         match self {
-            Self::Plain => BEGIN,
-            Self::Leases => BEGIN_WITH_LEASES,
-            Self::All => BEGIN_WITH_ALL,
-            Self::Version => BEGIN_WITH_VERSION,
+            Self::Plain => MAGIC,
+            Self::Leases => MAGIC_WITH_LEASES,
+            Self::AdminState => MAGIC_WITH_ADMIN_STATE,
+            Self::Version => MAGIC_WITH_VERSION,
         }
     }
 }
 
-/// What a saved store begins with. The last byte is the version: the second has leases and the keys
-/// that were removed at the last compaction, and is written only where there is any of that; the
-/// third has the quota, alarms, members and users too, and the fourth the version of the group.
-const BEGIN: [u8; 8] = *b"quostor\x01";
-const BEGIN_WITH_LEASES: [u8; 8] = *b"quostor\x02";
-const BEGIN_WITH_ALL: [u8; 8] = *b"quostor\x03";
-const BEGIN_WITH_VERSION: [u8; 8] = *b"quostor\x04";
+/// The magic bytes that start a snapshot; the last one is the format version. Version 2 adds leases
+/// and the keys deleted at the compaction revision, version 3 the quota, alarms, members and users,
+/// and version 4 the cluster version. A store is written in the oldest format that can hold it.
+const MAGIC: [u8; 8] = *b"quostor\x01";
+const MAGIC_WITH_LEASES: [u8; 8] = *b"quostor\x02";
+const MAGIC_WITH_ADMIN_STATE: [u8; 8] = *b"quostor\x03";
+const MAGIC_WITH_VERSION: [u8; 8] = *b"quostor\x04";
 
-/// The bytes of the version and the length at the beginning, and of the checksum at the end.
-pub(crate) const BEGIN_BYTES: usize = 8 + 8;
-pub(crate) const CHECKSUM: usize = 4;
+/// The size in bytes of the magic and length fields that start a snapshot.
+pub(crate) const PREFIX_BYTES: usize = 8 + 8;
+/// The size in bytes of the CRC-32C that ends a snapshot.
+pub(crate) const CHECKSUM_BYTES: usize = 4;
 
-/// No store gets there: a revision a nanosecond is 146 years. So nothing that is counted overflows.
+/// An upper bound on revisions that keeps counters from overflowing. At one revision per
+/// nanosecond, reaching it takes 146 years.
 pub(crate) const REVISION_MAX: u64 = 1 << 62;
 
 impl Store {
-    /// Everything as bytes, so that what is loaded from them answers the same to everything: the
-    /// version, the length of what follows, the changes from the first that is kept, and a CRC-32C
-    /// of all that. Equal stores give equal bytes.
+    /// Serialises the whole store: the format version, the length, all retained changes, the
+    /// remaining state and a CRC-32C. A store loaded from the result behaves identically, and equal
+    /// stores give equal bytes.
     pub fn save(&self) -> Vec<u8> {
         let mut out = Vec::new();
         self.save_to(&mut out);
         out
     }
 
-    /// The same, after what is there.
+    /// Appends the snapshot that `save` returns to `out`.
     pub fn save_to(&self, out: &mut Vec<u8>) {
-        self.saving().write_all(out);
+        self.snapshot_encoder().write_all(out);
     }
 
-    /// The bytes after the changes, and their form.
-    pub(crate) fn put_rest(&self, out: &mut Vec<u8>) -> Form {
-        let form = self.form();
-        if form >= Form::Leases {
-            self.put_more(out);
+    /// Appends the snapshot sections that follow the key changes (leases, administrative state and
+    /// cluster version), and returns the format version that they need.
+    pub(crate) fn write_tail(&self, out: &mut Vec<u8>) -> SnapshotFormat {
+        let format = self.format();
+        if format >= SnapshotFormat::Leases {
+            self.write_leases(out);
         }
-        if form >= Form::All {
-            self.put_all(out);
+        if format >= SnapshotFormat::AdminState {
+            self.write_admin_state(out);
         }
-        if form >= Form::Version {
-            put_number(out, u64::from(self.version));
+        if format >= SnapshotFormat::Version {
+            put_varint(out, u64::from(self.version));
         }
-        form
+        format
     }
 
-    /// The first form that has everything that there is.
-    fn form(&self) -> Form {
+    /// Returns the oldest snapshot format version that can hold this store's state.
+    fn format(&self) -> SnapshotFormat {
         match () {
-            () if self.version != 0 => Form::Version,
-            () if self.has_all() => Form::All,
-            () if self.has_leases() => Form::Leases,
-            () => Form::Plain,
+            () if self.version != 0 => SnapshotFormat::Version,
+            () if self.has_admin_state() => SnapshotFormat::AdminState,
+            () if self.has_leases() => SnapshotFormat::Leases,
+            () => SnapshotFormat::Plain,
         }
     }
 
-    /// The store that was saved. What is allocated is bounded by the length of the bytes times a
-    /// constant.
+    /// Deserialises a snapshot. Allocation is linear in the length of `bytes`.
     ///
     /// # Errors
-    /// If these are not the bytes of a store, from the first to the last.
-    pub fn load(bytes: &[u8]) -> Result<Self, Damaged> {
-        Self::default().load_like(bytes)
+    /// Fails unless `bytes` is exactly one valid snapshot.
+    pub fn load(bytes: &[u8]) -> Result<Self, CorruptData> {
+        Self::default().load_sharing_archive(bytes)
     }
 
-    /// The store that was saved, with the archive of this one.
+    /// Deserialises a snapshot into a new store that spills old values to the same storage
+    /// (archive) as this one.
     ///
     /// # Errors
-    /// As [`Store::load`].
-    pub fn load_like(&self, bytes: &[u8]) -> Result<Self, Damaged> {
-        check_whole(bytes)?;
-        let mut loading = self.loading();
-        loading.push(bytes)?;
-        loading.finish()
+    /// Fails unless `bytes` is exactly one valid snapshot, as [`Store::load`] does.
+    pub fn load_sharing_archive(&self, bytes: &[u8]) -> Result<Self, CorruptData> {
+        verify_length_and_checksum(bytes)?;
+        let mut snapshot_decoder = self.snapshot_decoder();
+        snapshot_decoder.push(bytes)?;
+        snapshot_decoder.finish()
     }
 
-    /// A store with the archive of this one, to be loaded part by part.
-    pub fn loading(&self) -> Loading {
-        let (head, pending, taken, checksum) = Default::default();
-        Loading { store: self.emptied(), head, last: Revision::first(0), pending, taken, checksum }
+    /// Returns an incremental snapshot decoder whose store spills old values to the same storage
+    /// (archive) as this one.
+    pub fn snapshot_decoder(&self) -> SnapshotDecoder {
+        let (head, pending, consumed, checksum) = Default::default();
+        SnapshotDecoder {
+            store: self.emptied(),
+            head,
+            last: Revision::first(0),
+            pending,
+            consumed,
+            checksum,
+        }
     }
 
-    /// Reads the bytes after the changes.
-    fn read_rest(&mut self, form: Form, from: &mut Reader<'_>) -> Result<(), Damaged> {
-        if form >= Form::Leases {
-            self.read_more(from)?;
+    /// Decodes the snapshot sections that follow the key changes: leases, administrative state and
+    /// cluster version.
+    fn read_tail(
+        &mut self,
+        format: SnapshotFormat,
+        from: &mut ByteReader<'_>,
+    ) -> Result<(), CorruptData> {
+        if format >= SnapshotFormat::Leases {
+            self.read_leases(from)?;
         }
-        if form >= Form::All {
-            self.read_all(from)?;
+        if format >= SnapshotFormat::AdminState {
+            self.read_admin_state(from)?;
         }
-        if form >= Form::Version {
+        if format >= SnapshotFormat::Version {
             self.version = from.at_most(u16::MAX.into())? as u16;
         }
-        // Whoever has less is written in an earlier form.
-        if form != self.form() {
-            return from.wrong();
+        // The encoding is canonical: a store that fits an older format must use it.
+        if format != self.format() {
+            return from.invalid();
         }
         from.end()
     }
 
-    /// True if there is anything that the second version has.
+    /// Returns whether the store has state that needs snapshot format version 2: leases, a lessor
+    /// term or separately stored tombstones.
     fn has_leases(&self) -> bool {
-        self.lessor != 0 || self.leases.last().is_some() || !self.removed.is_empty()
+        self.lessor_term != 0 || self.leases.last().is_some() || !self.legacy_tombstones.is_empty()
     }
 
-    /// True if there is anything that only the third version has.
-    fn has_all(&self) -> bool {
+    /// Returns whether the store has a quota, alarms, members or users, which need format version
+    /// 3.
+    fn has_admin_state(&self) -> bool {
         let has_quota = self.quota != Quota::default() || !self.alarms.is_empty();
-        has_quota || !self.members.is_empty() || *self.users != Users::default()
+        has_quota || !self.members.is_empty() || *self.users != AuthStore::default()
     }
 
-    fn put_all(&self, out: &mut Vec<u8>) {
-        put_number(out, self.quota.bytes);
-        put_number(out, self.quota.member);
-        put_number(out, self.alarms.len() as u64);
-        self.alarms.iter().for_each(|member| put_number(out, *member));
+    fn write_admin_state(&self, out: &mut Vec<u8>) {
+        put_varint(out, self.quota.bytes);
+        put_varint(out, self.quota.member);
+        put_varint(out, self.alarms.len() as u64);
+        self.alarms.iter().for_each(|member| put_varint(out, *member));
         self.members.write(out);
         self.users.write(out);
     }
 
-    fn read_all(&mut self, from: &mut Reader<'_>) -> Result<(), Damaged> {
+    fn read_admin_state(&mut self, from: &mut ByteReader<'_>) -> Result<(), CorruptData> {
         self.quota = Quota { bytes: from.number()?, member: from.number()? };
-        for _ in 0..from.many()? {
+        for _ in 0..from.length()? {
             let member = from.number()?;
             if self.alarms.last().is_some_and(|last| *last >= member) {
-                return from.wrong();
+                return from.invalid();
             }
             self.alarms.insert(member);
         }
         self.members = Members::read(from)?;
-        self.users = Users::read(from, 0)?.into();
+        self.users = AuthStore::read(from, 0)?.into();
         Ok(())
     }
 
-    /// Leases, and what was removed at the last compaction.
-    fn put_more(&self, out: &mut Vec<u8>) {
-        put_number(out, self.lessor);
-        put_number(out, self.leases.summary().count);
+    /// Encodes the lessor's term, the leases and the keys deleted at the compaction revision.
+    fn write_leases(&self, out: &mut Vec<u8>) {
+        put_varint(out, self.lessor_term);
+        put_varint(out, self.leases.summary().count);
         for (id, lease) in self.leases.iter() {
-            put_number(out, *id as u64);
-            put_number(out, lease.ttl as u64);
+            put_varint(out, *id as u64);
+            put_varint(out, lease.ttl as u64);
         }
-        put_number(out, self.removed.len() as u64);
-        for (sub, key) in self.removed.iter() {
-            put_number(out, *sub as u64);
+        put_varint(out, self.legacy_tombstones.len() as u64);
+        for (sub, key) in self.legacy_tombstones.iter() {
+            put_varint(out, *sub as u64);
             put_bytes(out, key);
         }
     }
 
-    fn read_more(&mut self, from: &mut Reader<'_>) -> Result<(), Damaged> {
-        self.lessor = from.number()?;
-        for _ in 0..from.many()? {
+    fn read_leases(&mut self, from: &mut ByteReader<'_>) -> Result<(), CorruptData> {
+        self.lessor_term = from.number()?;
+        for _ in 0..from.length()? {
             let last = self.leases.last().map_or(0, |(id, _)| *id);
             let (id, ttl) = (from.at_most(i64::MAX as u64)?, from.at_most(TTL_MAX as u64)?);
             if id <= last || self.grant(id, ttl).is_err() {
-                return from.wrong();
+                return from.invalid();
             }
         }
         let mut removed: Vec<(i64, Bytes)> = Vec::new();
-        for _ in 0..from.many()? {
+        for _ in 0..from.length()? {
             let (sub, key) = (from.at_most(REVISION_MAX)?, from.bytes()?);
             if key.is_empty() || removed.last().is_some_and(|(last, _)| *last >= sub) {
-                return from.wrong();
+                return from.invalid();
             }
             removed.push((sub, key.into()));
         }
-        self.removed = removed.into();
+        self.legacy_tombstones = removed.into();
         self.attach_all();
         Ok(())
     }
 }
 
-/// A saved store that is read in parts of any size. Its values go to the archive as they come.
+/// Decodes a snapshot of the store from chunks of any size, spilling values out of memory as they
+/// arrive.
 #[derive(Debug)]
-pub struct Loading {
+pub struct SnapshotDecoder {
     store: Store,
-    head: Option<Head>,
-    /// The last change that was read.
+    head: Option<SnapshotHeader>,
+    /// The revision of the last key change decoded from the snapshot.
     last: Revision,
-    /// The bytes that are not read yet, and the number and the checksum of those before.
+    /// The snapshot bytes received but not yet decoded; `consumed` and `checksum` cover those
+    /// before them.
     pending: Vec<u8>,
-    taken: u64,
+    consumed: u64,
     checksum: u32,
 }
 
-/// What a saved store says before its changes.
+/// The fields of a snapshot that precede its changes.
 #[derive(Clone, Copy, Debug)]
-struct Head {
-    form: Form,
+struct SnapshotHeader {
+    format: SnapshotFormat,
     length: u64,
     compacted: i64,
-    /// The number of changes that are still to come.
+    /// The number of the snapshot's key changes that are still to be decoded.
     changes: u64,
 }
 
-impl Loading {
-    /// Reads the next bytes.
+impl SnapshotDecoder {
+    /// Decodes the next chunk of the snapshot.
     ///
     /// # Errors
-    /// If no saved store goes on like that. Then this is of no use any more.
-    pub fn push(&mut self, part: &[u8]) -> Result<(), Damaged> {
+    /// Fails if the chunk is not a valid continuation. The decoder must then be discarded.
+    pub fn push(&mut self, chunk: &[u8]) -> Result<(), CorruptData> {
         let mut pending = std::mem::take(&mut self.pending);
         if !pending.is_empty() {
-            pending.extend(part);
+            pending.extend(chunk);
         }
-        let bytes = if pending.is_empty() { part } else { &pending };
-        let mut taken = 0;
+        let bytes = if pending.is_empty() { chunk } else { &pending };
+        let mut consumed = 0;
         while self.head.is_none_or(|head| head.changes > 0) {
-            match self.read_next(&bytes[taken..]) {
-                Ok(more) => taken += more,
-                Err(Damaged::Short) => break,
-                Err(error) => return Err(error.after(self.taken as usize + taken)),
+            match self.read_next(&bytes[consumed..]) {
+                Ok(more) => consumed += more,
+                Err(CorruptData::Truncated) => break,
+                Err(error) => return Err(error.offset_by(self.consumed as usize + consumed)),
             }
         }
-        self.checksum = crc32c::crc32c_append(self.checksum, &bytes[..taken]);
-        self.taken += taken as u64;
+        self.checksum = crc32c::crc32c_append(self.checksum, &bytes[..consumed]);
+        self.consumed += consumed as u64;
         self.pending =
-            if taken == 0 && !pending.is_empty() { pending } else { bytes[taken..].into() };
+            if consumed == 0 && !pending.is_empty() { pending } else { bytes[consumed..].into() };
         Ok(())
     }
 
-    /// Reads the head or the next change, and returns the number of its bytes.
-    fn read_next(&mut self, bytes: &[u8]) -> Result<usize, Damaged> {
+    /// Decodes the snapshot's header or its next key change, and returns the number of bytes
+    /// consumed.
+    fn read_next(&mut self, bytes: &[u8]) -> Result<usize, CorruptData> {
         let Some(head) = &mut self.head else {
-            let (form, length, rest) = begin(bytes)?;
-            let mut from = Reader::new(rest);
+            let (format, length, rest) = read_prefix(bytes)?;
+            let mut from = ByteReader::new(rest);
             self.store.revision = from.at_most(REVISION_MAX)?;
             let compacted = from.at_most(self.store.revision as u64 + 1)? - 1;
-            self.head = Some(Head { form, length, compacted, changes: from.number()? });
-            return Ok(BEGIN_BYTES + from.position());
+            self.head = Some(SnapshotHeader { format, length, compacted, changes: from.number()? });
+            return Ok(PREFIX_BYTES + from.position());
         };
-        let mut from = Reader::new(bytes);
+        let mut from = ByteReader::new(bytes);
         let main = self.last.main + from.at_most((self.store.revision - self.last.main) as u64)?;
         let at = Revision { main, sub: from.at_most(REVISION_MAX)? };
-        // The first may be numbered 0, but no request has the revision 0.
+        // A sub-revision may be 0, but a main revision never is.
         if at <= self.last || main == 0 {
-            return from.wrong();
+            return from.invalid();
         }
-        let change = Change::read(&mut from, at)?;
+        let change = KeyChange::read(&mut from, at)?;
         self.store.record(change.key, |_| change);
         (self.last, head.changes) = (at, head.changes - 1);
         Ok(from.position())
     }
 
-    /// The store, once all its bytes have come.
+    /// Returns the decoded store, after the last chunk has been pushed.
     ///
     /// # Errors
-    /// If they were not those of a store, from the first to the last.
-    pub fn finish(self) -> Result<Store, Damaged> {
-        let Self { mut store, head, pending, taken, checksum, .. } = self;
-        let head = head.filter(|head| head.changes == 0).ok_or(Damaged::Short)?;
-        let (rest, saved) = pending.split_last_chunk::<CHECKSUM>().ok_or(Damaged::Short)?;
-        if taken + rest.len() as u64 - BEGIN_BYTES as u64 != head.length {
-            return Err(Damaged::Short);
+    /// Fails unless the chunks formed exactly one valid snapshot.
+    pub fn finish(self) -> Result<Store, CorruptData> {
+        let Self { mut store, head, pending, consumed, checksum, .. } = self;
+        let head = head.filter(|head| head.changes == 0).ok_or(CorruptData::Truncated)?;
+        let (rest, saved) =
+            pending.split_last_chunk::<CHECKSUM_BYTES>().ok_or(CorruptData::Truncated)?;
+        if consumed + rest.len() as u64 - PREFIX_BYTES as u64 != head.length {
+            return Err(CorruptData::Truncated);
         }
         if crc32c::crc32c_append(checksum, rest) != u32::from_le_bytes(*saved) {
-            return Err(Damaged::Checksum);
+            return Err(CorruptData::Checksum);
         }
         store.changes.compact(head.compacted);
-        let read = store.read_rest(head.form, &mut Reader::new(rest));
-        read.map(|()| store).map_err(|error| error.after(taken as usize))
+        let read = store.read_tail(head.format, &mut ByteReader::new(rest));
+        read.map(|()| store).map_err(|error| error.offset_by(consumed as usize))
     }
 }
 
-/// The form and the length that a saved store begins with, and the bytes after them.
-fn begin(bytes: &[u8]) -> Result<(Form, u64, &[u8]), Damaged> {
-    let (begin, rest) = bytes.split_first_chunk().ok_or(Damaged::Short)?;
-    let forms = [Form::Plain, Form::Leases, Form::All, Form::Version];
-    let form = forms.into_iter().find(|form| form.begin() == *begin).ok_or(Damaged::Version)?;
-    let (length, rest) = rest.split_first_chunk().ok_or(Damaged::Short)?;
-    Ok((form, u64::from_le_bytes(*length), rest))
+/// Parses the magic and length fields that start a snapshot. Returns the format, the length and the
+/// remaining bytes.
+fn read_prefix(bytes: &[u8]) -> Result<(SnapshotFormat, u64, &[u8]), CorruptData> {
+    let (magic, rest) = bytes.split_first_chunk().ok_or(CorruptData::Truncated)?;
+    let formats = [
+        SnapshotFormat::Plain,
+        SnapshotFormat::Leases,
+        SnapshotFormat::AdminState,
+        SnapshotFormat::Version,
+    ];
+    let format =
+        formats.into_iter().find(|format| format.magic() == *magic).ok_or(CorruptData::Version)?;
+    let (length, rest) = rest.split_first_chunk().ok_or(CorruptData::Truncated)?;
+    Ok((format, u64::from_le_bytes(*length), rest))
 }
 
-/// Checks the length and the checksum of a whole saved store.
-fn check_whole(bytes: &[u8]) -> Result<(), Damaged> {
-    let (_, length, rest) = begin(bytes)?;
-    let (inner, checksum) = rest.split_last_chunk::<CHECKSUM>().ok_or(Damaged::Short)?;
+/// Verifies the length and checksum of a complete snapshot.
+fn verify_length_and_checksum(bytes: &[u8]) -> Result<(), CorruptData> {
+    let (_, length, rest) = read_prefix(bytes)?;
+    let (inner, checksum) =
+        rest.split_last_chunk::<CHECKSUM_BYTES>().ok_or(CorruptData::Truncated)?;
     if length > inner.len() as u64 {
-        return Err(Damaged::Short);
+        return Err(CorruptData::Truncated);
     }
     if length < inner.len() as u64 {
-        return Err(Damaged::Byte(bytes.len() - 1));
+        return Err(CorruptData::Byte(bytes.len() - 1));
     }
-    let checked = &bytes[..bytes.len() - CHECKSUM];
+    let checked = &bytes[..bytes.len() - CHECKSUM_BYTES];
     if crc32c::crc32c(checked) != u32::from_le_bytes(*checksum) {
-        return Err(Damaged::Checksum);
+        return Err(CorruptData::Checksum);
     }
     Ok(())
 }

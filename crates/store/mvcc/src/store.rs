@@ -1,58 +1,61 @@
-//! The store: what was at every revision.
+//! The MVCC store and its basic operations: range, put and delete.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::answer::AnswerSize;
-use crate::archive::Archive;
-use crate::changes::Changes;
+use crate::auth::AuthStore;
+use crate::change_log::ChangeLog;
 use crate::error::Error;
-use crate::index::{Index, Tombstone, Version};
-use crate::leased::Lease;
+use crate::index::{KeyIndex, KeyVersion, Tombstone};
+use crate::lease_keys::Lease;
 use crate::members::Members;
-use crate::request::{Delete, Deleted, KeyValue, Put, PutDone, Quota, Range, Ranged, Wanted};
-use crate::tree::Tree;
-use crate::users::Users;
+use crate::persistent_btree::PersistentBTree;
+use crate::request::{
+    Delete, DeleteResult, KeyRange, KeyValue, Put, PutResult, Quota, Range, RangeResult,
+};
+use crate::response_size::ResponseSize;
 use crate::value::{Bytes, Value};
+use crate::value_spill_archive::ValueSpillArchive;
 
-use crate::change::Change;
+use crate::change::KeyChange;
 pub use crate::change::Revision;
 
 /// The revision of a store in which nothing was written.
-const FIRST: i64 = 1;
-/// The number of keys that are removed together: few enough to stay in the processor's cache.
-pub(crate) const REMOVED_AT_ONCE: usize = 256;
+const INITIAL_REVISION: i64 = 1;
+/// The number of keys deleted per batch, chosen to fit in the processor's cache.
+pub(crate) const DELETE_BATCH: usize = 256;
 
-/// The state. A clone takes constant time, and shares all that neither side changes.
+/// A multi-version key-value store, with its leases, users and members. A clone takes constant time
+/// and shares memory copy-on-write.
 #[derive(Clone, Debug)]
 pub struct Store {
     pub(crate) revision: i64,
-    pub(crate) changes: Changes,
-    pub(crate) index: Index,
-    /// The tombstones at the revision of the last compaction, with their numbers within it, if the
-    /// store was saved by a program that did not keep them among its changes.
-    pub(crate) removed: Arc<[(i64, Bytes)]>,
-    pub(crate) leases: Tree<i64, Lease>,
-    /// The term in which the time of leases is counted.
-    pub(crate) lessor: u64,
+    pub(crate) changes: ChangeLog,
+    pub(crate) index: KeyIndex,
+    /// The sub-revisions and keys of the tombstones at the compaction revision. Only set after
+    /// loading a snapshot that stores them apart from its changes.
+    pub(crate) legacy_tombstones: Arc<[(i64, Bytes)]>,
+    pub(crate) leases: PersistentBTree<i64, Lease>,
+    /// The term whose leader tracks lease expiry.
+    pub(crate) lessor_term: u64,
     pub(crate) quota: Quota,
-    /// The members in whose names there is an alarm.
+    /// The IDs of the members that have an active NOSPACE alarm.
     pub(crate) alarms: BTreeSet<u64>,
     pub(crate) members: Members,
-    pub(crate) users: Arc<Users>,
-    /// The version of the group; 0 before anybody has said so.
+    pub(crate) users: Arc<AuthStore>,
+    /// The cluster version; 0 until one is set.
     pub(crate) version: u16,
 }
 
 impl Default for Store {
     fn default() -> Self {
         Self {
-            revision: FIRST,
-            changes: Changes::default(),
-            index: Index::default(),
-            removed: Arc::default(),
-            leases: Tree::default(),
-            lessor: 0,
+            revision: INITIAL_REVISION,
+            changes: ChangeLog::default(),
+            index: KeyIndex::default(),
+            legacy_tombstones: Arc::default(),
+            leases: PersistentBTree::default(),
+            lessor_term: 0,
             quota: Quota::default(),
             alarms: BTreeSet::new(),
             members: Members::default(),
@@ -62,7 +65,8 @@ impl Default for Store {
     }
 }
 
-/// Two stores are equal if they answer the same to everything. That reads all of both.
+/// Two stores are equal if they give the same response to every request. The comparison reads both
+/// in full.
 impl PartialEq for Store {
     fn eq(&self, other: &Self) -> bool {
         self.bytes() == other.bytes() && self.save() == other.save()
@@ -71,193 +75,196 @@ impl PartialEq for Store {
 
 impl Eq for Store {}
 
-/// A request that is being worked off: all that it changes has one revision.
-pub(crate) struct Step<'a> {
+/// A write in progress, all of whose changes share one main revision.
+pub(crate) struct WriteTxn<'a> {
     pub(crate) store: &'a mut Store,
     changed: i64,
-    pub(crate) size: AnswerSize,
+    pub(crate) size: ResponseSize,
 }
 
 impl Store {
-    /// An empty store that keeps its values in an archive. In memory stay each key, about 110 bytes
-    /// for each change, and the newest changes, which have `recent_bytes`.
-    pub fn with_archive(archive: Arc<dyn Archive>, recent_bytes: u64) -> Self {
-        Self { changes: Changes::new(Some(archive), recent_bytes), ..Self::default() }
+    /// Creates an empty store that spills old values to the external storage `archive`. It keeps in
+    /// memory all keys, about 110 bytes per change, and the newest `recent_bytes` of changes.
+    pub fn with_archive(archive: Arc<dyn ValueSpillArchive>, recent_bytes: u64) -> Self {
+        Self { changes: ChangeLog::new(Some(archive), recent_bytes), ..Self::default() }
     }
 
-    /// An empty store with the archive of this one.
+    /// Returns an empty store that spills old values to the same storage (archive) as this one.
     pub fn emptied(&self) -> Self {
         Self { changes: self.changes.emptied(), ..Self::default() }
     }
 
-    /// The revision of the last request that changed anything; 1 if none did.
+    /// Returns the current revision, which is 1 until a key is written.
     pub fn revision(&self) -> i64 {
         self.revision
     }
 
-    /// Up to which revision it is compacted, if it ever was.
+    /// Returns the revision of the last compaction, if there was one.
     pub fn compacted(&self) -> Option<i64> {
         Some(self.changes.compacted).filter(|revision| *revision >= 0)
     }
 
-    /// The members; none in a group whose members never change.
+    /// Returns the member list, which is empty in a cluster with static membership.
     pub fn members(&self) -> &Members {
         &self.members
     }
 
-    /// The version of the group: every member can take part in it. It never falls.
+    /// Returns the cluster version, which every member supports. It is 1 until one is set, and
+    /// never decreases.
     pub fn version(&self) -> u16 {
         self.version.max(1)
     }
 
-    /// The number of keys that there are now.
+    /// Returns the number of live keys.
     pub fn len(&self) -> usize {
         self.index.len() as usize
     }
 
-    /// True if there is none.
+    /// Returns whether the store has no live keys.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The users.
-    pub fn users(&self) -> &Users {
+    /// Returns the users, roles and auth sessions.
+    pub fn users(&self) -> &AuthStore {
         &self.users
     }
 
-    /// Reads keys.
+    /// Reads a range of keys.
     ///
     /// # Errors
-    /// If no key is given, or that revision cannot be read.
-    pub fn range(&self, range: &Range) -> Result<Ranged, Error> {
+    /// Fails if the key is empty, the revision is compacted or in the future, or the response would
+    /// be too large.
+    pub fn range(&self, range: &Range) -> Result<RangeResult, Error> {
         range.check()?;
-        self.read(range, self.revision, &mut AnswerSize::default())
+        self.read(range, self.revision, &mut ResponseSize::default())
     }
 
     /// Writes a key.
     ///
     /// # Errors
-    /// If no key is given, or what is to be kept is not there.
-    pub fn put(&mut self, put: &Put) -> Result<PutDone, Error> {
+    /// Fails if the request is invalid, its lease does not exist, or it has `ignore_value` or
+    /// `ignore_lease` and the key does not exist.
+    pub fn put(&mut self, put: &Put) -> Result<PutResult, Error> {
         put.check()?;
         self.check_lease(put)?;
-        self.check_kept(put)?;
-        let mut step = self.step();
-        let done = step.put(put)?;
-        step.end();
+        self.check_key_exists(put)?;
+        let mut write_txn = self.write_txn();
+        let done = write_txn.put(put)?;
+        write_txn.commit();
         Ok(done)
     }
 
-    /// Removes keys.
+    /// Deletes a range of keys.
     ///
     /// # Errors
-    /// If no key is given, or the answer would be too large.
-    pub fn delete(&mut self, delete: &Delete) -> Result<Deleted, Error> {
+    /// Fails if the key is empty or the response would be too large.
+    pub fn delete(&mut self, delete: &Delete) -> Result<DeleteResult, Error> {
         delete.check()?;
-        let mut step = self.step();
-        let done = step.delete(delete)?;
-        step.end();
+        let mut write_txn = self.write_txn();
+        let done = write_txn.delete(delete)?;
+        write_txn.commit();
         Ok(done)
     }
 
-    pub(crate) fn step(&mut self) -> Step<'_> {
-        Step { store: self, changed: 0, size: AnswerSize::default() }
+    pub(crate) fn write_txn(&mut self) -> WriteTxn<'_> {
+        WriteTxn { store: self, changed: 0, size: ResponseSize::default() }
     }
 
-    /// The put by which a key exists after the last change.
-    pub(crate) fn now(&self, key: &[u8]) -> Option<Version> {
+    /// Returns the current version of `key`, including the changes of a write in progress.
+    pub(crate) fn current_put(&self, key: &[u8]) -> Option<KeyVersion> {
         self.index.get(key, i64::MAX).map(|(_, version)| version)
     }
 
-    pub(crate) fn value(&self, version: Version) -> Value {
+    pub(crate) fn value(&self, version: KeyVersion) -> Value {
         self.changes.read(version.at, |change| change.value.into())
     }
 
-    /// A version of a key, with its value or an empty one.
-    pub(crate) fn key_value(&self, key: &Bytes, version: Version, with_value: bool) -> KeyValue {
-        let Version { at, number, created, lease, .. } = version;
+    /// Builds the key-value pair of a version. Its value is empty unless `with_value` is set.
+    pub(crate) fn key_value(&self, key: &Bytes, version: KeyVersion, with_value: bool) -> KeyValue {
+        let KeyVersion { at, number, created, lease, .. } = version;
         let value = if with_value { self.value(version) } else { Value::default() };
         KeyValue { key: key.clone(), created, modified: at.main, version: number, value, lease }
     }
 
-    /// Adds the change that `make` makes of a key's present put, and returns that put.
+    /// Records the change that `make` derives from the key's current put. Returns that put with the
+    /// shared copy of the key, or `None` if the key did not exist.
     pub(crate) fn record<'c>(
         &mut self,
         key: &[u8],
-        make: impl FnOnce(Option<Version>) -> Change<'c>,
-    ) -> Option<(Bytes, Version)> {
+        make: impl FnOnce(Option<KeyVersion>) -> KeyChange<'c>,
+    ) -> Option<(Bytes, KeyVersion)> {
         let (change, key, before) = self.index.add(key, make);
-        self.changes.extend([(change, before.map_or(0, |before| before.counted(&key)))]);
+        self.changes.extend([(change, before.map_or(0, |before| before.accounted_bytes(&key)))]);
         self.attach(&key, before.map_or(0, |before| before.lease), change.lease);
         Some(key).zip(before)
     }
 }
 
-impl Step<'_> {
-    /// The revision that can be read: the one of this request, once it has changed anything.
+impl WriteTxn<'_> {
+    /// Returns the revision that reads see: the write's own, once it has changed a key.
     pub(crate) fn revision(&self) -> i64 {
         self.store.revision + i64::from(self.changed > 0)
     }
 
-    pub(crate) fn end(self) {
+    pub(crate) fn commit(self) {
         self.store.revision = self.revision();
     }
 
-    /// The moment of the next change.
-    fn next(&mut self) -> Revision {
+    /// Allocates the main revision and sub-revision for the next key change of this write
+    /// transaction.
+    fn next_revision(&mut self) -> Revision {
         self.changed += 1;
         Revision { main: self.store.revision + 1, sub: self.changed - 1 }
     }
 
-    /// Fails if what is to be kept is not there.
-    pub(crate) fn put(&mut self, put: &Put) -> Result<PutDone, Error> {
-        self.store.check_kept(put)?;
-        let kept = put.ignore_value.then(|| self.store.now(&put.key)).flatten();
-        let kept = kept.map(|version| self.store.value(version));
-        let at = self.next();
-        let before = self.store.record(&put.key, |before| Change {
+    /// Writes a key. Fails if `ignore_value` or `ignore_lease` is set and the key does not exist.
+    pub(crate) fn put(&mut self, put: &Put) -> Result<PutResult, Error> {
+        self.store.check_key_exists(put)?;
+        let retained = put.ignore_value.then(|| self.store.current_put(&put.key)).flatten();
+        let retained = retained.map(|version| self.store.value(version));
+        let at = self.next_revision();
+        let before = self.store.record(&put.key, |before| KeyChange {
             at,
             key: &put.key,
             version: before.map_or(1, |before| before.number + 1),
             created: before.map_or(at.main, |before| before.created),
-            lease: before.filter(|_| put.ignore_lease).map_or(put.lease, |kept| kept.lease),
-            value: kept.as_ref().unwrap_or(&put.value),
+            lease: before.filter(|_| put.ignore_lease).map_or(put.lease, |retained| retained.lease),
+            value: retained.as_ref().unwrap_or(&put.value),
         });
         let previous = before.filter(|_| put.previous);
         let previous = previous.map(|(key, version)| self.store.key_value(&key, version, true));
-        Ok(PutDone { revision: at.main, previous })
+        Ok(PutResult { revision: at.main, previous })
     }
 
-    /// Removes keys that ascend, each with its present put.
-    pub(crate) fn remove(&mut self, puts: Vec<(Bytes, Version)>) {
-        let tombstone = |(key, put)| Tombstone { at: self.next(), key, put };
+    /// Deletes the given keys, which are in ascending order and paired with their current puts.
+    pub(crate) fn remove(&mut self, puts: Vec<(Bytes, KeyVersion)>) {
+        let tombstone = |(key, put)| Tombstone { at: self.next_revision(), key, put };
         let tombstones: Vec<_> = puts.into_iter().map(tombstone).collect();
         self.store.index.add_tombstones(&tombstones);
-        self.store.changes.extend(
-            tombstones
-                .iter()
-                .map(|Tombstone { at, key, put }| (Change::tombstone(*at, key), put.counted(key))),
-        );
+        self.store.changes.extend(tombstones.iter().map(|Tombstone { at, key, put }| {
+            (KeyChange::tombstone(*at, key), put.accounted_bytes(key))
+        }));
         tombstones.iter().for_each(|one| self.store.attach(&one.key, one.put.lease, 0));
     }
 
-    /// Fails before it changes anything if the answer would be too large.
-    pub(crate) fn delete(&mut self, delete: &Delete) -> Result<Deleted, Error> {
+    /// Deletes a range of keys. Fails without changing anything if the response would be too large.
+    pub(crate) fn delete(&mut self, delete: &Delete) -> Result<DeleteResult, Error> {
         let (store, mut previous) = (&*self.store, Vec::new());
-        let there = || store.index.range(&delete.wanted, i64::MAX);
+        let live = || store.index.range(&delete.key_range, i64::MAX);
         if delete.previous {
-            let all: Vec<_> = there().collect();
+            let all: Vec<_> = live().collect();
             self.size.add(&all, true)?;
             previous.extend(all.into_iter().map(|(key, put)| store.key_value(key, put, true)));
         }
-        let (mut rest, before) = (Some(delete.wanted.clone()), self.changed);
-        while let Some(wanted) = rest {
-            let puts = self.store.index.range(&wanted, i64::MAX).take(REMOVED_AT_ONCE);
+        let (mut rest, before) = (Some(delete.key_range.clone()), self.changed);
+        while let Some(key_range) = rest {
+            let puts = self.store.index.range(&key_range, i64::MAX).take(DELETE_BATCH);
             let puts: Vec<_> = puts.map(|(key, put)| (key.clone(), put)).collect();
-            let after = puts.get(REMOVED_AT_ONCE - 1).map(|(last, _)| [last, &[0][..]].concat());
-            rest = after.map(|key| Wanted { key, ..wanted });
+            let after = puts.get(DELETE_BATCH - 1).map(|(last, _)| [last, &[0][..]].concat());
+            rest = after.map(|key| KeyRange { key, ..key_range });
             self.remove(puts);
         }
-        Ok(Deleted { revision: self.revision(), deleted: self.changed - before, previous })
+        Ok(DeleteResult { revision: self.revision(), deleted: self.changed - before, previous })
     }
 }

@@ -1,44 +1,47 @@
-//! Transactions.
+//! Executes etcd's if-then-else transactions atomically.
 
-use crate::answer::AnswerSize;
 use crate::error::Error;
-use crate::request::{Done, Operation, Range, Txn, TxnDone};
-use crate::store::{Step, Store};
+use crate::request::{CommandResult, Range, Txn, TxnOperation, TxnResult};
+use crate::response_size::ResponseSize;
+use crate::store::{Store, WriteTxn};
 
-/// The side that a transaction takes, and that of each of its inner ones on that side.
-struct Path {
+/// The branch that a transaction takes, and the branches of the transactions nested in it.
+struct TxnBranchChoices {
     succeeds: bool,
-    inner: Vec<Path>,
+    inner: Vec<TxnBranchChoices>,
 }
 
 impl Store {
-    /// Compares, and does what is to be done then, all of it or nothing.
+    /// Evaluates the comparisons and executes the selected branch atomically.
     ///
-    /// What has ended a server of etcd 3.4.23 is refused here (decision 0020).
+    /// Transactions that crash an etcd 3.4.23 server are rejected instead (decision 0020).
     ///
     /// # Errors
-    /// If it changes a key twice, has too many operations, or one of them is refused.
-    pub fn txn(&mut self, txn: &Txn) -> Result<TxnDone, Error> {
+    /// Fails if it writes a key twice, has too many operations, or one of them is rejected.
+    pub fn txn(&mut self, txn: &Txn) -> Result<TxnResult, Error> {
         txn.check()?;
         let path = self.path(txn);
-        let put = |operation: &Operation| match operation {
-            // The other way round than for a put by itself.
-            Operation::Put(put) => self.check_kept(put).and_then(|()| self.check_lease(put)),
+        let put = |operation: &TxnOperation| match operation {
+            // These checks run in the opposite order for a standalone put.
+            TxnOperation::Put(put) => {
+                self.check_key_exists(put).and_then(|()| self.check_lease(put))
+            }
             _ => Ok(()),
         };
-        txn.each(&path, &put)?;
+        txn.check_each(&path, &put)?;
         self.check_ranges(txn, &path)?;
-        self.change(txn, &path)
+        self.execute(txn, &path)
     }
 
-    /// Changes what a transaction changes; nothing if an operation fails.
-    fn change(&mut self, txn: &Txn, path: &Path) -> Result<TxnDone, Error> {
+    /// Executes a transaction's operations in the branches that `path` selects, and rolls them all
+    /// back if one fails.
+    fn execute(&mut self, txn: &Txn, path: &TxnBranchChoices) -> Result<TxnResult, Error> {
         let before = txn.may_fail(path).then(|| self.clone());
-        let mut step = self.step();
+        let mut step = self.write_txn();
         match step.txn(txn, path) {
             Ok(mut done) => {
                 done.revision = step.revision();
-                step.end();
+                step.commit();
                 Ok(done)
             }
             Err(error) => {
@@ -48,163 +51,176 @@ impl Store {
         }
     }
 
-    /// The same for one that only reads; `None` if it may change something.
+    /// Executes a read-only transaction. Returns `None` if either branch may write.
     ///
     /// # Errors
-    /// As [`Store::txn`].
-    pub fn read_txn(&self, txn: &Txn) -> Option<Result<TxnDone, Error>> {
-        txn.only_reads().then(|| {
+    /// Fails if the transaction is invalid or one of its reads is rejected, as [`Store::txn`] does.
+    pub fn read_txn(&self, txn: &Txn) -> Option<Result<TxnResult, Error>> {
+        txn.is_read_only().then(|| {
             txn.check()?;
             let path = self.path(txn);
             self.check_ranges(txn, &path)?;
-            let done = self.reads(txn, &path, &mut AnswerSize::default())?;
-            Ok(TxnDone { revision: self.revision, ..done })
+            let done = self.execute_read_only(txn, &path, &mut ResponseSize::default())?;
+            Ok(TxnResult { revision: self.revision, ..done })
         })
     }
 
-    fn check_ranges(&self, txn: &Txn, path: &Path) -> Result<(), Error> {
-        txn.each(path, &|operation| match operation {
-            Operation::Range(range) => self.check_range(range),
+    fn check_ranges(&self, txn: &Txn, path: &TxnBranchChoices) -> Result<(), Error> {
+        txn.check_each(path, &|operation| match operation {
+            TxnOperation::Range(range) => self.check_range(range),
             _ => Ok(()),
         })
     }
 
-    fn reads(&self, txn: &Txn, path: &Path, size: &mut AnswerSize) -> Result<TxnDone, Error> {
+    fn execute_read_only(
+        &self,
+        txn: &Txn,
+        path: &TxnBranchChoices,
+        size: &mut ResponseSize,
+    ) -> Result<TxnResult, Error> {
         let mut inner = path.inner.iter();
         let mut all = Vec::new();
-        for operation in txn.side(path.succeeds) {
-            if let Operation::Range(range) = operation {
-                all.push(Done::Range(self.read(range, self.revision, size)?));
+        for operation in txn.branch(path.succeeds) {
+            if let TxnOperation::Range(range) = operation {
+                all.push(CommandResult::Range(self.read(range, self.revision, size)?));
             }
-            if let (Operation::Txn(txn), Some(path)) = (operation, inner_of(operation, &mut inner))
+            if let (TxnOperation::Txn(txn), Some(path)) =
+                (operation, nested_path(operation, &mut inner))
             {
-                all.push(Done::Txn(self.reads(txn, path, size)?));
+                all.push(CommandResult::Txn(self.execute_read_only(txn, path, size)?));
             }
         }
-        Ok(TxnDone { revision: 0, succeeded: path.succeeds, done: all })
+        Ok(TxnResult { revision: 0, succeeded: path.succeeds, results: all })
     }
 
-    /// Everything is compared with what is there before anything is done.
-    fn path(&self, txn: &Txn) -> Path {
+    /// Evaluates all comparisons, including nested ones, against the state before the transaction.
+    fn path(&self, txn: &Txn) -> TxnBranchChoices {
         let succeeds = txn.compare.iter().all(|compare| self.holds(compare));
-        let inner = txn.side(succeeds).iter().filter_map(|operation| match operation {
-            Operation::Txn(inner) => Some(self.path(inner)),
+        let inner = txn.branch(succeeds).iter().filter_map(|operation| match operation {
+            TxnOperation::Txn(inner) => Some(self.path(inner)),
             _ => None,
         });
-        Path { succeeds, inner: inner.collect() }
+        TxnBranchChoices { succeeds, inner: inner.collect() }
     }
 }
 
 impl Txn {
-    fn side(&self, succeeds: bool) -> &[Operation] {
+    fn branch(&self, succeeds: bool) -> &[TxnOperation] {
         if succeeds { &self.success } else { &self.failure }
     }
 
-    /// True if there is nothing in it that changes anything, whichever side it takes.
-    pub fn only_reads(&self) -> bool {
+    /// Returns whether neither branch contains a write.
+    pub fn is_read_only(&self) -> bool {
         self.success.iter().chain(&self.failure).all(|operation| match operation {
-            Operation::Range(_) => true,
-            Operation::Put(_) | Operation::Delete(_) => false,
-            Operation::Txn(inner) => inner.only_reads(),
+            TxnOperation::Range(_) => true,
+            TxnOperation::Put(_) | TxnOperation::Delete(_) => false,
+            TxnOperation::Txn(inner) => inner.is_read_only(),
         })
     }
 
-    /// True if an operation that will be done may fail after the checks: a put that keeps something
-    /// of a key, which an earlier operation may remove, or one whose answer may be too large.
-    fn may_fail(&self, path: &Path) -> bool {
-        let may_fail = |operation: &Operation| match operation {
-            Operation::Put(put) => put.ignore_value || put.ignore_lease,
-            Operation::Delete(delete) => delete.previous,
-            Operation::Range(_) => true,
-            Operation::Txn(_) => false,
+    /// Returns whether an operation on `path` can fail after validation: a put that reuses the
+    /// value or lease of a key that an earlier operation may delete, or an operation whose response
+    /// may be too large.
+    fn may_fail(&self, path: &TxnBranchChoices) -> bool {
+        let may_fail = |operation: &TxnOperation| match operation {
+            TxnOperation::Put(put) => put.ignore_value || put.ignore_lease,
+            TxnOperation::Delete(delete) => delete.previous,
+            TxnOperation::Range(_) => true,
+            TxnOperation::Txn(_) => false,
         };
-        self.each(path, &|one| if may_fail(one) { Err(Error::NoKey) } else { Ok(()) }).is_err()
+        self.check_each(path, &|one| if may_fail(one) { Err(Error::EmptyKey) } else { Ok(()) })
+            .is_err()
     }
 
-    /// Checks every operation that will be done.
-    fn each(
+    /// Runs `check` on every operation of the transaction's branches that `path` selects, including
+    /// nested ones.
+    fn check_each(
         &self,
-        path: &Path,
-        check: &dyn Fn(&Operation) -> Result<(), Error>,
+        path: &TxnBranchChoices,
+        check: &dyn Fn(&TxnOperation) -> Result<(), Error>,
     ) -> Result<(), Error> {
         let mut inner = path.inner.iter();
-        for operation in self.side(path.succeeds) {
+        for operation in self.branch(path.succeeds) {
             check(operation)?;
-            if let (Operation::Txn(txn), Some(path)) = (operation, inner_of(operation, &mut inner))
+            if let (TxnOperation::Txn(txn), Some(path)) =
+                (operation, nested_path(operation, &mut inner))
             {
-                txn.each(path, check)?;
+                txn.check_each(path, check)?;
             }
         }
         Ok(())
     }
 }
 
-/// The path of an operation, if it is a transaction.
-fn inner_of<'p>(
-    operation: &Operation,
-    paths: &mut impl Iterator<Item = &'p Path>,
-) -> Option<&'p Path> {
-    matches!(operation, Operation::Txn(_)).then(|| paths.next()).flatten()
+/// If `operation` is a nested transaction, takes its branch choices from `paths`; otherwise returns
+/// `None`.
+fn nested_path<'p>(
+    operation: &TxnOperation,
+    paths: &mut impl Iterator<Item = &'p TxnBranchChoices>,
+) -> Option<&'p TxnBranchChoices> {
+    matches!(operation, TxnOperation::Txn(_)).then(|| paths.next()).flatten()
 }
 
-impl Step<'_> {
-    fn read(&mut self, range: &Range) -> Result<Done, Error> {
-        Ok(Done::Range(self.store.read(range, self.revision(), &mut self.size)?))
+impl WriteTxn<'_> {
+    fn read(&mut self, range: &Range) -> Result<CommandResult, Error> {
+        Ok(CommandResult::Range(self.store.read(range, self.revision(), &mut self.size)?))
     }
 
-    fn txn(&mut self, txn: &Txn, path: &Path) -> Result<TxnDone, Error> {
+    fn txn(&mut self, txn: &Txn, path: &TxnBranchChoices) -> Result<TxnResult, Error> {
         let mut inner = path.inner.iter();
         let mut all = Vec::new();
-        for operation in txn.side(path.succeeds) {
+        for operation in txn.branch(path.succeeds) {
             all.push(match operation {
-                Operation::Range(range) => self.read(range)?,
-                Operation::Put(put) => Done::Put(self.put(put)?),
-                Operation::Delete(delete) => Done::Delete(self.delete(delete)?),
-                Operation::Txn(txn) => match inner.next() {
-                    Some(path) => Done::Txn(self.txn(txn, path)?),
+                TxnOperation::Range(range) => self.read(range)?,
+                TxnOperation::Put(put) => CommandResult::Put(self.put(put)?),
+                TxnOperation::Delete(delete) => CommandResult::Delete(self.delete(delete)?),
+                TxnOperation::Txn(txn) => match inner.next() {
+                    Some(path) => CommandResult::Txn(self.txn(txn, path)?),
                     None => continue,
                 },
             });
         }
-        Ok(TxnDone { revision: 0, succeeded: path.succeeds, done: all })
+        Ok(TxnResult { revision: 0, succeeded: path.succeeds, results: all })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::request::{Put, Wanted};
+    use crate::request::{KeyRange, Put};
 
-    /// The checks before would have refused it; this is what holds without them.
+    /// When an operation of a transaction fails, the earlier ones are rolled back. The test
+    /// bypasses validation, which would reject this transaction first.
     #[test]
-    fn an_operation_that_fails_undoes_those_before_it() {
+    fn failed_operation_rolls_back_earlier_ones() {
         let mut store = Store::default();
         let put = |key: &[u8]| Put { key: key.into(), value: b"1".into(), ..Put::default() };
         store.put(&put(b"a")).expect("it has a key");
         let before = store.clone();
-        let kept = Put { key: b"c".into(), ignore_value: true, ..Put::default() };
-        let success = [put(b"a"), put(b"b"), kept].map(Operation::Put).into();
+        let ignoring_value = Put { key: b"c".into(), ignore_value: true, ..Put::default() };
+        let success = [put(b"a"), put(b"b"), ignoring_value].map(TxnOperation::Put).into();
         let txn = Txn { success, ..Txn::default() };
-        let path = Path { succeeds: true, inner: Vec::new() };
-        assert_eq!(store.change(&txn, &path), Err(Error::KeyNotFound));
+        let path = TxnBranchChoices { succeeds: true, inner: Vec::new() };
+        assert_eq!(store.execute(&txn, &path), Err(Error::KeyNotFound));
         assert_eq!(store, before);
     }
 
-    /// One small request can read the whole store 127 times. It is in the log, so it would end all
-    /// members for want of memory, and again after each restart.
+    /// A transaction whose response would exceed the size limit is rejected and changes nothing.
+    /// One small request can read the whole store 127 times; as a log entry, it would make all
+    /// members run out of memory, and again after each restart.
     #[test]
-    fn a_transaction_whose_answer_is_too_large_is_refused_and_changes_nothing() {
+    fn txn_with_oversized_response_is_rejected_atomically() {
         let mut store = Store::default();
         let put =
             |key: &[u8]| Put { key: key.into(), value: vec![0; 20_000].into(), ..Put::default() };
         store.put(&put(b"a")).expect("it has a key");
-        let read = Operation::Range(Range { wanted: Wanted::all(), ..Range::default() });
-        let reads = Txn { success: vec![read; 127], ..Txn::default() };
-        let mut txn = reads.clone();
-        txn.success.insert(0, Operation::Put(put(b"b")));
+        let read = TxnOperation::Range(Range { key_range: KeyRange::all(), ..Range::default() });
+        let read_only = Txn { success: vec![read; 127], ..Txn::default() };
+        let mut txn = read_only.clone();
+        txn.success.insert(0, TxnOperation::Put(put(b"b")));
         let before = store.clone();
-        assert_eq!(store.read_txn(&reads), Some(Err(Error::AnswerTooLarge)));
-        assert_eq!(store.txn(&txn), Err(Error::AnswerTooLarge));
+        assert_eq!(store.read_txn(&read_only), Some(Err(Error::ResponseTooLarge)));
+        assert_eq!(store.txn(&txn), Err(Error::ResponseTooLarge));
         assert_eq!(store, before);
     }
 }

@@ -1,4 +1,4 @@
-//! What is stored at a key.
+//! Reference-counted byte strings for keys and values.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -6,26 +6,26 @@ use std::hash::{Hash, Hasher};
 use std::ops::{Deref, Range};
 use std::sync::Arc;
 
-/// A key, or a row of bytes that has others in it.
+/// A shared immutable byte buffer: a key, or an encoded command that contains values.
 pub type Bytes = Arc<[u8]>;
 
-/// A value: bytes, which may be a part of a longer row that others hold too, as the command that
-/// wrote them. So a store and the log that it is made of have most of their bytes in common.
+/// The value of a key. It may be a slice of a shared buffer, such as the command that wrote it, so
+/// that the store and the log share most of their memory.
 #[derive(Clone)]
 pub struct Value {
-    whole: Bytes,
+    buffer: Bytes,
     from: usize,
     until: usize,
 }
 
 impl Value {
-    /// This part of a row, which must be in it. Where it is the smaller part, it is copied: so what
-    /// stays does not keep much that is needed no more.
-    pub(crate) fn within(whole: &Bytes, part: Range<usize>) -> Self {
-        if 2 * part.len() < whole.len() {
-            return Self::from(&whole[part]);
+    /// Returns the slice `part` of `buffer`, which must be in bounds. A slice of less than half the
+    /// buffer is copied, so that a small value does not keep a large buffer alive.
+    pub(crate) fn within(buffer: &Bytes, part: Range<usize>) -> Self {
+        if 2 * part.len() < buffer.len() {
+            return Self::from(&buffer[part]);
         }
-        Self { whole: Arc::clone(whole), from: part.start, until: part.end }
+        Self { buffer: Arc::clone(buffer), from: part.start, until: part.end }
     }
 }
 
@@ -33,13 +33,13 @@ impl Deref for Value {
     type Target = [u8];
 
     fn deref(&self) -> &[u8] {
-        &self.whole[self.from..self.until]
+        &self.buffer[self.from..self.until]
     }
 }
 
 impl From<&[u8]> for Value {
     fn from(bytes: &[u8]) -> Self {
-        Self { whole: bytes.into(), from: 0, until: bytes.len() }
+        Self { buffer: bytes.into(), from: 0, until: bytes.len() }
     }
 }
 
@@ -97,15 +97,14 @@ impl fmt::Debug for Value {
 mod tests {
     use super::*;
 
-    /// Only the larger part of a row is shared, and a part is what it is a part of.
     #[test]
-    fn a_value_is_a_part_or_a_copy() {
-        let whole: Bytes = (0..100).collect::<Vec<u8>>().into();
+    fn value_shares_the_buffer_only_if_it_fills_half_of_it() {
+        let buffer: Bytes = (0..100).collect::<Vec<u8>>().into();
         for (part, shared) in [(10..60, true), (0..100, true), (10..59, false), (7..7, false)] {
-            let value = Value::within(&whole, part.clone());
-            assert_eq!(*value, whole[part.clone()]);
-            assert_eq!(value, Value::from(whole[part.clone()].to_vec()));
-            assert_eq!(Arc::ptr_eq(&value.whole, &whole), shared, "{part:?}");
+            let value = Value::within(&buffer, part.clone());
+            assert_eq!(*value, buffer[part.clone()]);
+            assert_eq!(value, Value::from(buffer[part.clone()].to_vec()));
+            assert_eq!(Arc::ptr_eq(&value.buffer, &buffer), shared, "{part:?}");
         }
     }
 }

@@ -1,4 +1,5 @@
-//! `backup` and `restore`: the store of a group as a file, and a new group from one.
+//! The commands `backup` and `restore`: save a group's store to a file, and create a new group from
+//! one.
 
 use std::fs::{self, File};
 use std::io::{Seek, SeekFrom, Write};
@@ -7,43 +8,43 @@ use std::path::{Path, PathBuf};
 use bytesize::ByteSize;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use quorate_backup::{Checksum, load, load_from};
+use quorate_backup::{ChecksumStatus, load, load_from};
 use quorate_etcd_api::proto::etcdserverpb::SnapshotRequest;
 use quorate_etcd_api::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use quorate_mvcc::Store;
-use quorate_replication::STORES;
-use quorate_wal::durable::make_folder;
+use quorate_replication::STORE_PROTOCOLS;
+use quorate_wal::durable_files::create_dir_all;
 use tempfile::NamedTempFile;
 
-use crate::address::{Login, Tls};
-use crate::files::{Group, check_nodes};
-use crate::sockets;
-use quorate_cli::failure::{Failure, exit};
+use crate::endpoint::{LoginArgs, TlsArgs};
+use crate::network_runtime;
+use crate::new_group::{NewClusterSettings, check_nodes};
+use quorate_cli::command_error::{CommandError, exit};
+use quorate_cli::executables::name;
+use quorate_cli::local_cluster_processes::system_error;
 use quorate_cli::output::print;
-use quorate_cli::processes::system;
-use quorate_cli::program::name;
 
-/// The options of `backup`.
+/// The command-line options of `backup`, which saves a running store to a file.
 #[derive(Args, Debug)]
 pub(crate) struct BackupArgs {
-    /// The file to write; one that is there is replaced once the new one is whole
+    /// The file to write; an existing one is replaced only when the new one is complete
     file: PathBuf,
-    /// The address at which a process answers clients
+    /// Client address of a running process
     #[arg(long, value_name = "ADDRESS")]
     from: String,
     #[command(flatten)]
-    login: Login,
+    login: LoginArgs,
     #[command(flatten)]
-    tls: Tls,
+    tls: TlsArgs,
 }
 
-/// The options of `restore`.
+/// The command-line options of `restore`, which creates a new cluster from a backup.
 #[derive(Args, Debug)]
 pub(crate) struct RestoreArgs {
-    /// A backup, or the data folder of an etcd that has ended
+    /// A backup, or the data folder of a stopped etcd
     ///
-    /// A backup is a file that `quorate backup` or `etcdctl snapshot save` has written. In the
-    /// place of etcd's folder, its file member/snap/db can be named.
+    /// A backup is a file written by `quorate backup` or `etcdctl snapshot save`. Instead of etcd's
+    /// folder, you can name its file member/snap/db.
     file: PathBuf,
     /// The folder for the new group; it must not exist, or be empty
     #[arg(long, value_name = "DIR")]
@@ -51,9 +52,9 @@ pub(crate) struct RestoreArgs {
     /// Number of processes
     #[arg(short, long, value_name = "N", default_value_t = 3)]
     nodes: u16,
-    /// The protocol
+    /// The protocol that replicates the store
     #[arg(long, value_name = "NAME", default_value = "raft",
-          value_parser = PossibleValuesParser::new(STORES))]
+          value_parser = PossibleValuesParser::new(STORE_PROTOCOLS))]
     protocol: String,
     /// Port at which clients reach p0; p1 is ten higher, and so on [default: free ports]
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
@@ -63,9 +64,9 @@ pub(crate) struct RestoreArgs {
     quota: Option<ByteSize>,
     /// Raise the revision by this number
     ///
-    /// It must be more than the old group has written since the backup. Then clients that have
-    /// seen a later revision are told that it is compacted, and read everything again. With 0 they
-    /// would wait for revisions that come a second time.
+    /// It must exceed the number of revisions that the old group wrote after the backup. Clients
+    /// that saw a later revision then get a compaction error and reread everything. With 0,
+    /// revision numbers would be reused and those clients would miss changes.
     #[arg(long, value_name = "N", default_value_t = 1_000_000_000)]
     raise: u32,
     /// Read the file even if the SHA-256 at its end is wrong
@@ -73,82 +74,86 @@ pub(crate) struct RestoreArgs {
     skip_hash_check: bool,
 }
 
-/// The content of a store, in a few words.
-fn content(store: &Store) -> String {
+/// Summarises a store by its number of keys and its revision.
+fn describe(store: &Store) -> String {
     let keys = store.len();
     let plural = if keys == 1 { "" } else { "s" };
     format!("{keys} key{plural} at revision {}", store.revision())
 }
 
-/// Reads a file, whichever program has written it.
-fn read(at: &Path, file: File) -> Result<Store, Failure> {
-    load(file).map_err(|error| Failure::file(format!("{}: {error}", at.display())))
+/// Loads a backup written by this program or by etcd.
+fn read(at: &Path, file: File) -> Result<Store, CommandError> {
+    load(file).map_err(|error| CommandError::file(format!("{}: {error}", at.display())))
 }
 
-/// The folder that something is in.
-fn around(at: &Path) -> &Path {
-    at.parent().filter(|around| *around != Path::new("")).unwrap_or(Path::new("."))
+/// Returns the parent directory of a path, or `.` if it has none.
+fn parent_dir(at: &Path) -> &Path {
+    at.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
 }
 
-/// Saves the store of a process to a file.
-pub(crate) fn backup(args: &BackupArgs) -> Result<u8, Failure> {
+/// Runs `backup`: downloads a snapshot from one process, verifies it, and saves it atomically.
+pub(crate) fn backup(args: &BackupArgs) -> Result<u8, CommandError> {
     let shown = args.file.display();
-    let written = |error| Failure::file(format!("{shown} cannot be written: {error}"));
-    let mut file = NamedTempFile::new_in(around(&args.file)).map_err(written)?;
-    sockets()?.block_on(receive(args, &mut file))?;
-    file.as_file().sync_all().map_err(written)?;
-    file.seek(SeekFrom::Start(0)).map_err(written)?;
-    // It is read back, so that nobody finds out too late that it cannot be.
-    let store = read(&args.file, file.reopen().map_err(written)?)?;
-    file.persist(&args.file).map_err(|error| written(error.error))?;
-    File::open(around(&args.file)).and_then(|around| around.sync_all()).map_err(written)?;
-    print(&format!("{shown} has {}\n", content(&store)))?;
+    let write_error = |error| CommandError::file(format!("{shown} cannot be written: {error}"));
+    let mut file = NamedTempFile::new_in(parent_dir(&args.file)).map_err(write_error)?;
+    network_runtime()?.block_on(receive(args, &mut file))?;
+    file.as_file().sync_all().map_err(write_error)?;
+    file.seek(SeekFrom::Start(0)).map_err(write_error)?;
+    // Load the file once now, so that an unusable backup is noticed before it is needed.
+    let store = read(&args.file, file.reopen().map_err(write_error)?)?;
+    file.persist(&args.file).map_err(|error| write_error(error.error))?;
+    File::open(parent_dir(&args.file)).and_then(|parent| parent.sync_all()).map_err(write_error)?;
+    print(&format!("{shown} has {}\n", describe(&store)))?;
     Ok(exit::AS_EXPECTED)
 }
 
-async fn receive(args: &BackupArgs, file: &mut NamedTempFile) -> Result<(), Failure> {
+async fn receive(args: &BackupArgs, file: &mut NamedTempFile) -> Result<(), CommandError> {
     let from = &args.from;
-    let failed = |text: String| Failure { code: exit::NOT_AS_EXPECTED, text };
-    let said = |status: tonic::Status| failed(format!("{from}: {}", status.message()));
-    let channel = args.tls.address(from).channel().await.map_err(|why| {
-        failed(format!("{from} {why}: name a process that runs, as `quorate status` lists them"))
+    let failed = |text: String| CommandError { code: exit::NOT_AS_EXPECTED, text };
+    let rpc_error = |status: tonic::Status| failed(format!("{from}: {}", status.message()));
+    let channel = args.tls.endpoint(from).channel().await.map_err(|reason| {
+        failed(format!("{from} {reason}: name a running process, as `quorate status` lists them"))
     })?;
-    let asked = args.login.request(&channel, SnapshotRequest {}).await.map_err(said)?;
+    let request = args.login.request(&channel, SnapshotRequest {}).await.map_err(rpc_error)?;
     let mut client = MaintenanceClient::new(channel);
-    let mut answers = client.snapshot(asked).await.map_err(said)?.into_inner();
-    while let Some(answer) = answers.message().await.map_err(said)? {
-        file.write_all(&answer.blob).map_err(system)?;
+    let mut responses = client.snapshot(request).await.map_err(rpc_error)?.into_inner();
+    while let Some(response) = responses.message().await.map_err(rpc_error)? {
+        file.write_all(&response.blob).map_err(system_error)?;
     }
     Ok(())
 }
 
-/// Makes a new group from a file. Nothing is there before all of it is.
-pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, Failure> {
+/// Runs `restore`: creates a new group from a backup. Its directory appears atomically.
+pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
     check_nodes(args.nodes)?;
     let (shown, folder) = (args.file.display(), args.data.display());
     let is_free =
         fs::read_dir(&args.data).map_or(!args.data.exists(), |mut all| all.next().is_none());
     if !is_free {
-        return Err(Failure::usage(format!("{folder} is not empty: name another folder")));
+        return Err(CommandError::usage(format!("{folder} is not empty: name another folder")));
     }
     let (mut store, checksum) = load_from(&args.file, args.skip_hash_check).map_err(|error| {
-        Failure::file(match error {
-            quorate_backup::Error::System(_) => format!("{shown} cannot be read: {error}"),
-            quorate_backup::Error::Hash => format!("{shown}: {error}, or --skip-hash-check"),
+        CommandError::file(match error {
+            quorate_backup::Error::Io(_) => format!("{shown} cannot be read: {error}"),
+            quorate_backup::Error::HashMismatch => {
+                format!("{shown}: {error}, or --skip-hash-check")
+            }
             _ => format!("{shown}: {error}"),
         })
     })?;
     let caveat = match checksum {
-        Checksum::Right => String::new(),
-        Checksum::Missing => format!(
+        ChecksumStatus::Valid => String::new(),
+        ChecksumStatus::Missing => format!(
             "{shown} has no hash, so damage may go unnoticed.\nIt may lack etcd's last writes: \
              those are only in etcd's log, which is not read.\n\n"
         ),
-        Checksum::Wrong => format!("The hash of {shown} is wrong: keys may be damaged.\n\n"),
+        ChecksumStatus::Mismatch => {
+            format!("The hash of {shown} is wrong: keys may be damaged.\n\n")
+        }
     };
-    let saved = content(&store);
-    store.raise(args.raise);
-    let group = Group {
+    let saved = describe(&store);
+    store.bump_revision(args.raise);
+    let group = NewClusterSettings {
         protocol: &args.protocol,
         nodes: args.nodes,
         f: None,
@@ -157,14 +162,16 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, Failure> {
         set: &[],
         clients: None,
     };
-    make_folder(around(&args.data)).map_err(system)?;
-    let new = tempfile::Builder::new().prefix(".restore-").tempdir_in(around(&args.data));
-    let new = new.map_err(system)?;
-    group.make(new.path(), Some(&store))?;
-    fs::rename(new.path(), &args.data).map_err(system)?;
-    // It has another name now, so that there is nothing left to remove.
+    create_dir_all(parent_dir(&args.data)).map_err(system_error)?;
+    let new = tempfile::Builder::new().prefix(".restore-").tempdir_in(parent_dir(&args.data));
+    let new = new.map_err(system_error)?;
+    group.create(new.path(), Some(&store))?;
+    fs::rename(new.path(), &args.data).map_err(system_error)?;
+    // The directory has been renamed, so there is nothing left to clean up.
     let _ = new.keep();
-    File::open(around(&args.data)).and_then(|around| around.sync_all()).map_err(system)?;
+    File::open(parent_dir(&args.data))
+        .and_then(|parent| parent.sync_all())
+        .map_err(system_error)?;
     let revision = store.revision();
     let start = format!("{} up {} --nodes {} --keep {folder}", name(), args.protocol, args.nodes);
     print(&format!(

@@ -1,16 +1,16 @@
-//! `certs`: the certificates by which the processes of a group know each other.
+//! The command `certs`: generates TLS certificates for the members of a group, or for clients.
 
 use std::path::PathBuf;
 
 use clap::Args;
 use quorate_server::{make_certificates, make_client_certificates};
 
-use crate::failed;
-use quorate_cli::failure::{Failure, exit};
-use quorate_cli::processes::fresh;
-use quorate_cli::program::name;
+use crate::to_failure;
+use quorate_cli::command_error::{CommandError, exit};
+use quorate_cli::executables::name;
+use quorate_cli::local_cluster_processes::random_id;
 
-/// What `certs` takes.
+/// The command-line options of `certs`, which generates TLS certificates for members or clients.
 #[derive(Args, Debug)]
 pub(crate) struct CertsArgs {
     /// The folder for the certificates; it is created if necessary
@@ -21,46 +21,46 @@ pub(crate) struct CertsArgs {
     /// The identifier of the group, in hexadecimal digits [default: random]
     #[arg(long, value_name = "HEX")]
     cluster: Option<String>,
-    /// For clients instead: names and addresses at which they reach the servers:
-    /// localhost,127.0.0.1
+    /// Create a certificate for serving clients at these hosts instead: localhost,127.0.0.1
     #[arg(long, value_name = "LIST", value_delimiter = ',', conflicts_with = "cluster")]
     server: Vec<String>,
-    /// For clients instead: a user who shows a certificate in place of a password
+    /// Create a client certificate for this user instead, which replaces a password
     #[arg(long, value_name = "NAME", conflicts_with = "cluster")]
     user: Vec<String>,
 }
 
-/// Makes them.
-pub(crate) fn certs(args: &CertsArgs) -> Result<u8, Failure> {
+/// Runs `certs`: generates the members' certificates, unless `--server` or `--user` is given.
+pub(crate) fn certs(args: &CertsArgs) -> Result<u8, CommandError> {
     if !(args.server.is_empty() && args.user.is_empty()) {
         return for_clients(args);
     }
     let cluster = match &args.cluster {
-        None => fresh()?,
-        Some(given) => u64::from_str_radix(given, 16).map_err(|_| {
-            Failure::usage(format!(
-                "--cluster {given:?} is no number of up to 16 hexadecimal digits"
+        None => random_id()?,
+        Some(text) => u64::from_str_radix(text, 16).map_err(|_| {
+            CommandError::usage(format!(
+                "--cluster {text:?} is not a number of up to 16 hexadecimal digits"
             ))
         })?,
     };
     if args.nodes == 0 || args.nodes > 64 {
-        return Err(Failure::usage("a group has between 1 and 64 processes: --nodes 3"));
+        return Err(CommandError::usage("a group has between 1 and 64 processes: --nodes 3"));
     }
-    make_certificates(&args.folder, cluster, args.nodes).map_err(|broken| failed(&broken))?;
+    make_certificates(&args.folder, cluster, args.nodes).map_err(|error| to_failure(&error))?;
     let (folder, last) = (args.folder.display(), args.nodes - 1);
     quorate_cli::output::print(&format!(
         "Certificates of p0 to p{last} in group {cluster:x} are in {folder}, good for ten \
          years.\n\nEach process needs ca.pem and its own two files, p0.pem and p0.key for p0, and \
          in its file:\n\n  cluster = \"{cluster:x}\"\n  certificates = \"{folder}\"\n\nKeep \
-         ca.key away from all of them: whoever has it can make more.\n"
+         ca.key away from all of them: it can sign further certificates.\n"
     ))?;
     Ok(exit::AS_EXPECTED)
 }
 
-/// Makes those of servers and users.
-fn for_clients(args: &CertsArgs) -> Result<u8, Failure> {
+/// Generates the server and user certificates for client connections.
+fn for_clients(args: &CertsArgs) -> Result<u8, CommandError> {
     let (folder, shown) = (&args.folder, args.folder.display());
-    make_client_certificates(folder, &args.server, &args.user).map_err(|broken| failed(&broken))?;
+    make_client_certificates(folder, &args.server, &args.user)
+        .map_err(|error| to_failure(&error))?;
     let mut text = format!("Certificates for clients are in {shown}, good for ten years.\n");
     if !args.server.is_empty() {
         text += &format!(

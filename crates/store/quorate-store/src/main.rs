@@ -1,32 +1,32 @@
 //! The program `quorate-store`: a replicated key-value store for etcd's clients.
 
-mod address;
-mod args;
 mod backup;
 mod certs;
-mod control;
-mod files;
+mod endpoint;
 mod join;
+mod lab_fault_control;
+mod new_group;
 mod serve;
 mod status;
 mod up;
+mod up_args;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use quorate_cli::help::{Docs, Examples, complete};
-use quorate_cli::processes::sockets;
-use quorate_cli::program::STORE;
-use quorate_server::Failure as Broken;
+use quorate_cli::executables::STORE;
+use quorate_cli::help::{CommandExamples, DocsCommand, with_examples};
+use quorate_cli::local_cluster_processes::network_runtime;
+use quorate_server::ServerError;
 
-use self::args::UpArgs;
 use self::backup::{BackupArgs, RestoreArgs};
 use self::certs::CertsArgs;
 use self::join::JoinArgs;
 use self::serve::ServeArgs;
 use self::status::StatusArgs;
-use quorate_cli::failure::Failure;
+use self::up_args::UpArgs;
+use quorate_cli::command_error::CommandError;
 
 /// A replicated key-value store for etcd's clients, on the code that Quorate checks
 #[derive(Parser, Debug)]
@@ -52,19 +52,20 @@ enum Command {
     Restore(RestoreArgs),
     /// Create the certificates with which the processes of a group identify themselves
     Certs(CertsArgs),
-    /// Carry out the orders of `quorate lab --attach`
+    /// Serve the state queries and fault injections of `quorate lab --attach` for the group in a
+    /// folder
     #[command(hide = true)]
     Control { folder: PathBuf },
     #[command(flatten)]
-    Docs(Docs),
+    Docs(DocsCommand),
 }
 
-const EXAMPLES: &[Examples] = &[
+const EXAMPLES: &[CommandExamples] = &[
     (
         "up",
         [
             ("A key-value store on three processes", "$0 up raft"),
-            ("On five, with data that stays", "$0 up raft --nodes 5 --keep store"),
+            ("On five, with persistent data", "$0 up raft --nodes 5 --keep store"),
         ],
     ),
     (
@@ -115,7 +116,7 @@ const EXAMPLES: &[Examples] = &[
 ];
 
 fn program() -> clap::Command {
-    complete(Cli::command(), EXAMPLES, |_, _| true)
+    with_examples(Cli::command(), EXAMPLES, |_, _| true)
 }
 
 fn main() -> ExitCode {
@@ -129,19 +130,22 @@ fn main() -> ExitCode {
             Command::Backup(args) => backup::backup(args),
             Command::Restore(args) => backup::restore(args),
             Command::Certs(args) => certs::certs(args),
-            Command::Control { folder } => control::control(folder),
+            Command::Control { folder } => lab_fault_control::control(folder),
             Command::Docs(docs) => docs.run(program()),
         }
     })
 }
 
-/// What ended a process, with the exit code that says whose fault it is.
-fn failed(broken: &Broken) -> Failure {
-    let text = broken.to_string();
-    match broken {
-        Broken::Settings(_) => Failure::usage(text),
-        Broken::Damage(..) | Broken::NoLog(..) | Broken::Forgot(..) => Failure::file(text),
-        _ => Failure { code: 1, text },
+/// Converts a server error to a failure whose exit code distinguishes usage errors, file errors and
+/// others.
+fn to_failure(error: &ServerError) -> CommandError {
+    let text = error.to_string();
+    match error {
+        ServerError::Settings(_) => CommandError::usage(text),
+        ServerError::Recovery(..) | ServerError::NoLog(..) | ServerError::Refused(..) => {
+            CommandError::file(text)
+        }
+        _ => CommandError { code: 1, text },
     }
 }
 
@@ -150,14 +154,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quorate_lists_the_commands_of_this_program() {
+    fn command_list_matches_that_of_quorate() {
         let program = program();
         for (name, about) in STORE.commands {
             let command = program.find_subcommand(name).expect(name);
             assert_eq!(command.get_about().map(ToString::to_string).as_deref(), Some(*about));
         }
         let others = program.get_subcommands().map(clap::Command::get_name);
-        let others: Vec<&str> = others.filter(|name| !STORE.has(name)).collect();
+        let others: Vec<&str> = others.filter(|name| !STORE.has_command(name)).collect();
         assert_eq!(others, ["control", "completions", "man"]);
     }
 }

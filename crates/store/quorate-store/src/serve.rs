@@ -1,20 +1,20 @@
-//! `serve`: one process of a group.
+//! The command `serve`: runs one process of a group.
 
 use std::backtrace::Backtrace;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use quorate_cli::processes::log;
-use quorate_server::{Config, STATE_THREADS, begin_log, keep_store, listen};
+use quorate_cli::local_cluster_processes::init_logging;
+use quorate_server::{Config, STATE_THREADS, create_log, listen, start_member};
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::{failed, sockets};
-use quorate_cli::failure::{Failure, exit};
+use crate::{network_runtime, to_failure};
+use quorate_cli::command_error::{CommandError, exit};
 
-/// What `serve` takes.
+/// The command-line options of `serve`, which runs one member of the store's cluster.
 #[derive(Args, Debug)]
 pub(crate) struct ServeArgs {
-    /// The settings of the process, in the form that `up --keep` writes
+    /// The configuration file of the process, as written by `up --keep`
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
     /// The group is new: create an empty log
@@ -25,49 +25,52 @@ pub(crate) struct ServeArgs {
     new: bool,
 }
 
-/// Runs one process until it is told to end, or its disk fails.
-pub(crate) fn serve(args: &ServeArgs) -> Result<u8, Failure> {
-    log();
-    let config = Config::read(&args.config).map_err(|broken| failed(&broken))?;
+/// Runs one process until it receives SIGTERM or SIGINT, or its disk fails.
+pub(crate) fn serve(args: &ServeArgs) -> Result<u8, CommandError> {
+    init_logging();
+    let config = Config::read(&args.config).map_err(|cause| to_failure(&cause))?;
     let folder = args.config.parent().unwrap_or(Path::new("."));
-    let settings = config.settings(folder).map_err(|broken| failed(&broken))?;
-    stop_at_a_false_invariant();
+    let settings = config.settings(folder).map_err(|cause| to_failure(&cause))?;
+    exit_on_state_thread_panic();
     let own = usize::from(settings.me);
-    // Whoever has the folder has the addresses: `up` relies on that.
+    // Bind the addresses before locking the data directory: `up` relies on that order.
     let own = config.listen.as_ref().unwrap_or(&config.members[own]);
-    let (peers, _) = listen(&own.peers).map_err(|broken| failed(&broken))?;
-    let (clients, at) = listen(&own.clients).map_err(|broken| failed(&broken))?;
+    let (peers, _) = listen(&own.peers).map_err(|cause| to_failure(&cause))?;
+    let (clients, at) = listen(&own.clients).map_err(|cause| to_failure(&cause))?;
     if args.new {
-        begin_log(&settings).map_err(|broken| failed(&broken))?;
+        create_log(&settings).map_err(|cause| to_failure(&cause))?;
     }
-    sockets()?.block_on(async {
-        let started = keep_store(&settings, peers, clients);
-        let mut keeper = started.map_err(|broken| failed(&broken))?;
-        tracing::info!(process = settings.me, clients = %at, "answers clients");
-        let told = |kind| signal(kind).map_err(|error| Failure::internal(error.to_string()));
-        let (mut term, mut int) = (told(SignalKind::terminate())?, told(SignalKind::interrupt())?);
+    network_runtime()?.block_on(async {
+        let started = start_member(&settings, peers, clients);
+        let mut server = started.map_err(|cause| to_failure(&cause))?;
+        tracing::info!(process = settings.me, clients = %at, "serving clients");
+        let listen_for =
+            |kind| signal(kind).map_err(|error| CommandError::internal(error.to_string()));
+        let (mut term, mut int) =
+            (listen_for(SignalKind::terminate())?, listen_for(SignalKind::interrupt())?);
         tokio::select! {
             _ = term.recv() => {}
             _ = int.recv() => {}
-            () = keeper.ended() => {}
+            () = server.ended() => {}
         }
         tracing::info!("ending");
-        keeper.stop().await.map_err(|broken| failed(&broken))?;
+        server.stop().await.map_err(|cause| to_failure(&cause))?;
         Ok(exit::AS_EXPECTED)
     })
 }
 
-/// Ends the process if a thread that changes its state panics, before anybody reads that state.
-fn stop_at_a_false_invariant() {
-    let usual = std::panic::take_hook();
+/// Installs a panic hook that exits if a thread that modifies the state panics, before any other
+/// thread can read that state.
+fn exit_on_state_thread_panic() {
+    let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         if !std::thread::current().name().is_some_and(|name| STATE_THREADS.contains(&name)) {
-            return usual(panic);
+            return default_hook(panic);
         }
-        let (why, trace) = (panic.to_string().replace('\n', " "), Backtrace::force_capture());
+        let (reason, trace) = (panic.to_string().replace('\n', " "), Backtrace::force_capture());
         tracing::error!(
-            "this member stops, since an invariant is false: {why}. Its log is as it was; keep its \
-             folder, and report this.\n{trace}"
+            "this member stops because an invariant is violated: {reason}. Its log is unchanged; \
+             keep its folder, and report this bug.\n{trace}"
         );
         std::process::exit(exit::INTERNAL.into());
     }));

@@ -1,4 +1,4 @@
-//! `status`: what the processes of a group say of themselves.
+//! The command `status`: queries the processes of a group and reports their state and alarms.
 
 use std::fmt::Write;
 use std::path::PathBuf;
@@ -7,60 +7,62 @@ use clap::Args;
 use quorate_etcd_api::proto::etcdserverpb::cluster_client::ClusterClient;
 use quorate_etcd_api::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use quorate_etcd_api::proto::etcdserverpb::{HashKvRequest, MemberListRequest, StatusRequest};
-use quorate_server::{Config, SEATS_MAX, member_id};
+use quorate_server::{Config, MEMBER_SLOTS_MAX, member_id};
 use serde_json::json;
 
-use crate::address::{Address, Login, Tls};
-use crate::files::file;
-use crate::{failed, sockets};
-use quorate_cli::failure::{Failure, exit};
-use quorate_cli::output::Format;
+use crate::endpoint::{LoginArgs, MemberEndpoint, TlsArgs};
+use crate::new_group::config_path;
+use crate::{network_runtime, to_failure};
+use quorate_cli::command_error::{CommandError, exit};
+use quorate_cli::output::OutputFormat;
 
-/// What `status` takes.
+/// The command-line options of `status`, which reports the state and alarms of a cluster's members.
 #[derive(Args, Debug)]
 pub(crate) struct StatusArgs {
-    /// The folder of `up --keep`, or the settings of one process
+    /// The folder of `up --keep`, or the configuration file of one process
     #[arg(required_unless_present = "endpoints")]
     group: Option<PathBuf>,
     /// The client addresses of the processes: 127.0.0.1:2379,127.0.0.1:22379
     #[arg(long, value_name = "LIST", value_delimiter = ',')]
     endpoints: Vec<String>,
     #[command(flatten)]
-    login: Login,
+    login: LoginArgs,
     #[command(flatten)]
-    tls: Tls,
-    /// Form of the result
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
+    tls: TlsArgs,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    format: OutputFormat,
 }
 
-/// What one process said.
-pub(super) struct Line {
+/// The status of the process at one endpoint, or the error from querying it.
+pub(super) struct EndpointStatus {
     pub(super) endpoint: String,
-    pub(super) said: Result<Said, String>,
+    pub(super) status: Result<MemberStatus, String>,
 }
 
-/// What a process says of itself.
-pub(super) struct Said {
+/// The status that a member reports about itself.
+pub(super) struct MemberStatus {
     pub(super) id: u64,
     pub(super) leader: u64,
     term: u64,
     index: u64,
     revision: i64,
-    /// The hash of everything at the latest revision that all have.
+    /// The hash of the member's store at the highest revision that all responding members have;
+    /// `None` if it was not obtained.
     hash: Option<u32>,
     bytes: i64,
-    /// The processes whose states differ from others', by what this one knows.
-    alarmed: Vec<u64>,
-    /// True if the alarm NOSPACE is raised.
+    /// The IDs of the members that this member reports as having a CORRUPT alarm (a diverged
+    /// state).
+    corrupt: Vec<u64>,
+    /// True if the member reports the NOSPACE alarm: the store has reached its quota.
     is_full: bool,
-    /// Its sentences on a stall or a slow disk.
+    /// The member's warnings about a stall or a slow disk.
     warnings: Vec<String>,
 }
 
-impl Said {
-    /// Its part in the group.
-    fn part(&self) -> &'static str {
+impl MemberStatus {
+    /// Returns "leader", "follower", or "alone" if the member knows no leader.
+    fn role(&self) -> &'static str {
         match self.leader {
             0 => "alone",
             leader if leader == self.id => "leader",
@@ -69,49 +71,55 @@ impl Said {
     }
 }
 
-/// Asks all of them.
-pub(crate) fn status(args: &StatusArgs) -> Result<u8, Failure> {
+/// Runs `status`. The exit code is nonzero if a process does not respond or an alarm is active.
+pub(crate) fn status(args: &StatusArgs) -> Result<u8, CommandError> {
     let endpoints = match &args.group {
-        Some(at) => sockets()?.block_on(of_now(of_group(at)?)),
-        None => args.endpoints.iter().map(|at| args.tls.address(at)).collect(),
+        Some(at) => network_runtime()?.block_on(current_endpoints(configured_endpoints(at)?)),
+        None => args.endpoints.iter().map(|at| args.tls.endpoint(at)).collect(),
     };
-    let lines = sockets()?.block_on(ask_all(&endpoints, &args.login));
-    let all = lines.iter().all(|line| line.said.is_ok());
+    let lines = network_runtime()?.block_on(query_all(&endpoints, &args.login));
+    let all = lines.iter().all(|line| line.status.is_ok());
     let alarms = alarms(&lines);
     let text = match args.format {
-        Format::Text => table(&lines) + &alarms.concat() + &warnings(&lines),
-        Format::Json => format!("{:#}\n", json(&lines, &alarms)),
+        OutputFormat::Text => table(&lines) + &alarms.concat() + &warnings(&lines),
+        OutputFormat::Json => format!("{:#}\n", json(&lines, &alarms)),
     };
     quorate_cli::output::print(&text)?;
     Ok(if all && alarms.is_empty() { exit::AS_EXPECTED } else { exit::NOT_AS_EXPECTED })
 }
 
-/// Where the processes of a group answer clients.
-pub(super) fn of_group(at: &std::path::Path) -> Result<Vec<Address>, Failure> {
-    // Whoever joined last knows most members.
-    let last = (0..SEATS_MAX).map(|number| file(at, number)).rfind(|file| file.exists());
-    let file = if at.is_dir() { last.unwrap_or_else(|| file(at, 0)) } else { at.into() };
-    let config = Config::read(&file).map_err(|broken| failed(&broken))?;
-    let mut all = Address::all(&config, file.parent().unwrap_or(std::path::Path::new(".")));
-    all.retain(|address| !address.at.is_empty());
+/// Returns the client endpoints listed in a configuration file, or in the newest one of a group's
+/// directory.
+pub(super) fn configured_endpoints(
+    at: &std::path::Path,
+) -> Result<Vec<MemberEndpoint>, CommandError> {
+    // The member that joined last lists the most members.
+    let last =
+        (0..MEMBER_SLOTS_MAX).map(|number| config_path(at, number)).rfind(|file| file.exists());
+    let file = if at.is_dir() { last.unwrap_or_else(|| config_path(at, 0)) } else { at.into() };
+    let config = Config::read(&file).map_err(|error| to_failure(&error))?;
+    let mut all = MemberEndpoint::all(&config, file.parent().unwrap_or(std::path::Path::new(".")));
+    all.retain(|address| !address.address.is_empty());
     Ok(all)
 }
 
-/// Where the members of now answer clients, by number, as the first that is there says; if nobody
-/// is, where those were that the settings name.
-async fn of_now(endpoints: Vec<Address>) -> Vec<Address> {
+/// Returns the client endpoints of the current members in order of number, according to the first
+/// process that responds. A member without a client URL is left out. Returns `endpoints` if no
+/// process responds.
+async fn current_endpoints(endpoints: Vec<MemberEndpoint>) -> Vec<MemberEndpoint> {
     for endpoint in &endpoints {
         let Ok(channel) = endpoint.channel().await else { continue };
-        let asked = MemberListRequest::default();
-        let Ok(list) = ClusterClient::new(channel).member_list(asked).await else { continue };
+        let request = MemberListRequest::default();
+        let Ok(list) = ClusterClient::new(channel).member_list(request).await else { continue };
         let list = list.into_inner();
         let cluster = list.header.map_or(0, |header| header.cluster_id);
-        let number = |id: u64| (0..SEATS_MAX).find(|number| member_id(cluster, *number) == id);
+        let number =
+            |id: u64| (0..MEMBER_SLOTS_MAX).find(|number| member_id(cluster, *number) == id);
         let mut all: Vec<_> = list.members.iter().map(|one| (number(one.id), one)).collect();
         all.sort_by_key(|(number, _)| *number);
         let address = |url: &String| {
             let (_, at) = url.split_once("://")?;
-            Some(Address { at: at.into(), files: endpoint.files.clone() })
+            Some(MemberEndpoint { address: at.into(), files: endpoint.files.clone() })
         };
         return all
             .iter()
@@ -121,64 +129,69 @@ async fn of_now(endpoints: Vec<Address>) -> Vec<Address> {
     endpoints
 }
 
-/// The answers of all of them to one question, asked at once.
-async fn each<T: Send + 'static, F: Future<Output = Result<T, String>> + Send + 'static>(
-    endpoints: &[Address],
-    ask: impl Fn(Address) -> F,
+/// Runs `query` against all endpoints concurrently.
+async fn query_each<T: Send + 'static, F: Future<Output = Result<T, String>> + Send + 'static>(
+    endpoints: &[MemberEndpoint],
+    query: impl Fn(MemberEndpoint) -> F,
 ) -> Vec<Result<T, String>> {
-    let asked: Vec<_> = endpoints.iter().cloned().map(|at| tokio::spawn(ask(at))).collect();
+    let tasks: Vec<_> = endpoints.iter().cloned().map(|at| tokio::spawn(query(at))).collect();
     let mut all = Vec::new();
-    for one in asked {
+    for one in tasks {
         all.push(one.await.unwrap_or_else(|error| Err(error.to_string())));
     }
     all
 }
 
-/// Asks all of them at once, and then for their hashes at one revision. For these a user may be
-/// needed.
-pub(super) async fn ask_all(endpoints: &[Address], login: &Login) -> Vec<Line> {
-    let mut all = each(endpoints, ask).await;
-    let revisions = || all.iter().flatten().map(|said| said.revision);
-    let (least, most) = (revisions().min().unwrap_or(0), revisions().max().unwrap_or(0));
-    // What is there now can be asked for even where all before it is compacted.
-    let revision = if least == most { 0 } else { least };
-    let hashes = each(endpoints, |endpoint| hash(endpoint, login.clone(), revision)).await;
-    for (said, hash) in all.iter_mut().zip(hashes) {
-        if let Ok(said) = said {
-            said.hash = hash.ok();
+/// Queries the status of all endpoints, then their hashes at a common revision. The hashes may
+/// require a login.
+pub(super) async fn query_all(
+    endpoints: &[MemberEndpoint],
+    login: &LoginArgs,
+) -> Vec<EndpointStatus> {
+    let mut all = query_each(endpoints, query_status).await;
+    let revisions = || all.iter().flatten().map(|member| member.revision);
+    let (min, max) = (revisions().min().unwrap_or(0), revisions().max().unwrap_or(0));
+    // Revision 0, the current one, can be hashed even if it is the compaction revision.
+    let revision = if min == max { 0 } else { min };
+    let hashes = query_each(endpoints, |endpoint| hash(endpoint, login.clone(), revision)).await;
+    for (member, hash) in all.iter_mut().zip(hashes) {
+        if let Ok(member) = member {
+            member.hash = hash.ok();
         }
     }
     let lines = endpoints.iter().cloned().zip(all);
-    lines.map(|(address, said)| Line { endpoint: address.at, said }).collect()
+    lines
+        .map(|(address, member)| EndpointStatus { endpoint: address.address, status: member })
+        .collect()
 }
 
-async fn hash(endpoint: Address, login: Login, revision: i64) -> Result<u32, String> {
-    let said = |status: tonic::Status| status.message().to_string();
+async fn hash(endpoint: MemberEndpoint, login: LoginArgs, revision: i64) -> Result<u32, String> {
+    let message = |status: tonic::Status| status.message().to_string();
     let channel = endpoint.channel().await?;
-    let asked = login.request(&channel, HashKvRequest { revision }).await.map_err(said)?;
-    let hash = MaintenanceClient::new(channel).hash_kv(asked).await.map_err(said)?;
+    let request = login.request(&channel, HashKvRequest { revision }).await.map_err(message)?;
+    let hash = MaintenanceClient::new(channel).hash_kv(request).await.map_err(message)?;
     Ok(hash.into_inner().hash)
 }
 
-async fn ask(endpoint: Address) -> Result<Said, String> {
+async fn query_status(endpoint: MemberEndpoint) -> Result<MemberStatus, String> {
     let mut client = MaintenanceClient::new(endpoint.channel().await?);
     let status = client.status(StatusRequest::default()).await;
     let status = status.map_err(|status| match (status.message(), &endpoint.files) {
-        (said, None) if said.starts_with("h2 protocol") => {
-            "speaks TLS, as it seems: name its authority with --cacert".to_string()
+        (message, None) if message.starts_with("h2 protocol") => {
+            "seems to use TLS: pass its CA certificate with --cacert".to_string()
         }
-        (said, _) => said.to_string(),
+        (message, _) => message.to_string(),
     });
     let status = status?.into_inner();
     let header = status.header.unwrap_or_default();
     let is_warning =
         |error: &&String| !error.starts_with("memberID:") && !error.starts_with("etcdserver:");
-    // As etcd says it: memberID:10276657743932975437 alarm:CORRUPT
-    let alarmed = |error: &String| {
+    // etcd's format is `memberID:10276657743932975437 alarm:CORRUPT`.
+    let corrupt = |error: &String| {
         let (id, kind) = error.strip_prefix("memberID:")?.split_once(" alarm:")?;
         if kind.trim() == "CORRUPT" { id.parse().ok() } else { None }
     };
-    Ok(Said {
+    Ok(MemberStatus {
         id: header.member_id,
         leader: status.leader,
         term: status.raft_term,
@@ -186,23 +199,23 @@ async fn ask(endpoint: Address) -> Result<Said, String> {
         revision: header.revision,
         hash: None,
         bytes: status.db_size,
-        alarmed: status.errors.iter().filter_map(alarmed).collect(),
+        corrupt: status.errors.iter().filter_map(corrupt).collect(),
         is_full: status.errors.iter().any(|error| error.contains(" alarm:NOSPACE")),
         warnings: status.errors.iter().filter(is_warning).cloned().collect(),
     })
 }
 
-/// What members say of their stalls and their disks, a line each.
-fn warnings(lines: &[Line]) -> String {
-    let all = lines.iter().flat_map(|line| line.said.iter().map(move |said| (line, said)));
-    let all = all.flat_map(|(line, said)| said.warnings.iter().map(move |one| (line, one)));
+/// Formats the members' warnings about stalls and slow disks, one per line.
+fn warnings(lines: &[EndpointStatus]) -> String {
+    let all = lines.iter().flat_map(|line| line.status.iter().map(move |member| (line, member)));
+    let all = all.flat_map(|(line, member)| member.warnings.iter().map(move |one| (line, one)));
     all.map(|(line, warning)| format!("WARNING at {}: {warning}\n", line.endpoint)).collect()
 }
 
-/// The alarms about states that differ, and about the quota, a line each.
-fn alarms(lines: &[Line]) -> Vec<String> {
-    let said = || lines.iter().filter_map(|line| Some((line, line.said.as_ref().ok()?)));
-    let mut hashes = said().filter_map(|(line, said)| Some((&line.endpoint, said.hash?)));
+/// Returns one line for each alarm: diverged states, or an exceeded quota.
+fn alarms(lines: &[EndpointStatus]) -> Vec<String> {
+    let member = || lines.iter().filter_map(|line| Some((line, line.status.as_ref().ok()?)));
+    let mut hashes = member().filter_map(|(line, member)| Some((&line.endpoint, member.hash?)));
     let mut alarms = Vec::new();
     if let Some((first, hash)) = hashes.next()
         && let Some((other, another)) = hashes.find(|(_, another)| *another != hash)
@@ -212,15 +225,15 @@ fn alarms(lines: &[Line]) -> Vec<String> {
              has {another}\n"
         ));
     }
-    let alarmed = |id: u64| said().any(|(_, said)| said.alarmed.contains(&id));
-    for (line, _) in said().filter(|(_, said)| alarmed(said.id)) {
+    let corrupt = |id: u64| member().any(|(_, member)| member.corrupt.contains(&id));
+    for (line, _) in member().filter(|(_, member)| corrupt(member.id)) {
         alarms.push(format!(
             "ALARM: the state of {} differs from that of others, and it does not serve. End that \
              process and start it again; if the alarm comes back, leave it out\n",
             line.endpoint
         ));
     }
-    if said().any(|(_, said)| said.is_full) {
+    if member().any(|(_, member)| member.is_full) {
         alarms.push(
             "ALARM: the store has reached its quota, and refuses writes. Delete keys and compact, \
              or raise the quota; then run etcdctl alarm disarm\n"
@@ -230,44 +243,44 @@ fn alarms(lines: &[Line]) -> Vec<String> {
     alarms
 }
 
-fn table(lines: &[Line]) -> String {
-    let wide = lines.iter().map(|line| line.endpoint.len()).max().unwrap_or(0).max(8);
+fn table(lines: &[EndpointStatus]) -> String {
+    let width = lines.iter().map(|line| line.endpoint.len()).max().unwrap_or(0).max(8);
     let mut text = format!(
-        "{:wide$}  {:8}  {:>6}  {:>9}  {:>9}  {:>10}  {:>9}\n",
+        "{:width$}  {:8}  {:>6}  {:>9}  {:>9}  {:>10}  {:>9}\n",
         "endpoint", "part", "term", "index", "revision", "hash", "bytes"
     );
     for line in lines {
-        let _ = match &line.said {
-            Ok(said) => {
-                let part = said.part();
-                let hash = said.hash.map_or("-".into(), |hash| hash.to_string());
+        let _ = match &line.status {
+            Ok(member) => {
+                let role = member.role();
+                let hash = member.hash.map_or("-".into(), |hash| hash.to_string());
                 writeln!(
                     text,
-                    "{:wide$}  {part:8}  {:>6}  {:>9}  {:>9}  {hash:>10}  {:>9}",
-                    line.endpoint, said.term, said.index, said.revision, said.bytes
+                    "{:width$}  {role:8}  {:>6}  {:>9}  {:>9}  {hash:>10}  {:>9}",
+                    line.endpoint, member.term, member.index, member.revision, member.bytes
                 )
             }
-            Err(why) => writeln!(text, "{:wide$}  {why}", line.endpoint),
+            Err(reason) => writeln!(text, "{:width$}  {reason}", line.endpoint),
         };
     }
     text
 }
 
-pub(super) fn json(lines: &[Line], alarms: &[String]) -> serde_json::Value {
-    let all = lines.iter().map(|line| match &line.said {
-        Ok(said) => json!({
+pub(super) fn json(lines: &[EndpointStatus], alarms: &[String]) -> serde_json::Value {
+    let all = lines.iter().map(|line| match &line.status {
+        Ok(member) => json!({
             "endpoint": line.endpoint,
-            "part": said.part(),
-            "member": format!("{:x}", said.id),
-            "leader": format!("{:x}", said.leader),
-            "term": said.term,
-            "index": said.index,
-            "revision": said.revision,
-            "hash": said.hash,
-            "bytes": said.bytes,
-            "warnings": said.warnings,
+            "part": member.role(),
+            "member": format!("{:x}", member.id),
+            "leader": format!("{:x}", member.leader),
+            "term": member.term,
+            "index": member.index,
+            "revision": member.revision,
+            "hash": member.hash,
+            "bytes": member.bytes,
+            "warnings": member.warnings,
         }),
-        Err(why) => json!({ "endpoint": line.endpoint, "error": why }),
+        Err(reason) => json!({ "endpoint": line.endpoint, "error": reason }),
     });
     let alarms: Vec<&str> = alarms.iter().map(|alarm| alarm.trim_end()).collect();
     let processes: Vec<_> = all.collect();

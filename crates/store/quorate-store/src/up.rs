@@ -1,44 +1,45 @@
-//! `up`: a group of real processes on this machine.
+//! The command `up`: starts and supervises a group of store processes on this machine.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use quorate_server::{Config, SEATS_MAX, Service, runs_as};
-use quorate_wal::durable::make_folder;
+use quorate_server::{Config, MEMBER_SLOTS_MAX, ServiceConfig, running_pid};
+use quorate_wal::durable_files::create_dir_all;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
-use crate::address::{Address, Login};
-use crate::args::UpArgs;
-use crate::files::{self, check_nodes, clients, file};
-use crate::status::{Line, ask_all};
-use crate::{failed, sockets};
-use quorate_cli::failure::{Failure, exit};
-use quorate_cli::processes::{Running, system};
-use quorate_cli::program::name;
+use crate::endpoint::{LoginArgs, MemberEndpoint};
+use crate::new_group::{self, check_nodes, client_address, config_path};
+use crate::status::{EndpointStatus, query_all};
+use crate::up_args::UpArgs;
+use crate::{network_runtime, to_failure};
+use quorate_cli::command_error::{CommandError, exit};
+use quorate_cli::executables::name;
+use quorate_cli::local_cluster_processes::{LocalNodeProcess, system_error};
 
-/// How long a group without data may take until it has a leader.
-const READY: Duration = Duration::from_secs(30);
-/// The bytes of logs for which it gets a second more, since its processes read them first.
+/// The time within which a group without data must elect a leader.
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
+/// The number of bytes of existing logs for which `up` waits one second more than `READY_TIMEOUT`
+/// for a leader, because processes first replay their logs.
 const BYTES_PER_SECOND: u64 = 20 << 20;
-/// How long a process may take to end.
-const GRACE: Duration = Duration::from_secs(5);
-/// How often a process is looked at.
-const LOOK: Duration = Duration::from_millis(50);
+/// The time that a process gets to exit before it is killed.
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
+/// The interval at which `up` polls its child processes for readiness or exit.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Starts a group, and ends it when it is told to.
-pub(crate) fn up(args: &UpArgs) -> Result<u8, Failure> {
+/// Runs `up`: starts a group, and stops it on SIGINT or SIGTERM.
+pub(crate) fn up(args: &UpArgs) -> Result<u8, CommandError> {
     check_nodes(args.nodes)?;
     let temporary = match &args.keep {
         Some(_) => None,
-        None => Some(tempfile::Builder::new().prefix("quorate-").tempdir().map_err(system)?),
+        None => Some(tempfile::Builder::new().prefix("quorate-").tempdir().map_err(system_error)?),
     };
     let folder = match (&args.keep, &temporary) {
         (Some(folder), _) => folder.clone(),
         (None, Some(folder)) => folder.path().into(),
-        (None, None) => return Err(Failure::internal("there is no folder")),
+        (None, None) => return Err(CommandError::internal("there is no folder")),
     };
-    args.service(0, Service::default()).options().map_err(|broken| failed(&broken))?;
+    args.service(0, ServiceConfig::default()).options().map_err(|error| to_failure(&error))?;
     let mut configs = configs(args, &folder)?;
     refuse_running(&configs, &folder)?;
     for (config, at) in &mut configs {
@@ -46,28 +47,29 @@ pub(crate) fn up(args: &UpArgs) -> Result<u8, Failure> {
         let service = args.service(number, config.service.clone());
         if service != config.service {
             config.service = service;
-            config.write(at).map_err(|broken| failed(&broken))?;
+            config.write(at).map_err(|error| to_failure(&error))?;
         }
     }
-    let mut group = Group { processes: Vec::new() };
+    let mut group = SupervisedCluster { processes: Vec::new() };
     for (config, at) in &configs {
-        let mut running = Running::new(config.process.clone(), at.clone());
+        let mut running = LocalNodeProcess::new(config.process.clone(), at.clone());
         running.start("serve", &folder)?;
         group.processes.push(running);
     }
-    let endpoints = configs.iter().map(|(config, _)| Address::own(config, &folder)).collect();
-    let ended = sockets()?.block_on(group.attend(args, endpoints, &folder));
-    group.end();
+    let endpoints =
+        configs.iter().map(|(config, _)| MemberEndpoint::own(config, &folder)).collect();
+    let ended = network_runtime()?.block_on(group.supervise(args, endpoints, &folder));
+    group.shut_down();
     ended
 }
 
-/// The files of the group: those that are there, or new ones.
-fn configs(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>, Failure> {
-    make_folder(folder).map_err(system)?;
-    if file(folder, 0).exists() {
-        return there_already(args, folder);
+/// Returns the group's configurations with their paths, creating the group if it does not exist.
+fn configs(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>, CommandError> {
+    create_dir_all(folder).map_err(system_error)?;
+    if config_path(folder, 0).exists() {
+        return load_existing(args, folder);
     }
-    let group = files::Group {
+    let group = new_group::NewClusterSettings {
         protocol: &args.protocol,
         nodes: args.nodes,
         f: args.f,
@@ -76,13 +78,13 @@ fn configs(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>, Failu
         set: &args.set,
         clients: args.clients()?,
     };
-    group.make(folder, None)
+    group.create(folder, None)
 }
 
-/// Refuses a group whose processes run, all or some.
-fn refuse_running(configs: &[(Config, PathBuf)], folder: &Path) -> Result<(), Failure> {
+/// Fails if any process of the group is already running.
+fn refuse_running(configs: &[(Config, PathBuf)], folder: &Path) -> Result<(), CommandError> {
     let run = configs.iter().filter_map(|(config, _)| {
-        let by = runs_as(&config.settings(folder).ok()?)?;
+        let by = running_pid(&config.settings(folder).ok()?)?;
         Some((config.process.as_str(), by.to_string()))
     });
     let (names, by): (Vec<&str>, Vec<String>) = run.unzip();
@@ -92,8 +94,8 @@ fn refuse_running(configs: &[(Config, PathBuf)], folder: &Path) -> Result<(), Fa
     let shown = folder.display();
     let each: Vec<String> =
         names.iter().zip(&by).map(|(name, by)| format!("{name} is process {by}")).collect();
-    Err(Failure::file(format!(
-        "the group in {shown} runs already: {}. To see how it is: {} status {shown}. To end it: \
+    Err(CommandError::file(format!(
+        "the group in {shown} is already running: {}. To inspect it: {} status {shown}. To end it: \
          kill {}",
         each.join(", "),
         name(),
@@ -101,16 +103,17 @@ fn refuse_running(configs: &[(Config, PathBuf)], folder: &Path) -> Result<(), Fa
     )))
 }
 
-/// A group that was kept.
-fn there_already(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>, Failure> {
+/// Loads the configurations of an existing group, checks them against the options, and updates the
+/// quota.
+fn load_existing(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>, CommandError> {
     let read = |number: u16| {
-        let at = file(folder, number);
-        Config::read(&at).map(|config| (config, at)).map_err(|broken| failed(&broken))
+        let at = config_path(folder, number);
+        Config::read(&at).map(|config| (config, at)).map_err(|error| to_failure(&error))
     };
     let first = read(0)?;
     let n = first.0.members.len() as u16;
     if first.0.protocol != args.protocol || n != args.nodes {
-        return Err(Failure::usage(format!(
+        return Err(CommandError::usage(format!(
             "{} has a group of {n} processes of {}: {} up {} --nodes {n} --keep {}",
             folder.display(),
             first.0.protocol,
@@ -119,63 +122,67 @@ fn there_already(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>,
             folder.display()
         )));
     }
-    let at = clients(&first.0);
+    let at = client_address(&first.0);
     if args.port.is_some_and(|port| !at.ends_with(&format!(":{port}"))) {
-        return Err(Failure::usage(format!(
-            "the group in {} has its addresses, and p0 answers clients at {at}: leave out --port",
+        return Err(CommandError::usage(format!(
+            "the group in {} has its addresses, and p0 serves clients at {at}: leave out --port",
             folder.display()
         )));
     }
-    // Others may have joined since.
-    let others = (1..SEATS_MAX).filter(|number| *number < n || file(folder, *number).exists());
+    // More members may have joined since the group was created.
+    let others =
+        (1..MEMBER_SLOTS_MAX).filter(|number| *number < n || config_path(folder, *number).exists());
     let all = std::iter::once(Ok(first)).chain(others.map(read));
     let mut all = all.collect::<Result<Vec<_>, _>>()?;
     if args.quota.is_some() {
         for (config, at) in &mut all {
             config.quota = args.quota;
-            config.write(at).map_err(|broken| failed(&broken))?;
+            config.write(at).map_err(|error| to_failure(&error))?;
         }
     }
     Ok(all)
 }
 
-/// True once a process has its folder: then it listens at its addresses, and nobody else does.
-fn has_folder(running: &Running, folder: &Path) -> bool {
+/// Returns whether a process has locked its data directory, which implies that it has bound its
+/// addresses.
+fn holds_data_dir(running: &LocalNodeProcess, folder: &Path) -> bool {
     let settings = Config::read(&running.config).and_then(|config| config.settings(folder));
-    settings.is_ok_and(|settings| runs_as(&settings) == Some(running.pid()))
+    settings.is_ok_and(|settings| running_pid(&settings) == Some(running.pid()))
 }
 
-/// The number of bytes in all files below a folder.
-fn size(folder: &Path) -> u64 {
+/// Returns the total size of the files under a directory, in bytes.
+fn dir_size(folder: &Path) -> u64 {
     let of = |entry: std::fs::DirEntry| match entry.metadata() {
-        Ok(about) if about.is_dir() => size(&entry.path()),
-        about => about.map_or(0, |about| about.len()),
+        Ok(metadata) if metadata.is_dir() => dir_size(&entry.path()),
+        metadata => metadata.map_or(0, |metadata| metadata.len()),
     };
     std::fs::read_dir(folder).into_iter().flatten().flatten().map(of).sum()
 }
 
-/// All processes of the group.
-struct Group {
-    processes: Vec<Running>,
+/// The child processes of a running group.
+struct SupervisedCluster {
+    processes: Vec<LocalNodeProcess>,
 }
 
-impl Group {
-    /// Waits until there is a leader, says how to use the group, and watches it.
-    async fn attend(
+impl SupervisedCluster {
+    /// Waits for a leader, prints usage instructions, and reports processes that exit until a
+    /// signal arrives.
+    async fn supervise(
         &mut self,
         args: &UpArgs,
-        mut endpoints: Vec<Address>,
+        mut endpoints: Vec<MemberEndpoint>,
         folder: &Path,
-    ) -> Result<u8, Failure> {
-        let told = |kind| signal(kind).map_err(system);
-        let (mut int, mut term) = (told(SignalKind::interrupt())?, told(SignalKind::terminate())?);
+    ) -> Result<u8, CommandError> {
+        let listen_for = |kind| signal(kind).map_err(system_error);
+        let (mut int, mut term) =
+            (listen_for(SignalKind::interrupt())?, listen_for(SignalKind::terminate())?);
         let began = Instant::now();
         let lines = tokio::select! {
-            lines = self.ready(&mut endpoints, folder) => lines?,
+            lines = self.wait_until_ready(&mut endpoints, folder) => lines?,
             _ = int.recv() => return Ok(exit::AS_EXPECTED),
             _ = term.recv() => return Ok(exit::AS_EXPECTED),
         };
-        quorate_cli::output::print(&self.welcome(args, &lines, folder, began.elapsed()))?;
+        quorate_cli::output::print(&self.usage_message(args, &lines, folder, began.elapsed()))?;
         if args.once {
             return Ok(exit::AS_EXPECTED);
         }
@@ -183,11 +190,11 @@ impl Group {
             tokio::select! {
                 _ = int.recv() => break,
                 _ = term.recv() => break,
-                () = sleep(LOOK) => {}
+                () = sleep(POLL_INTERVAL) => {}
             }
             for running in &mut self.processes {
                 let pid = running.pid();
-                if let Some(status) = running.ended() {
+                if let Some(status) = running.poll_exit() {
                     let again = running.config.display();
                     quorate_cli::output::print(&format!(
                         "{} (process {pid}) has ended: {status}. To start it again:\n  {} serve \
@@ -202,69 +209,80 @@ impl Group {
         Ok(exit::AS_EXPECTED)
     }
 
-    /// Waits until everybody knows a leader, but those that are no members any more and end.
-    async fn ready(
+    /// Waits until every process knows a leader. A process that exits successfully, as a removed
+    /// member does, is dropped. Fails if one exits with an error or the time runs out.
+    async fn wait_until_ready(
         &mut self,
-        endpoints: &mut Vec<Address>,
+        endpoints: &mut Vec<MemberEndpoint>,
         folder: &Path,
-    ) -> Result<Vec<Line>, Failure> {
-        let allowed = READY + Duration::from_secs(size(folder) / BYTES_PER_SECOND);
+    ) -> Result<Vec<EndpointStatus>, CommandError> {
+        let allowed = READY_TIMEOUT + Duration::from_secs(dir_size(folder) / BYTES_PER_SECOND);
         let until = Instant::now() + allowed;
         loop {
             for at in (0..self.processes.len()).rev() {
                 let running = &mut self.processes[at];
-                if let Some(status) = running.ended() {
+                if let Some(status) = running.poll_exit() {
                     if status.success() {
                         self.processes.remove(at);
                         endpoints.remove(at);
                         continue;
                     }
-                    let last = running.last(folder);
-                    return Err(Failure {
+                    let last = running.last_log_line(folder);
+                    return Err(CommandError {
                         code: status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(1),
-                        text: format!("{} has not started: {last}", running.name),
+                        text: format!("{} failed to start: {last}", running.name),
                     });
                 }
             }
-            let lines = ask_all(endpoints, &Login::default()).await;
-            // Others may answer at these addresses, until the group's own processes have them.
-            if self.processes.iter().all(|one| has_folder(one, folder))
-                && lines.iter().all(|line| line.said.as_ref().is_ok_and(|said| said.leader != 0))
+            let lines = query_all(endpoints, &LoginArgs::default()).await;
+            // Unrelated processes may respond at these addresses until the group's own have bound
+            // them.
+            if self.processes.iter().all(|one| holds_data_dir(one, folder))
+                && lines
+                    .iter()
+                    .all(|line| line.status.as_ref().is_ok_and(|member| member.leader != 0))
             {
                 return Ok(lines);
             }
             if Instant::now() > until {
-                return Err(Failure {
+                return Err(CommandError {
                     code: exit::TERMINATION,
                     text: format!(
-                        "no leader in {} s; what the processes said is in {}",
+                        "no leader after {} s; the logs of the processes are in {}",
                         allowed.as_secs(),
                         folder.display()
                     ),
                 });
             }
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// What to do with the group.
-    fn welcome(&self, args: &UpArgs, lines: &[Line], folder: &Path, took: Duration) -> String {
+    /// Formats the message that `up` prints once the cluster is ready: its processes, and
+    /// instructions for using it.
+    fn usage_message(
+        &self,
+        args: &UpArgs,
+        lines: &[EndpointStatus],
+        folder: &Path,
+        elapsed: Duration,
+    ) -> String {
         let mut text = format!(
             "{} processes of {} are ready after {:.1} s, in {}\n\n",
             self.processes.len(),
             args.protocol,
-            took.as_secs_f64(),
+            elapsed.as_secs_f64(),
             folder.display()
         );
         let mut leader = 0;
         for (running, line) in self.processes.iter().zip(lines) {
-            let leads = line.said.as_ref().is_ok_and(|said| said.leader == said.id);
-            if leads {
+            let is_leader = line.status.as_ref().is_ok_and(|member| member.leader == member.id);
+            if is_leader {
                 leader = running.pid();
             }
-            let part = if leads { "leader" } else { "follower" };
+            let role = if is_leader { "leader" } else { "follower" };
             text += &format!(
-                "  {:4} process {:<8} {part:9} clients at {}\n",
+                "  {:4} process {:<8} {role:9} clients at {}\n",
                 running.name,
                 running.pid(),
                 line.endpoint
@@ -286,16 +304,16 @@ impl Group {
         text
     }
 
-    /// Ends all processes: each is asked first.
-    fn end(&mut self) {
-        self.processes.iter().for_each(Running::tell_to_end);
-        let until = Instant::now() + GRACE;
+    /// Asks all processes to exit, and kills those that outlast the grace period.
+    fn shut_down(&mut self) {
+        self.processes.iter().for_each(LocalNodeProcess::terminate);
+        let until = Instant::now() + SHUTDOWN_GRACE;
         for running in &mut self.processes {
-            while running.lives() && running.ended().is_none() {
+            while running.is_running() && running.poll_exit().is_none() {
                 if Instant::now() > until {
-                    running.stop();
+                    running.kill();
                 }
-                std::thread::sleep(LOOK);
+                std::thread::sleep(POLL_INTERVAL);
             }
         }
     }

@@ -1,177 +1,207 @@
-//! The protocols of the catalogue that can drive a store: those that replicate a log.
+//! Adapts the catalogue's replicated-log protocols (Raft and Multi-Paxos) to drive the key-value
+//! store.
+//!
+//! A log entry holds a [`LogCommand`]: the bytes of a store command, with the member that received
+//! it and a token by which that member finds the waiting client.
+//!
+//! ```
+//! use quorate_kernel::Process;
+//! use quorate_replication::LogCommand;
+//!
+//! let command = LogCommand::with_origin(Process(1), 7, b"put");
+//! assert_eq!(command.parts(), Some((Process(1), 7, &b"put"[..])));
+//! ```
 
-mod item;
+mod command;
 #[cfg(test)]
-mod large_commands;
-mod stores;
+mod large_command_election_tests;
+mod protocol_dispatch;
 
 use std::time::Duration;
 
 use quorate_kernel::{Domain, Group, Process, Protocol, RecordOf, Setup};
 use quorate_problems::ReplicatedLog;
 use quorate_protocols::log::multi_paxos::{self, MultiPaxos};
-use quorate_protocols::log::raft::{self, Form, NoPreVote, Plain, Raft, SingleServer};
+use quorate_protocols::log::raft::{
+    self, PlainRaft, Raft, RaftVariant, RaftWithoutPreVote, SingleServerChangeRaft,
+};
 
-pub use self::item::Item;
-pub use self::stores::{STORES, StoreVisitor, visit_store};
+pub use self::command::LogCommand;
+pub use self::protocol_dispatch::{STORE_PROTOCOLS, StoreProtocolVisitor, visit_store};
 
-/// How long a tick of the protocols' time is.
+/// The real duration of one protocol tick.
 pub const TICK: Duration = Duration::from_micros(1);
-/// After how many entries the state takes the place of the log, unless the user says otherwise.
-const ENTRIES: &str = "10000";
-/// The number of commands that a leader gathers at most, and for how many ticks: less time than a
-/// sync takes. So all that has come in at once goes to each of the others in one message, where it
-/// would be one for each command until the window is full.
+/// The default number of log entries between snapshots.
+const SNAPSHOT_ENTRIES: &str = "10000";
+/// The leader batches up to `BATCH` commands for `LINGER` ticks, less than an fsync takes. Commands
+/// that arrive together thus reach each follower in one message instead of one each.
 const BATCH: &str = "1024";
 const LINGER: &str = "1";
 
-/// Parameters of the catalogue that a store was not built for: who is a member, and what clients
-/// do, is not the protocol's to say here.
-const NOT_HERE: &[&str] =
+/// Catalogue parameters that a store rejects, because membership and client behaviour are
+/// controlled outside the protocol.
+const UNSUPPORTED_PARAMETERS: &[&str] =
     &["change", "changes", "each", "members", "sessions", "transfer", "unsafe", "witness"];
 
-/// How often a leader says that it leads, and how long others wait for it at least.
+/// The heartbeat interval and the election timeout.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Pulse {
-    /// How often a leader says so.
-    pub beat: Duration,
-    /// The least time of an election.
+pub struct ElectionTiming {
+    /// Interval between the leader's heartbeats.
+    pub heartbeat: Duration,
+    /// Minimum election timeout.
     pub election: Duration,
 }
 
 /// A protocol that replicates a log of commands for the store.
-pub trait Log: Protocol<Problem = ReplicatedLog<Item>> {
-    /// Its configuration, as the catalogue makes it for the form of this name; for the
-    /// protocol itself, if it has no such form.
+pub trait LogProtocol: Protocol<Problem = ReplicatedLog<LogCommand>> {
+    /// Builds the configuration of the catalogue's protocol `variant`, or of the base protocol if
+    /// there is no such variant.
     ///
     /// # Errors
-    /// A sentence that says what does not fit and what would.
-    fn catalogued(form: &str, setup: &Setup) -> Result<Self::Config, String>;
+    /// A message that explains which parameter is invalid and how to fix it.
+    fn configure_variant(variant: &str, setup: &Setup) -> Result<Self::Config, String>;
 
-    /// Its configuration with times as a machine needs them, and these parameters.
+    /// Builds the configuration for a store with fixed membership, from real-time timeouts and
+    /// `settings`.
     ///
     /// # Errors
-    /// A sentence that says what does not fit and what would.
+    /// A message that explains which parameter is invalid and how to fix it.
     fn configure_store(
-        form: &str,
+        variant: &str,
         group: Group,
-        pulse: Pulse,
+        timing: ElectionTiming,
         settings: &[(String, String)],
     ) -> Result<Self::Config, String> {
-        let (all, delay_ticks) = Self::settings(pulse, settings)?;
+        let (all, delay_ticks) = Self::settings(timing, settings)?;
         let domain = Domain { size: 2 };
-        Self::catalogued(form, &Setup { settings: all, delay_ticks, ..Setup::of(group, domain) })
+        Self::configure_variant(
+            variant,
+            &Setup { settings: all, delay_ticks, ..Setup::of(group, domain) },
+        )
     }
 
-    /// The same for a group whose members change: the first `founders` processes are members in the
-    /// beginning.
+    /// Builds the configuration for a store with dynamic membership, in which the first
+    /// `initial_members` processes start as members.
     ///
     /// # Errors
-    /// A sentence that says what does not fit and what would.
-    fn configure_open(
-        form: &str,
-        (group, founders): (Group, u16),
-        pulse: Pulse,
+    /// A message that explains which parameter is invalid and how to fix it.
+    fn configure_dynamic(
+        variant: &str,
+        (group, initial_members): (Group, u16),
+        timing: ElectionTiming,
         settings: &[(String, String)],
     ) -> Result<Self::Config, String> {
-        if !Self::CHANGES {
-            return Err(format!("the members of {form} cannot change: leave out `seats`"));
+        if !Self::HAS_MEMBERSHIP_CHANGES {
+            return Err(format!("the members of {variant} are fixed: omit `member_slots`"));
         }
-        let (mut all, delay_ticks) = Self::settings(pulse, settings)?;
-        all.push(("members".into(), founders.to_string()));
-        all.push(("spread".into(), (2 * founders).to_string()));
-        // How many may fail depends on the members that there are.
+        let (mut all, delay_ticks) = Self::settings(timing, settings)?;
+        all.push(("members".into(), initial_members.to_string()));
+        all.push(("spread".into(), (2 * initial_members).to_string()));
+        // The number of tolerated faults depends on the current membership.
         let (group, domain) = (Group { f: 0, ..group }, Domain { size: 2 });
-        Self::catalogued(form, &Setup { settings: all, delay_ticks, ..Setup::of(group, domain) })
+        Self::configure_variant(
+            variant,
+            &Setup { settings: all, delay_ticks, ..Setup::of(group, domain) },
+        )
     }
 
-    /// All parameters that the catalogue is given for that, and the bound on a message in ticks.
+    /// Returns the protocol's parameters for running a store, as key-value pairs, and the bound on
+    /// message delay in ticks.
     ///
     /// # Errors
-    /// If one of them is not for a store.
+    /// If a parameter is not supported in a store.
     fn settings(
-        pulse: Pulse,
+        timing: ElectionTiming,
         settings: &[(String, String)],
     ) -> Result<(Vec<(String, String)>, u64), String> {
         let own = Self::DEFAULTS.iter().map(|(key, value)| ((*key).into(), (*value).into()));
-        in_ticks(pulse, Self::IN_BEATS, &own.chain(settings.iter().cloned()).collect::<Vec<_>>())
+        in_ticks(
+            timing,
+            Self::TIMEOUT_IN_HEARTBEATS,
+            &own.chain(settings.iter().cloned()).collect::<Vec<_>>(),
+        )
     }
 
-    /// The parameters that only this protocol has, as a store needs them.
+    /// The store's defaults for parameters specific to this protocol.
     const DEFAULTS: &[(&str, &str)] = &[];
 
-    /// True if it is told in beats how long to wait for a leader, and not in ticks.
-    const IN_BEATS: bool;
+    /// True if the protocol takes its election timeout in heartbeats rather than ticks.
+    const TIMEOUT_IN_HEARTBEATS: bool;
 
-    /// The leader, as far as is known.
+    /// Returns the current leader, if it is known.
     fn leader(&self) -> Option<Process>;
 
-    /// Through which index everything is committed, and applied.
+    /// Returns the index through which the log is committed and applied.
     fn commit(&self) -> u64;
 
-    /// The last index of the log on the disk.
-    fn last(stable: &Self::Stable) -> u64;
+    /// Returns the last index of the durable log.
+    fn last_index(stable: &Self::Stable) -> u64;
 
-    /// Through which index the log was dropped, and how many commands and entries that do nothing
-    /// were in that.
-    fn dropped(stable: &Self::Stable) -> (u64, u64);
+    /// Returns the last compacted index, and the number of log slots applied up to it: commands,
+    /// no-op entries and configuration changes.
+    fn compacted(stable: &Self::Stable) -> (u64, u64);
 
-    /// True if a record drops a part of the log.
-    fn drops(record: &RecordOf<Self>) -> bool;
+    /// Returns whether `record` compacts the log.
+    fn compacts_log(record: &RecordOf<Self>) -> bool;
 
-    /// The first record of a log that begins with a state, in the place of one command. Every
-    /// process of a new group has it, so that nobody ever lacks what came before.
-    fn founded() -> RecordOf<Self>;
+    /// Returns the first record of a log that starts from a snapshot, which counts as one command.
+    /// Every process of a new group has it, so none ever needs earlier entries.
+    fn bootstrap_record() -> RecordOf<Self>;
 
-    /// Through which index a message tells its receiver to drop its log, and how many commands and
-    /// entries that do nothing that is.
-    fn carries(message: &Self::Message) -> Option<(u64, u64)>;
+    /// Returns the last index of the snapshot in `message`, if it has one, and the number of
+    /// applied log slots that the snapshot covers.
+    fn carried_snapshot(message: &Self::Message) -> Option<(u64, u64)>;
 
-    /// True if a leader can say where to read without an entry in the log.
-    const READS: bool;
+    /// True if the leader can serve linearizable reads without a log entry (ReadIndex).
+    const HAS_READ_INDEX: bool;
 
-    /// True if members can come and go.
-    const CHANGES: bool;
+    /// True if the protocol supports membership changes.
+    const HAS_MEMBERSHIP_CHANGES: bool;
 }
 
-/// What the catalogue is told, with times as a machine needs them.
+/// Converts the heartbeat interval and election timeout to protocol parameters in ticks, and
+/// appends the store's other defaults and `settings`. Returns them with the bound on message delay.
 fn in_ticks(
-    pulse: Pulse,
-    in_beats: bool,
+    timing: ElectionTiming,
+    in_heartbeats: bool,
     settings: &[(String, String)],
 ) -> Result<(Vec<(String, String)>, u64), String> {
-    if let Some((key, _)) = settings.iter().find(|(key, _)| NOT_HERE.contains(&key.as_str())) {
+    if let Some((key, _)) =
+        settings.iter().find(|(key, _)| UNSUPPORTED_PARAMETERS.contains(&key.as_str()))
+    {
         return Err(format!(
             "{key} is for runs of the catalogue, and not for a store: leave it out"
         ));
     }
     let ticks = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX >> 20);
-    let beat = ticks(pulse.beat).max(2);
-    let patience = if in_beats { ticks(pulse.election) / beat } else { ticks(pulse.election) };
-    let patience = patience.max(1);
+    let heartbeat = ticks(timing.heartbeat).max(2);
+    let timeout =
+        if in_heartbeats { ticks(timing.election) / heartbeat } else { ticks(timing.election) };
+    let timeout = timeout.max(1);
     let mut all: Vec<(String, String)> = vec![
-        ("beat".into(), beat.to_string()),
-        ("patience".into(), patience.to_string()),
-        ("snapshot".into(), ENTRIES.into()),
+        ("beat".into(), heartbeat.to_string()),
+        ("patience".into(), timeout.to_string()),
+        ("snapshot".into(), SNAPSHOT_ENTRIES.into()),
         ("batch".into(), BATCH.into()),
         ("linger".into(), LINGER.into()),
     ];
     all.extend_from_slice(settings);
-    Ok((all, beat / 2))
+    Ok((all, heartbeat / 2))
 }
 
-impl Log for Raft<Item> {
-    /// The log is in memory, so it is trimmed early.
+impl LogProtocol for Raft<LogCommand> {
+    /// Raft's default parameters in the store: the log is held in memory, so it is trimmed early,
+    /// at a weight of 8,192.
     const DEFAULTS: &[(&str, &str)] = &[("trim", "8192")];
-    const IN_BEATS: bool = true;
-    const READS: bool = true;
-    const CHANGES: bool = true;
+    const TIMEOUT_IN_HEARTBEATS: bool = true;
+    const HAS_READ_INDEX: bool = true;
+    const HAS_MEMBERSHIP_CHANGES: bool = true;
 
-    fn catalogued(form: &str, setup: &Setup) -> Result<raft::Config, String> {
-        match form {
-            Plain::NAME => raft::configure::<Plain>(setup),
-            NoPreVote::NAME => raft::configure::<NoPreVote>(setup),
-            SingleServer::NAME => raft::configure::<SingleServer>(setup),
+    fn configure_variant(variant: &str, setup: &Setup) -> Result<raft::Config, String> {
+        match variant {
+            PlainRaft::NAME => raft::configure::<PlainRaft>(setup),
+            RaftWithoutPreVote::NAME => raft::configure::<RaftWithoutPreVote>(setup),
+            SingleServerChangeRaft::NAME => raft::configure::<SingleServerChangeRaft>(setup),
             _ => Self::configure(setup),
         }
     }
@@ -184,40 +214,40 @@ impl Log for Raft<Item> {
         Self::commit(self)
     }
 
-    fn last(stable: &raft::PersistentState<Item>) -> u64 {
+    fn last_index(stable: &raft::PersistentState<LogCommand>) -> u64 {
         stable.last().index
     }
 
-    fn dropped(stable: &raft::PersistentState<Item>) -> (u64, u64) {
-        (stable.snapshot.last.index, stable.snapshot.length)
+    fn compacted(stable: &raft::PersistentState<LogCommand>) -> (u64, u64) {
+        (stable.snapshot.last.index, stable.snapshot.applied_count)
     }
 
-    fn drops(record: &raft::Record<Item>) -> bool {
+    fn compacts_log(record: &raft::Record<LogCommand>) -> bool {
         matches!(record, raft::Record::Snapshot(..) | raft::Record::Join(..))
     }
 
-    fn founded() -> raft::Record<Item> {
+    fn bootstrap_record() -> raft::Record<LogCommand> {
         let last = raft::LogId { term: 1, index: 1 };
-        let snapshot = raft::Snapshot { last, length: 1, ..raft::Snapshot::default() };
+        let snapshot = raft::Snapshot { last, applied_count: 1, ..raft::Snapshot::default() };
         raft::Record::Snapshot(last.term, snapshot.into(), 0)
     }
 
-    fn carries(message: &raft::Message<Item>) -> Option<(u64, u64)> {
+    fn carried_snapshot(message: &raft::Message<LogCommand>) -> Option<(u64, u64)> {
         let snapshot = match message {
             raft::Message::InstallSnapshot { snapshot, .. } => snapshot,
             raft::Message::Vote { missing: Some(missing), .. } => missing.snapshot.as_ref()?,
             _ => return None,
         };
-        Some((snapshot.last.index, snapshot.length))
+        Some((snapshot.last.index, snapshot.applied_count))
     }
 }
 
-impl Log for MultiPaxos<Item> {
-    const IN_BEATS: bool = false;
-    const READS: bool = false;
-    const CHANGES: bool = false;
+impl LogProtocol for MultiPaxos<LogCommand> {
+    const TIMEOUT_IN_HEARTBEATS: bool = false;
+    const HAS_READ_INDEX: bool = false;
+    const HAS_MEMBERSHIP_CHANGES: bool = false;
 
-    fn catalogued(_: &str, setup: &Setup) -> Result<multi_paxos::Config, String> {
+    fn configure_variant(_: &str, setup: &Setup) -> Result<multi_paxos::Config, String> {
         Self::configure(setup)
     }
 
@@ -229,28 +259,28 @@ impl Log for MultiPaxos<Item> {
         Self::commit(self)
     }
 
-    fn last(stable: &multi_paxos::PersistentState<Item>) -> u64 {
+    fn last_index(stable: &multi_paxos::PersistentState<LogCommand>) -> u64 {
         stable.log.last().unwrap_or(stable.snapshot.through)
     }
 
-    fn dropped(stable: &multi_paxos::PersistentState<Item>) -> (u64, u64) {
-        (stable.snapshot.through, stable.snapshot.length)
+    fn compacted(stable: &multi_paxos::PersistentState<LogCommand>) -> (u64, u64) {
+        (stable.snapshot.through, stable.snapshot.applied_count)
     }
 
-    fn drops(record: &multi_paxos::Record<Item>) -> bool {
+    fn compacts_log(record: &multi_paxos::Record<LogCommand>) -> bool {
         matches!(record, multi_paxos::Record::Snapshot(..))
     }
 
-    fn founded() -> multi_paxos::Record<Item> {
-        let snapshot = multi_paxos::Snapshot { through: 1, length: 1, ..Default::default() };
+    fn bootstrap_record() -> multi_paxos::Record<LogCommand> {
+        let snapshot = multi_paxos::Snapshot { through: 1, applied_count: 1, ..Default::default() };
         multi_paxos::Record::Snapshot(snapshot, 0)
     }
 
-    fn carries(message: &multi_paxos::Message<Item>) -> Option<(u64, u64)> {
+    fn carried_snapshot(message: &multi_paxos::Message<LogCommand>) -> Option<(u64, u64)> {
         match message {
             multi_paxos::Message::InstallSnapshot(state)
             | multi_paxos::Message::Promise(_, Some(state), _) => {
-                Some((state.through, state.length))
+                Some((state.through, state.applied_count))
             }
             _ => None,
         }

@@ -1,4 +1,4 @@
-//! What a protocol serves: whoever asks it, and takes what it hands out.
+//! The interface between a protocol and the application (state machine) that it serves.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -6,153 +6,160 @@ use std::fmt;
 use bytes::Bytes;
 use quorate_kernel::{InputOf, OutputOf, Process, Protocol, RecordOf};
 
-/// The side of a process that asks its protocol, and takes what comes of it.
+/// The application of a process: supplies the protocol's inputs and consumes its outputs.
 ///
-/// What a protocol hands out is taken at once, but nobody outside may see it before the step that
-/// handed it out is safe on the disk: answers are kept until [`Application::on_durable`].
+/// Outputs are applied at once, but must not be visible externally before the step that produced
+/// them is durable: replies are held until [`Application::on_durable`].
 ///
-/// An application may have a state that the protocol's outputs make, and that stands for them once
-/// the protocol drops what they were made of: then it goes to the disk and to other processes
-/// beside the protocol's own.
+/// The application may build a state from the outputs. When the protocol compacts its log, a
+/// snapshot of that state replaces the dropped entries, and is stored and sent with the protocol's
+/// own data.
 pub trait Application<P: Protocol>: 'static {
-    /// What it is asked for.
-    type Ask: Send + 'static;
+    /// The type of requests to the application.
+    type Request: Send + 'static;
 
-    /// Somebody asks: whatever the protocol has to be given for it.
-    fn ask(&mut self, ask: Self::Ask, stable: &P::Stable) -> Option<InputOf<P>>;
+    /// Handles a request, and returns the input to give to the protocol, if any.
+    fn request(&mut self, request: Self::Request, stable: &P::Stable) -> Option<InputOf<P>>;
 
-    /// The protocol hands something out.
+    /// Applies one output of the protocol, such as a committed command, to the application's state
+    /// machine.
     fn apply(&mut self, output: OutputOf<P>, state: Option<&P>, stable: &P::Stable);
 
-    /// Does a bounded part of the work that it has put off, such as outputs that were too many or
-    /// too long to be taken at once. It is called once before each commit.
+    /// Does a bounded amount of deferred work, such as applying outputs that were too many or too
+    /// large to apply at once. Called once before each commit.
     fn work(&mut self) {}
 
-    /// Whether it has such work.
-    fn backlog(&self) -> Backlog {
-        Backlog::Empty
+    /// Returns whether deferred work is pending, and whether it can proceed.
+    fn backlog(&self) -> BacklogStatus {
+        BacklogStatus::Empty
     }
 
-    /// Takes all outputs that it has put off, however long that lasts.
+    /// Applies all deferred outputs, however long that takes.
     fn flush(&mut self) {}
 
-    /// True if it has put off so much that large messages of the protocol are to be lost.
+    /// Returns whether the backlog is so large that big protocol messages should be dropped.
     fn is_congested(&self) -> bool {
         false
     }
 
-    /// True if no other process has a vote, so that nobody else may have what is decided.
-    fn is_alone(&self) -> bool {
+    /// Returns whether this process is the only voter, so that decided entries may exist nowhere
+    /// else.
+    fn is_sole_voter(&self) -> bool {
         false
     }
 
-    /// Everything so far is safe on the disk: what was kept back may be said.
+    /// Called when all steps so far are durable, so that held replies may be released.
     fn on_durable(&mut self, state: &P, stable: &P::Stable);
 
-    /// The application of another process says something: whatever the protocol has to be given
-    /// for it.
-    fn on_message(&mut self, from: Process, words: &[u8]) -> Vec<InputOf<P>> {
-        let _ = (from, words);
+    /// Handles a message from another process's application, and returns inputs for the protocol.
+    fn on_message(&mut self, from: Process, payload: &[u8]) -> Vec<InputOf<P>> {
+        let _ = (from, payload);
         Vec::new()
     }
 
-    /// What it has to say to the application of another process.
+    /// Returns the next message for another process's application, if any.
     fn poll_message(&mut self) -> Option<(Process, Bytes)> {
         None
     }
 
-    /// The size from which on a state is sent and stored in parts, in bytes.
-    fn part_bytes(&self) -> usize {
+    /// Returns the size in bytes above which a snapshot is sent and stored in chunks.
+    fn chunk_bytes(&self) -> usize {
         usize::MAX
     }
 
-    /// The next part of a state comes from a process; from this one, if it is on its disk. The last
-    /// part goes to [`Application::open`] or [`Application::restore`]. False if it is none.
-    fn load(&mut self, from: Process, part: &[u8]) -> bool {
-        let _ = (from, part);
+    /// Loads the next chunk of a snapshot from `from`, which is this process when reading from
+    /// disk. The last chunk goes to [`Application::accept_snapshot`] or [`Application::restore`]
+    /// instead. Returns false if the chunk is invalid.
+    fn load_chunk(&mut self, from: Process, chunk: &[u8]) -> bool {
+        let _ = (from, chunk);
         false
     }
 
-    /// The rest of the state of which parts came from a process will not come.
-    fn abandon(&mut self, from: Process) {
+    /// Discards the chunks of an incomplete snapshot from `from`.
+    fn abandon_snapshot(&mut self, from: Process) {
         let _ = from;
     }
 
-    /// The process boots, and this is the state that was on its disk, or its last part; false if it
-    /// is none, or lacks what `stable` has dropped. It counts as kept, for
-    /// [`Application::take_sealed`].
-    fn restore(&mut self, state: &[u8], stable: &P::Stable) -> bool {
+    /// Restores the application's state from the snapshot found on disk at boot, or its last chunk.
+    /// Returns false if it is invalid or does not cover what `stable` has compacted. A restored
+    /// snapshot counts as the latest for [`Application::take_snapshot`].
+    fn restore(&mut self, snapshot: &[u8], stable: &P::Stable) -> bool {
         let _ = stable;
-        state.is_empty()
+        snapshot.is_empty()
     }
 
-    /// True if a record drops what made the state.
-    fn drops(&self, record: &RecordOf<P>) -> bool {
+    /// Returns whether `record` compacts the log, dropping entries that built the application's
+    /// state.
+    fn compacts_log(&self, record: &RecordOf<P>) -> bool {
         let _ = record;
         false
     }
 
-    /// A step has dropped something, and what it handed out is taken next: the state is to be kept
-    /// as it is when all that was dropped is in it, and nothing else.
-    fn dropped(&mut self, stable: &P::Stable) {
+    /// Called when a step has compacted the log, before its outputs are applied. The application
+    /// must snapshot its state when it reflects exactly the dropped entries.
+    fn on_compaction(&mut self, stable: &P::Stable) {
         let _ = stable;
     }
 
-    /// The state that stands for the last drop, once; nothing before the application has got there.
-    fn take_sealed(&mut self) -> Option<Box<dyn Sealed>> {
+    /// Takes the snapshot for the last compaction. Returns `None` if it was already taken, or the
+    /// application has not applied that far.
+    fn take_snapshot(&mut self) -> Option<Box<dyn SnapshotStream>> {
         None
     }
 
-    /// True if the state that was kept last has to take the place of the log at once: if it came
-    /// from another process, so that the log does not have what made it. If not, it may be written
-    /// while the log goes on. `is_due` says whether it is to be written at all.
+    /// Returns whether the latest snapshot must replace the log at once, as when it came from
+    /// another process and the log lacks its entries. Otherwise it may be written in the
+    /// background. `is_due` is whether it is to be written at all.
     fn replaces_log(&self, is_due: bool) -> bool {
         let _ = is_due;
         true
     }
 
-    /// True if a message makes its receiver drop something, so that the state has to go with it.
+    /// Returns whether `message` makes its receiver compact its log, and so must carry a snapshot.
     fn needs_snapshot(&self, message: &P::Message) -> bool {
         let _ = message;
         false
     }
 
-    /// True if others may be given the state; if not, messages that it has to go with are lost.
-    fn gives_state(&self) -> bool {
+    /// Returns whether snapshots may be sent. If not, messages that need one are dropped.
+    fn may_send_snapshot(&self) -> bool {
         true
     }
 
-    /// A message comes with a state, or with its last part; false if these do not belong together.
-    fn open(&mut self, from: Process, message: &P::Message, state: Bytes) -> bool {
-        let _ = (from, message, state);
+    /// Hands the application the snapshot, or its last chunk, that came with the protocol message
+    /// `message`. Returns false if the snapshot does not match the message.
+    fn accept_snapshot(&mut self, from: Process, message: &P::Message, snapshot: Bytes) -> bool {
+        let _ = (from, message, snapshot);
         false
     }
 }
 
-/// The work that an application has put off.
+/// The status of an application's deferred work.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Backlog {
-    /// There is none.
+pub enum BacklogStatus {
+    /// The application has no deferred work.
     Empty,
-    /// It can go on at once.
+    /// The application has deferred work that can proceed at once.
     Ready,
-    /// It waits for another thread, and is to be asked again soon.
+    /// The application's deferred work waits for another thread, and should be polled again soon.
     Blocked,
 }
 
-/// A state of an application as it was when it was kept, as bytes that are put together part by
-/// part while the application goes on.
-pub trait Sealed: fmt::Debug {
-    /// Counts some more of the bytes: how many there are in all, once that is known.
+/// A point-in-time snapshot of an application's state, serialised incrementally while the
+/// application keeps running.
+pub trait SnapshotStream: fmt::Debug {
+    /// Does one step of computing the snapshot's serialised size. Returns the total in bytes once
+    /// it is known.
     fn measure(&mut self) -> Option<usize>;
 
-    /// Appends the next part; false if there was none left. It has to be measured before.
+    /// Appends the next piece of the serialised snapshot to `out`, and returns false if none was
+    /// left. `measure` must have finished.
     fn write(&mut self, out: &mut Vec<u8>) -> bool;
 
-    /// The same state, of which nothing is written yet.
-    fn rewound(&self) -> Box<dyn Sealed>;
+    /// Returns a new stream of the same snapshot, positioned at its start.
+    fn rewound(&self) -> Box<dyn SnapshotStream>;
 
-    /// Appends all of it, whatever was written before.
+    /// Appends the whole snapshot to `out`, regardless of the current position.
     fn write_all(&self, out: &mut Vec<u8>) {
         let mut all = self.rewound();
         out.reserve(std::iter::repeat_with(|| all.measure()).find_map(|bytes| bytes).unwrap_or(0));
@@ -160,38 +167,38 @@ pub trait Sealed: fmt::Debug {
     }
 }
 
-/// An application that gives the protocol what it is told to, and keeps what comes of it.
+/// An application that passes requests to the protocol unchanged, and queues its outputs.
 #[derive(Debug)]
-pub struct Plain<P: Protocol> {
-    kept: Vec<OutputOf<P>>,
-    said: VecDeque<OutputOf<P>>,
+pub struct PassThroughApplication<P: Protocol> {
+    pending: Vec<OutputOf<P>>,
+    durable: VecDeque<OutputOf<P>>,
 }
 
-impl<P: Protocol> Default for Plain<P> {
+impl<P: Protocol> Default for PassThroughApplication<P> {
     fn default() -> Self {
-        Self { kept: Vec::new(), said: VecDeque::new() }
+        Self { pending: Vec::new(), durable: VecDeque::new() }
     }
 }
 
-impl<P: Protocol> Plain<P> {
-    /// The next thing that was handed out and is safe.
+impl<P: Protocol> PassThroughApplication<P> {
+    /// Removes and returns the next protocol output whose step has been made durable.
     pub fn pop(&mut self) -> Option<OutputOf<P>> {
-        self.said.pop_front()
+        self.durable.pop_front()
     }
 }
 
-impl<P: Protocol> Application<P> for Plain<P> {
-    type Ask = InputOf<P>;
+impl<P: Protocol> Application<P> for PassThroughApplication<P> {
+    type Request = InputOf<P>;
 
-    fn ask(&mut self, ask: InputOf<P>, _: &P::Stable) -> Option<InputOf<P>> {
-        Some(ask)
+    fn request(&mut self, request: InputOf<P>, _: &P::Stable) -> Option<InputOf<P>> {
+        Some(request)
     }
 
     fn apply(&mut self, output: OutputOf<P>, _: Option<&P>, _: &P::Stable) {
-        self.kept.push(output);
+        self.pending.push(output);
     }
 
     fn on_durable(&mut self, _: &P, _: &P::Stable) {
-        self.said.extend(self.kept.drain(..));
+        self.durable.extend(self.pending.drain(..));
     }
 }

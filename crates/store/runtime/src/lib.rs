@@ -1,24 +1,25 @@
-//! Hosts any protocol, as it was checked, on threads, sockets and disks.
+//! Runs any protocol, unchanged from its model-checked form, on threads, sockets and disks.
 //!
-//! A [`Node`] is one process: the protocol's state and what survives a crash, its timers, and an
-//! [`Application`] that asks and is answered. It does nothing by itself: events go in, and what
-//! they come to is held until [`Node::commit`] has put the records on the disk. [`run`] is the
-//! loop of its only owner, a thread: many steps, one sync, and only then what they say.
+//! A [`Node`] is one process: the protocol's volatile and stable state, its timers, and an
+//! [`Application`] that supplies inputs and consumes outputs. A node is passive: events go in, and
+//! their effects are held back until [`Node::commit`] has made the records durable. [`run`] is the
+//! single-threaded event loop. It uses group commit: many steps, one fsync, and only then their
+//! messages and replies.
 
 mod application;
-mod fate;
-mod handshake;
-mod logs;
+mod event_loop;
 mod node;
-mod owner;
-mod recording;
+mod peer_log_handshake;
+mod peer_log_registry;
+mod randomness;
 mod storage;
+mod trace_recording;
 
-pub use application::{Application, Backlog, Plain, Sealed};
-pub use fate::Fate;
-pub use handshake::known_logs;
-pub use logs::{LogState, Logs, Misfit, Owner};
+pub use application::{Application, BacklogStatus, PassThroughApplication, SnapshotStream};
+pub use event_loop::{MessageSink, NodeEvent, StopReason, TickClock, run};
 pub use node::{Node, ProcessSetup};
-pub use owner::{Clock, Event, Links, Stopped, run};
-pub use recording::Recording;
-pub use storage::{Damage, Found, Storage, Unopened};
+pub use peer_log_handshake::handshake_hooks;
+pub use peer_log_registry::{LogIdAndLength, LogOwner, PeerLogMismatch, PeerLogRegistry};
+pub use randomness::RuntimeRandomness;
+pub use storage::{RecoveredStorage, RecoveryError, ScannedStorage, Storage};
+pub use trace_recording::TraceRecording;

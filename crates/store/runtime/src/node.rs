@@ -1,287 +1,299 @@
-//! One process: a protocol, its timers, what survives a crash, and whom it serves.
+//! One process at run time: its protocol, timers, stable storage and application.
 
 mod checkpoints;
 mod messages;
 mod outputs;
-mod transfers;
+mod snapshot_transfer;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_kernel::engine::{self, Occurrence};
+use quorate_kernel::engine::{self, HandlerEvent};
 use quorate_kernel::{
-    Effects, Group, InputOf, Margin, Oracle, OutputOf, Process, ProcessSet, Protocol, RecordOf,
-    TimerAsk,
+    Annotations, Effects, Group, InputOf, OutputOf, Process, ProcessSet, Protocol, Randomness,
+    RecordOf, TimerCommand,
 };
-use quorate_semantics::Manner;
-use quorate_simulator::{Lie, Speaker, Spoken, speak, word_of};
+use quorate_semantics::ByzantineStrategy;
+use quorate_simulator::{
+    ByzantineSenderContext, ChosenLie, LieTraceDetails, choose_lie, lie_choice_for,
+};
 use quorate_wal::{Disk, Error};
 
-use crate::application::{Application, Backlog};
-use crate::fate::Fate;
-use crate::logs::Logs;
-use crate::recording::Recording;
-use crate::storage::{Damage, Found, Storage, put};
-use checkpoints::Checkpoints;
-use transfers::Transfers;
+use crate::application::{Application, BacklogStatus};
+use crate::peer_log_registry::PeerLogRegistry;
+use crate::randomness::RuntimeRandomness;
+use crate::storage::{RecoveredStorage, RecoveryError, Storage, put};
+use crate::trace_recording::TraceRecording;
+use checkpoints::CheckpointState;
+use snapshot_transfer::SnapshotTransfers;
 
-/// The size of the number of batches in the sender's log, which stands before all that nodes say.
+/// Size of the prefix of every message between nodes: the batch count of the sender's log.
 const BATCHES_BYTES: usize = 8;
-/// The first byte of the rest: a message; a message with a state of the
-/// application; words of the application.
+/// Tag of a message between nodes that holds a plain protocol message.
 const MESSAGE: u8 = 0;
-const WITH_STATE: u8 = 1;
-const WORDS: u8 = 2;
-/// In a group that writes a trace, the index of the event in which a message was sent; one of the
-/// first two follows.
+/// Tag of a message between nodes that holds a protocol message with a snapshot.
+const WITH_SNAPSHOT: u8 = 1;
+/// Tag of a message between the applications of two nodes.
+const APPLICATION: u8 = 2;
+/// Tag of a message between nodes while a trace is recorded: the index of the send event follows,
+/// then `MESSAGE` or `WITH_SNAPSHOT`.
 const TRACED: u8 = 3;
-/// A part of a state; the last one, which a message with a state follows; a receipt for parts.
-const PART: u8 = 4;
-const LAST_PART: u8 = 5;
-const RECEIPT: u8 = 6;
+/// Tag of a message between nodes that holds a snapshot chunk other than the last.
+const CHUNK: u8 = 4;
+/// Tag of the last chunk of a snapshot, which also carries the protocol message.
+const LAST_CHUNK: u8 = 5;
+/// Tag of the acknowledgement of snapshot chunks.
+const CHUNK_ACK: u8 = 6;
 
-/// The identity of a node: its process, and its group.
+/// The identity and configuration of a node.
 #[derive(Clone, Debug)]
 pub struct ProcessSetup<P: Protocol> {
-    /// The process.
+    /// The node's process id.
     pub me: Process,
-    /// Of which group.
+    /// The group's size `n`, and the maximum number `f` of faulty processes.
     pub group: Group,
-    /// The configuration; it never changes.
+    /// The protocol's configuration, which never changes.
     pub config: P::Config,
 }
 
-/// A message that is to go to another process.
+/// An encoded message held back until the next commit.
 #[derive(Debug)]
-struct Said {
+struct OutgoingMessage {
     to: Process,
     bytes: Vec<u8>,
-    /// If the state goes with it, which: the one that was kept when so many were.
-    with: Option<u64>,
+    /// The snapshot to attach to the outgoing message, if any, identified by the number of log
+    /// compactions when the message was queued.
+    snapshot: Option<u64>,
 }
 
-/// One process, which does nothing by itself. Times are in ticks since whenever its clock began.
+/// One process as a passive state machine, driven by its caller. Times are in ticks since an
+/// arbitrary origin.
 pub struct Node<P: Protocol, A, D> {
-    place: ProcessSetup<P>,
+    setup: ProcessSetup<P>,
     state: Option<P>,
     stable: P::Stable,
     storage: Storage<D>,
     effects: Effects<P>,
-    margin: Margin,
-    fate: Fate,
+    annotations: Annotations,
+    randomness: RuntimeRandomness,
     timers: BTreeMap<P::Timer, u64>,
     application: A,
-    /// What the steps since the last commit have stored, asked to send, and said to themselves.
+    /// The encoded records of the steps since the last commit, which the next commit writes to
+    /// disk.
     records: Vec<u8>,
+    /// The messages of the current step as the protocol produced them, before a Byzantine strategy
+    /// alters any.
     honest: Vec<(Process, P::Message)>,
-    /// Room for what a step hands out.
+    /// A reusable buffer for the outputs of a step.
     outputs: Vec<OutputOf<P>>,
-    sends: Vec<Said>,
-    home: VecDeque<P::Message>,
-    /// What the application was told to give it.
-    given: VecDeque<InputOf<P>>,
-    /// The number of times that something was dropped, and the states that stand for it.
-    drops: u64,
-    checkpoints: Checkpoints,
-    transfers: Transfers,
-    /// True if there were any.
+    sends: Vec<OutgoingMessage>,
+    self_messages: VecDeque<P::Message>,
+    /// Inputs from the application that the protocol has not received yet.
+    inputs: VecDeque<InputOf<P>>,
+    /// The number of log compactions so far.
+    compactions: u64,
+    checkpoints: CheckpointState,
+    transfers: SnapshotTransfers,
+    /// True if a step was taken since the last commit.
     stepped: bool,
-    garbled: u64,
-    late: u64,
-    /// How it lies, if it does, and what it was sent, where messages are signed.
-    manner: Option<Manner>,
-    seen: Vec<P::Message>,
-    recording: Option<Recording>,
+    undecodable: u64,
+    late_messages: u64,
+    /// The strategy by which this node alters its outgoing messages, if it is Byzantine.
+    strategy: Option<ByzantineStrategy>,
+    /// The signed messages that a Byzantine node has received, which it can reuse in its lies.
+    received: Vec<P::Message>,
+    recording: Option<TraceRecording>,
 }
 
 impl<P: Protocol, A, D> std::fmt::Debug for Node<P, A, D> {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(out, "Node({} of {:?})", self.place.me, self.place.group)
+        write!(out, "Node({} of {:?})", self.setup.me, self.setup.group)
     }
 }
 
 impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
-    /// A process that has not booted, with what it has on its disk.
+    /// Creates a node from its recovered storage, without booting it.
     ///
     /// # Errors
-    /// If the state of the application there is none of it.
+    /// If the application rejects the stored snapshot.
     pub fn new(
-        place: ProcessSetup<P>,
-        found: Found<P, D>,
-        fate: Fate,
+        setup: ProcessSetup<P>,
+        recovered: RecoveredStorage<P, D>,
+        randomness: RuntimeRandomness,
         mut application: A,
-    ) -> Result<Self, Damage> {
-        let Found { storage, stable, state, .. } = found;
+    ) -> Result<Self, RecoveryError> {
+        let RecoveredStorage { storage, stable, snapshot: state, .. } = recovered;
         if !application.restore(&state, &stable) {
-            return Err(Damage::Foreign { record: 0 });
+            return Err(RecoveryError::ForeignRecord { record: 0 });
         }
-        let checkpoints = Checkpoints::restored(application.take_sealed());
+        let checkpoints = CheckpointState::restored(application.take_snapshot());
         Ok(Self {
-            place,
+            setup,
             state: None,
             stable,
             storage,
             effects: Effects::default(),
-            margin: Margin::new(false).unjudged(),
-            fate,
+            annotations: Annotations::new(false).unmonitored(),
+            randomness,
             timers: BTreeMap::new(),
             application,
             records: Vec::new(),
             honest: Vec::new(),
             outputs: Vec::new(),
             sends: Vec::new(),
-            home: VecDeque::new(),
-            given: VecDeque::new(),
-            drops: 0,
+            self_messages: VecDeque::new(),
+            inputs: VecDeque::new(),
+            compactions: 0,
             checkpoints,
-            transfers: Transfers::default(),
+            transfers: SnapshotTransfers::default(),
             stepped: false,
-            garbled: 0,
-            late: 0,
-            manner: None,
-            seen: Vec::new(),
+            undecodable: 0,
+            late_messages: 0,
+            strategy: None,
+            received: Vec::new(),
             recording: None,
         })
     }
 
-    /// The same, which lies: it follows the protocol in what it hears, and says what it likes.
-    pub fn lying(self, manner: Option<Manner>) -> Self {
-        Self { manner, ..self }
+    /// Makes the node Byzantine: it processes messages correctly, but alters those that it sends.
+    pub fn with_strategy(self, strategy: Option<ByzantineStrategy>) -> Self {
+        Self { strategy, ..self }
     }
 
-    /// The same, which writes down what it does.
-    pub fn recorded(mut self, recording: Option<Recording>) -> Self {
+    /// Makes the node record a trace of its events.
+    pub fn with_recording(mut self, recording: Option<TraceRecording>) -> Self {
         if recording.is_some() {
-            self.margin = Margin::new(true);
-            self.fate.tell();
+            self.annotations = Annotations::new(true);
+            self.randomness.start_recording();
         }
         Self { recording, ..self }
     }
 
-    /// What was written down.
-    pub fn recording(&self) -> Option<&Recording> {
+    /// Returns the trace recording, if there is one.
+    pub fn recording(&self) -> Option<&TraceRecording> {
         self.recording.as_ref()
     }
 
-    /// Boots, for the first time or after a crash.
+    /// Runs the protocol's start-up step, for the first time or after a crash.
     pub fn boot(&mut self, now: u64) {
-        self.step(Occurrence::Boot, now);
+        self.step(HandlerEvent::Boot, now);
     }
 
-    /// The application is asked for something.
-    pub fn ask(&mut self, ask: A::Ask, now: u64) {
-        if let Some(input) = self.application.ask(ask, &self.stable) {
-            self.give(input, now);
+    /// Passes a request to the application, and any resulting input to the protocol.
+    pub fn request(&mut self, request: A::Request, now: u64) {
+        if let Some(input) = self.application.request(request, &self.stable) {
+            self.input(input, now);
         }
     }
 
-    /// Gives the protocol what its application was told to: all at once, unless there is one step
-    /// at a time, and something comes before it.
-    fn take_given(&mut self, now: u64) {
+    /// Gives the application's queued inputs to the protocol. While a trace is recorded, stops as
+    /// soon as a step is uncommitted.
+    fn drain_inputs(&mut self, now: u64) {
         while !(self.is_recorded() && self.stepped)
-            && let Some(input) = self.given.pop_front()
+            && let Some(input) = self.inputs.pop_front()
         {
-            self.give(input, now);
+            self.input(input, now);
         }
     }
 
-    /// The protocol is given something.
-    pub fn give(&mut self, input: InputOf<P>, now: u64) {
+    /// Gives an input to the protocol.
+    pub fn input(&mut self, input: InputOf<P>, now: u64) {
         if let Some(recording) = &mut self.recording {
             recording.request::<P>(now, &input);
         }
-        self.step(Occurrence::Input(input), now);
+        self.step(HandlerEvent::Input(input), now);
     }
 
-    /// True if it writes down what it does. Then there is one step at a time, and what a process
-    /// tells itself it hears before anything else, as in the simulator: so a judge need not guess.
+    /// Returns whether a trace is recorded. The node then commits after each step and handles
+    /// messages to itself first, as the simulator does, so that trace validation need not guess the
+    /// order.
     pub(crate) fn is_recorded(&self) -> bool {
         self.recording.is_some()
     }
 
-    /// Lets all timers go off that are due.
-    pub fn wake(&mut self, now: u64) {
-        while let Some(timer) = self.due(now) {
+    /// Fires all timers that are due, or only the first while tracing.
+    pub fn fire_timers(&mut self, now: u64) {
+        while let Some(timer) = self.due_timer(now) {
             self.timers.remove(&timer);
             if let Some(recording) = &mut self.recording {
                 recording.timer(now, &timer);
             }
-            self.step(Occurrence::Timer(timer), now);
+            self.step(HandlerEvent::Timer(timer), now);
             if self.is_recorded() {
                 return;
             }
         }
     }
 
-    /// The timer that is due for longest.
-    fn due(&self, now: u64) -> Option<P::Timer> {
-        let due = self.timers.iter().filter(|(_, at)| **at <= now);
-        due.min_by_key(|(timer, at)| (**at, *timer)).map(|(timer, _)| timer.clone())
+    /// Returns the timer with the earliest expired deadline.
+    fn due_timer(&self, now: u64) -> Option<P::Timer> {
+        let due_timer = self.timers.iter().filter(|(_, at)| **at <= now);
+        due_timer.min_by_key(|(timer, at)| (**at, *timer)).map(|(timer, _)| timer.clone())
     }
 
-    /// The time at which the next timer goes off, in ticks.
-    pub fn wakes_at(&self) -> Option<u64> {
+    /// Returns the time at which the next timer fires, in ticks.
+    pub fn next_deadline(&self) -> Option<u64> {
         self.timers.values().min().copied()
     }
 
-    /// One step. Its records are applied, and will be written by the next commit; whatever else
-    /// it asks for is kept until then.
-    fn step(&mut self, occurrence: Occurrence<P>, now: u64) {
+    /// Takes one protocol step. Its records are applied now and written by the next commit; its
+    /// messages are held until then.
+    fn step(&mut self, occurrence: HandlerEvent<P>, now: u64) {
         self.stepped = true;
-        let ProcessSetup { me, group, config } = &self.place;
-        let fate: &mut dyn Oracle = &mut self.fate;
-        let who = (*me, *group, config);
+        let ProcessSetup { me, group, config } = &self.setup;
+        let randomness: &mut dyn Randomness = &mut self.randomness;
+        let identity = (*me, *group, config);
         let (state, stable, effects) = (&mut self.state, &mut self.stable, &mut self.effects);
-        engine::step(who, state, occurrence, stable, effects, fate, &self.margin);
-        self.late += u64::from(self.margin.take_broken_count());
+        engine::step(identity, state, occurrence, stable, effects, randomness, &self.annotations);
+        self.late_messages += u64::from(self.annotations.take_broken_count());
         let recording = &mut self.recording;
         match recording {
-            Some(recording) => recording.step(now, self.fate.take_drawn(), &self.margin),
-            None => drop(self.margin.take_cited()),
+            Some(recording) => recording.step(now, self.randomness.take_drawn(), &self.annotations),
+            None => drop(self.annotations.take_cited()),
         }
         let (application, written) = (&mut self.application, &mut self.records);
-        let (checkpoints, mut drops) = (&mut self.checkpoints, false);
+        let (checkpoints, mut compacts) = (&mut self.checkpoints, false);
         let write = |records: &[RecordOf<P>]| {
             if let Some(recording) = recording {
                 recording.stored::<P>(now, records);
             }
             for record in records {
-                // The first byte says what all of them are.
+                // Skip the tag byte that starts the buffer.
                 let from = written.len().max(1);
                 put(record, written);
-                if application.drops(record) {
-                    drops = true;
-                    checkpoints.dropped_by(from..written.len());
+                if application.compacts_log(record) {
+                    compacts = true;
+                    checkpoints.mark_compaction(from..written.len());
                 }
             }
             Ok::<(), Error>(())
         };
         let mut outputs = std::mem::take(&mut self.outputs);
-        // Records are only put together here, which cannot fail.
+        // The records are only buffered here, which cannot fail.
         if let Ok(mut released) = effects.store(write) {
-            for ask in released.timers() {
-                match ask {
-                    TimerAsk::Set(timer, ticks) => {
+            for command in released.timers() {
+                match command {
+                    TimerCommand::Set(timer, ticks) => {
                         self.timers.insert(timer, now.saturating_add(ticks));
                     }
-                    TimerAsk::Cancel(timer) => drop(self.timers.remove(&timer)),
+                    TimerCommand::Cancel(timer) => drop(self.timers.remove(&timer)),
                 }
             }
-            if drops {
-                application.dropped(stable);
-                self.drops += 1;
+            if compacts {
+                application.on_compaction(stable);
+                self.compactions += 1;
             }
             outputs.extend(released.outputs());
             self.honest.extend(released.sends());
         }
-        self.hand_out(&mut outputs, now);
+        self.apply_outputs(&mut outputs, now);
         self.outputs = outputs;
-        // After that, since a message may have to go with the state that was kept just now.
+        // Send after applying the outputs, since a message may need the snapshot just taken.
         let mut honest = std::mem::take(&mut self.honest);
         for (to, message) in honest.drain(..) {
-            match to == self.place.me {
-                true => self.home.push_back(message),
+            match to == self.setup.me {
+                true => self.self_messages.push_back(message),
                 false => self.send(to, message, now),
             }
         }
@@ -291,70 +303,82 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
         }
     }
 
-    /// A message goes to another process; or, if this one lies, whatever it says instead.
+    /// Queues a message to a peer. A Byzantine node may replace or omit it.
     fn send(&mut self, to: Process, honest: P::Message, now: u64) {
-        let word = self.manner.and_then(|manner| word_of(manner, self.fate.draw()));
+        let choice =
+            self.strategy.and_then(|strategy| lie_choice_for(strategy, self.randomness.draw()));
         let (mut message, mut lie) = (Some(honest), None);
-        if let (Some(word), Some(honest)) = (word, &message) {
-            let ProcessSetup { me, group, config } = &self.place;
+        if let (Some(choice), Some(honest)) = (choice, &message) {
+            let ProcessSetup { me, group, config } = &self.setup;
             let traitors = ProcessSet::from_iter([*me]);
-            let (state, seen) = (self.state.as_ref(), &self.seen[..]);
-            let speaker = Speaker { group: *group, config, traitors: &traitors, seen, state };
-            let Spoken { message: said, reading } = speak(&speaker, *me, to, Some(honest), &word);
-            if said.is_none()
+            let (state, received) = (self.state.as_ref(), &self.received[..]);
+            let speaker = ByzantineSenderContext {
+                group: *group,
+                config,
+                traitors: &traitors,
+                received,
+                state,
+            };
+            let ChosenLie { message: spoken, index: reading } =
+                choose_lie(&speaker, *me, to, Some(honest), &choice);
+            if spoken.is_none()
                 && let Some(recording) = &mut self.recording
             {
                 recording.unsent(now, to, honest);
             }
-            if said != message {
-                lie = Some(Lie { honest: message, reading });
+            if spoken != message {
+                lie = Some(LieTraceDetails { honest: message, index: reading });
             }
-            message = said;
+            message = spoken;
         }
         let Some(message) = message else { return };
         let recording = self.recording.as_mut();
         let sent = recording.map(|recording| recording.sent::<P>(now, to, &message, lie));
-        let (bytes, with) = Self::write(&self.application, &message, sent);
-        self.sends.push(Said { to, bytes, with: with.then_some(self.drops) });
+        let (bytes, snapshot) = Self::encode_message(&self.application, &message, sent);
+        self.sends.push(OutgoingMessage {
+            to,
+            bytes,
+            snapshot: snapshot.then_some(self.compactions),
+        });
     }
 
-    /// Brings all records of the steps so far to the disk, and then says what was kept back: to
-    /// `send` what goes to others, to the application that it may answer; and takes the steps for
-    /// what the process has said to itself, which the next commit is for.
+    /// Makes the records of all steps so far durable. Then passes the held messages to `send`, lets
+    /// the application reply, and processes messages to itself, which the next commit covers.
     ///
     /// # Errors
-    /// If the disk fails: then nothing was said, and the process has to end; but after
-    /// [`Error::Full`] the same call can be made again.
+    /// If the disk fails. Nothing was sent, and the process must exit; only after [`Error::Full`]
+    /// can the call be retried.
     pub fn commit(&mut self, now: u64, mut send: impl FnMut(Process, Bytes)) -> Result<(), Error> {
         self.application.work();
         self.store()?;
-        self.say(now, &mut send);
+        self.flush_messages(now, &mut send);
         if let Some(state) = &self.state {
             self.application.on_durable(state, &self.stable);
         }
-        while let Some((to, words)) = self.application.poll_message() {
+        while let Some((to, payload)) = self.application.poll_message() {
             let batches = self.storage.logs().own().batches.to_le_bytes();
-            let said = [&batches[..], &[WORDS], &words].concat();
-            send(to, said.into());
+            let bytes = [&batches[..], &[APPLICATION], &payload].concat();
+            send(to, bytes.into());
         }
         self.stepped = false;
-        for _ in 0..self.home.len() {
-            if let Some(message) = self.home.pop_front() {
-                self.step(Occurrence::Message(self.place.me, message), now);
+        for _ in 0..self.self_messages.len() {
+            if let Some(message) = self.self_messages.pop_front() {
+                self.step(HandlerEvent::Message(self.setup.me, message), now);
             }
         }
-        self.take_given(now);
+        self.drain_inputs(now);
         Ok(())
     }
 
-    /// True if a state is being written or sent, of which each commit takes a part.
+    /// Returns whether a snapshot is being written or is due, or one is being sent and need not
+    /// wait for an acknowledgement. Each commit advances that work.
     pub fn is_saving(&self) -> bool {
         self.checkpoints.is_saving() || self.transfers.can_advance()
     }
 
-    /// The work that commits have to go on with, whether or not anything happens.
-    pub fn backlog(&self) -> Backlog {
-        if self.is_saving() { Backlog::Ready } else { self.application.backlog() }
+    /// Returns the status of the background work that needs commits even if no event arrives.
+    pub fn backlog(&self) -> BacklogStatus {
+        if self.is_saving() { BacklogStatus::Ready } else { self.application.backlog() }
     }
 
     /// The number of bytes that the next commit has to write.
@@ -362,28 +386,28 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
         self.records.len()
     }
 
-    /// True if steps were made that the next commit is for.
+    /// Returns whether there are steps that have not been committed.
     pub fn is_pending(&self) -> bool {
         self.stepped
     }
 
-    /// The application that it serves.
+    /// Returns the node's application.
     pub fn application(&mut self) -> &mut A {
         &mut self.application
     }
 
-    /// The protocol's state; nothing before it has booted.
+    /// Returns the protocol's volatile state, or `None` before booting.
     pub fn state(&self) -> Option<&P> {
         self.state.as_ref()
     }
 
-    /// What survives a crash.
+    /// Returns the protocol's stable state, which survives a crash.
     pub fn stable(&self) -> &P::Stable {
         &self.stable
     }
 
-    /// The logs of the group, as far as they are known.
-    pub fn logs(&self) -> &Arc<Logs> {
+    /// Returns the registry of the id and length of each process's write-ahead log.
+    pub fn logs(&self) -> &Arc<PeerLogRegistry> {
         self.storage.logs()
     }
 
@@ -392,13 +416,14 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
         self.storage.disk_bytes()
     }
 
-    /// The number of messages that were none of this protocol.
-    pub fn garbled(&self) -> u64 {
-        self.garbled
+    /// Returns the number of received messages that could not be decoded.
+    pub fn undecodable(&self) -> u64 {
+        self.undecodable
     }
 
-    /// How often an assumption on time did not hold: a message of a round came after its end.
-    pub fn late(&self) -> u64 {
-        self.late
+    /// Returns the number of synchrony violations: messages that arrived after their round had
+    /// ended.
+    pub fn late_messages(&self) -> u64 {
+        self.late_messages
     }
 }

@@ -1,4 +1,5 @@
-//! Records on a disk, and what survives a crash read back from them.
+//! Stable storage on the write-ahead log: appending a protocol's records and replaying them after a
+//! crash.
 
 mod checkpoint;
 
@@ -7,228 +8,233 @@ use std::sync::Arc;
 
 use quorate_kernel::engine::{decode_for, encode};
 use quorate_kernel::{Coded, Process, Protocol, RecordOf, Stable};
-use quorate_wal::{Closed, Disk, Error, Settings, Wal};
+use quorate_wal::{Disk, Error, ScannedLog, Settings, Wal};
 
-use crate::application::Sealed;
-use crate::logs::{Logs, Owner};
-use checkpoint::Planned;
-pub(crate) use checkpoint::Progress;
+use crate::application::SnapshotStream;
+use crate::peer_log_registry::{LogOwner, PeerLogRegistry};
+pub(crate) use checkpoint::CheckpointProgress;
+use checkpoint::PendingCheckpoint;
 
-/// The first byte of a record with what some steps stored.
+/// Tag of a log record that holds the protocol records of some steps.
 const STEPS: u8 = 1;
-/// The first byte of a record that only earlier builds wrote. It is skipped.
+/// Tag of an obsolete type of write-ahead log record, which replay skips.
 const OBSOLETE: u8 = 2;
-/// The first byte of a record with the others' logs, as far as they are known.
+/// Tag of a write-ahead log record that stores the peers' log ids and lengths.
 const LOGS: u8 = 4;
-/// The first byte of a part of the application's state. All parts but the last come before the
-/// record that has everything else.
-const PART: u8 = 5;
-/// The first byte of a record that has everything, with which every log begins; and the size of its
-/// head, which has the owner and the size of the application's state, or of its last part.
-const WHOLE: u8 = 3;
-const WHOLE_BYTES: usize = 1 + 8 + 2 + 8 + 8;
+/// Tag of a write-ahead log record that holds a snapshot chunk. All chunks but the last precede the
+/// base record, which has the stable state.
+const SNAPSHOT_CHUNK: u8 = 5;
+/// Tag of the base record, which holds the full stable state and starts every log, after any
+/// snapshot chunks. Its header has the log's owner and the size of the snapshot or of its last
+/// chunk.
+const BASE: u8 = 3;
+const BASE_HEADER_BYTES: usize = 1 + 8 + 2 + 8 + 8;
 
-/// The reason why what survived a crash cannot be read.
+/// The reason why stable storage cannot be recovered.
 #[derive(Debug)]
-pub enum Damage {
-    /// The log cannot be opened.
+pub enum RecoveryError {
+    /// Recovery failed because the write-ahead log cannot be read or opened.
     Log(Error),
-    /// A record of the log is not one of this protocol, group and version.
-    Foreign {
-        /// The number of the record, from 0.
+    /// Recovery failed because a log record does not belong to this protocol, group and version.
+    ForeignRecord {
+        /// The index, from 0, of the log record that does not belong to this protocol, group and
+        /// version.
         record: usize,
     },
-    /// The log is another process's.
-    Owner {
-        /// Whose it is.
-        found: Owner,
-        /// Whose it should be.
-        due: Owner,
+    /// The log belongs to another process or cluster.
+    WrongOwner {
+        /// The cluster and process that the log's base record names as its owner.
+        found: LogOwner,
+        /// The cluster and process that tried to open the log, and that should own it.
+        expected: LogOwner,
     },
 }
 
-impl fmt::Display for Damage {
+impl fmt::Display for RecoveryError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Log(error) => error.fmt(out),
-            Self::Foreign { record } => write!(
+            Self::ForeignRecord { record } => write!(
                 out,
                 "record {record} of the log is none of this protocol in this group; name the \
                  protocol, size and parameters that the folder was made for, or another folder"
             ),
-            Self::Owner { found, due } if found.cluster != due.cluster => write!(
+            Self::WrongOwner { found, expected } if found.cluster != expected.cluster => write!(
                 out,
                 "the log is that of {} in group {:016x}, and this is {} in group {:016x}: put this \
                  process's own folder back, or name it",
-                found.process, found.cluster, due.process, due.cluster
+                found.process, found.cluster, expected.process, expected.cluster
             ),
-            Self::Owner { found, due } => write!(
+            Self::WrongOwner { found, expected } => write!(
                 out,
                 "the log is that of {0}, and this is {1}: the folders were exchanged or copied. \
                  Put the folder of each process back; without its own, {1} must not run",
-                found.process, due.process
+                found.process, expected.process
             ),
         }
     }
 }
 
-impl std::error::Error for Damage {}
+impl std::error::Error for RecoveryError {}
 
-/// A log, or none for a process whose protocol stores nothing.
+/// The stable storage of a node: a write-ahead log, or none if the protocol stores nothing.
 #[derive(Debug)]
 pub struct Storage<D> {
-    log: Option<(Wal<D>, Owner)>,
-    logs: Arc<Logs>,
-    /// The data that go with the application's state into a checkpoint that is being written.
-    planned: Option<Planned>,
-    /// The bytes of the last state, and of the records since.
-    state_bytes: usize,
-    grown: usize,
-    /// The least number of bytes of records that a state takes the place of.
-    grown_min: usize,
+    log: Option<(Wal<D>, LogOwner)>,
+    logs: Arc<PeerLogRegistry>,
+    /// The checkpoint being written, if any.
+    planned: Option<PendingCheckpoint>,
+    /// The size of the last snapshot. `log_growth` is the size of the records written since.
+    snapshot_bytes: usize,
+    log_growth: usize,
+    /// The minimum log growth in bytes before a snapshot is written.
+    log_growth_min: usize,
 }
 
 impl<D> Storage<D> {
-    fn new(log: Option<(Wal<D>, Owner)>, logs: Arc<Logs>) -> Self {
-        Self { log, logs, planned: None, state_bytes: 0, grown: 0, grown_min: 0 }
+    fn new(log: Option<(Wal<D>, LogOwner)>, logs: Arc<PeerLogRegistry>) -> Self {
+        Self { log, logs, planned: None, snapshot_bytes: 0, log_growth: 0, log_growth_min: 0 }
     }
 
-    /// Has no state written before the records since the last one have so many bytes.
-    pub fn keep_records(&mut self, bytes: usize) {
-        self.grown_min = bytes;
+    /// Defers snapshots until the log has grown by at least `bytes` since the last one.
+    pub fn set_min_log_growth(&mut self, bytes: usize) {
+        self.log_growth_min = bytes;
     }
 }
 
 impl<D: Disk> Storage<D> {
-    /// Reads the log of a process among `n`, whose number is that of `owner` if it has none yet.
-    /// Nothing on the disk is changed.
+    /// Reads the log of a process in a group of `n`, without modifying the disk. A new log gets the
+    /// id in `owner`.
     ///
     /// # Errors
-    /// If the log is damaged or older than it was, or it is another process's or protocol's.
+    /// If the log is corrupted or rolled back, or belongs to another process or protocol.
     pub fn read<P: Protocol>(
         disk: D,
-        owner: Owner,
+        owner: LogOwner,
         (config, n): (&P::Config, u16),
-    ) -> Result<Unopened<P, D>, Damage> {
-        let mut state = Vec::new();
-        let mut read = Self::read_loading::<P>(disk, owner, (config, n), &mut |part| {
-            state.extend(part);
+    ) -> Result<ScannedStorage<P, D>, RecoveryError> {
+        let mut snapshot = Vec::new();
+        let mut read = Self::read_loading::<P>(disk, owner, (config, n), &mut |chunk| {
+            snapshot.extend(chunk);
             true
         })?;
-        if !state.is_empty() {
-            state.append(&mut read.survived.state);
-            read.survived.state = state;
+        if !snapshot.is_empty() {
+            snapshot.append(&mut read.replayed.snapshot);
+            read.replayed.snapshot = snapshot;
         }
         Ok(read)
     }
 
-    /// The same, which gives `load` each part of the application's state but the last. So a large
-    /// state is never whole in memory. `load` returns false for a part that is none.
+    /// Reads the log and passes every snapshot chunk but the last to `load`, so that a large
+    /// snapshot is never in memory whole. `load` returns false for an invalid chunk.
     ///
     /// # Errors
-    /// As [`Storage::read`].
+    /// If the log is corrupted or rolled back, or belongs to another process or protocol, as in
+    /// [`Storage::read`].
     pub fn read_loading<P: Protocol>(
         disk: D,
-        due: Owner,
+        expected: LogOwner,
         (config, n): (&P::Config, u16),
         load: &mut dyn FnMut(&[u8]) -> bool,
-    ) -> Result<Unopened<P, D>, Damage> {
-        let mut survived = Survived::<P>::blank(config);
-        let logs_of = |owner: Owner| (owner, Arc::new(Logs::new(owner.process, n, owner.log)));
-        let (mut found, mut damage): (Option<(Owner, Arc<Logs>)>, _) = (None, None);
-        let (mut records, mut state_bytes, mut grown) = (0, 0, 0);
+    ) -> Result<ScannedStorage<P, D>, RecoveryError> {
+        let mut replayed = ReplayedState::<P>::blank(config);
+        let logs_of =
+            |owner: LogOwner| (owner, Arc::new(PeerLogRegistry::new(owner.process, n, owner.log)));
+        let (mut found, mut failure): (Option<(LogOwner, Arc<PeerLogRegistry>)>, _) = (None, None);
+        let (mut records, mut snapshot_bytes, mut log_growth) = (0, 0, 0);
         let mut take = |record: Vec<u8>| {
-            let foreign = Damage::Foreign { record: records };
+            let foreign = RecoveryError::ForeignRecord { record: records };
             records += 1;
-            *(if found.is_none() { &mut state_bytes } else { &mut grown }) += record.len();
-            if let (None, [PART, part @ ..]) = (&found, &record[..]) {
-                return if load(part) { Ok(()) } else { Err(foreign) };
+            *(if found.is_none() { &mut snapshot_bytes } else { &mut log_growth }) += record.len();
+            if let (None, [SNAPSHOT_CHUNK, chunk @ ..]) = (&found, &record[..]) {
+                return if load(chunk) { Ok(()) } else { Err(foreign) };
             }
             let (owner, logs) = match (&found, owner_of(&record)) {
                 (Some(found), _) => found,
                 (None, Some(owner)) => &*found.insert(logs_of(owner)),
                 (None, None) => return Err(foreign),
             };
-            if (owner.cluster, owner.process) != (due.cluster, due.process) {
-                return Err(Damage::Owner { found: *owner, due });
+            if (owner.cluster, owner.process) != (expected.cluster, expected.process) {
+                return Err(RecoveryError::WrongOwner { found: *owner, expected });
             }
-            survived.replay(record, (config, n), logs).ok_or(foreign)
+            replayed.replay(record, (config, n), logs).ok_or(foreign)
         };
         let read = Wal::read_each(disk, &mut |record| {
-            damage = damage.take().or_else(|| take(record).err());
+            failure = failure.take().or_else(|| take(record).err());
         });
-        let mut log = read.map_err(Damage::Log)?;
-        if let Some(other @ Damage::Owner { .. }) = damage {
+        let mut log = read.map_err(RecoveryError::Log)?;
+        if let Some(other @ RecoveryError::WrongOwner { .. }) = failure {
             return Err(other);
         }
-        log.refuse_older().map_err(Damage::Log)?;
+        log.check_not_rolled_back().map_err(RecoveryError::Log)?;
         let is_new = found.is_none();
-        damage
-            .or((is_new && records > 0).then_some(Damage::Foreign { record: 0 }))
+        failure
+            .or((is_new && records > 0).then_some(RecoveryError::ForeignRecord { record: 0 }))
             .map_or(Ok(()), Err)?;
-        let (owner, logs) = found.unwrap_or_else(|| logs_of(due));
+        let (owner, logs) = found.unwrap_or_else(|| logs_of(expected));
         logs.set_own(log.batches());
-        Ok(Unopened { log, owner, logs, survived, is_new, state_bytes, grown })
+        Ok(ScannedStorage { log, owner, logs, replayed, is_new, snapshot_bytes, log_growth })
     }
 
-    /// Reads the log of a process among `n` and opens it, or begins one if there is none.
+    /// Reads and opens the log of a process in a group of `n`, or creates one.
     ///
     /// # Errors
-    /// As [`Storage::read`], and if the disk fails.
+    /// If the disk fails, or the log is corrupted, rolled back or not this process's, as in
+    /// [`Storage::read`].
     pub fn open<P: Protocol>(
         disk: D,
         settings: Settings,
-        owner: Owner,
+        owner: LogOwner,
         of: (&P::Config, u16),
-    ) -> Result<Found<P, D>, Damage> {
+    ) -> Result<RecoveredStorage<P, D>, RecoveryError> {
         Self::read(disk, owner, of)?.open(settings)
     }
 
-    /// The first record of a log that has none.
+    /// Writes the first record of an empty write-ahead log: its owner and the initial stable state.
     fn begin<S: Stable>(&mut self, blank: &S) -> Result<(), Error> {
-        let (wal, owner) = self.log.as_mut().ok_or(Error::Broken)?;
-        let mut whole = head(owner, 0);
-        encode(blank, &mut whole, None);
-        wal.append(&whole)?;
+        let (wal, owner) = self.log.as_mut().ok_or(Error::Poisoned)?;
+        let mut base = base_header(owner, 0);
+        encode(blank, &mut base, None);
+        wal.append(&base)?;
         wal.commit()?;
         self.logs.set_own(wal.batches());
         Ok(())
     }
 
-    /// The logs of the group, as far as they are known.
-    pub(crate) fn logs(&self) -> &Arc<Logs> {
+    /// Returns the registry of the id and length of each process's write-ahead log.
+    pub(crate) fn logs(&self) -> &Arc<PeerLogRegistry> {
         &self.logs
     }
 
-    /// Writes the records of some steps, and returns once they are safe. They are taken only then:
-    /// after an error for want of room the same call can be made again.
+    /// Makes `records` durable and then clears them, so that the call can be retried if the disk is
+    /// full.
     pub(crate) fn append(&mut self, records: &mut Vec<u8>) -> Result<(), Error> {
-        let (wal, _) = self.log.as_mut().ok_or(Error::Broken)?;
-        if wal.waiting_bytes() == 0 {
+        let (wal, _) = self.log.as_mut().ok_or(Error::Poisoned)?;
+        if wal.pending_bytes() == 0 {
             wal.append(records)?;
-            let news = self.logs.news(false);
-            if !news.is_empty() {
-                wal.append(&[&[LOGS], &news[..]].concat())?;
+            let changes = self.logs.encode_changes(false);
+            if !changes.is_empty() {
+                wal.append(&[&[LOGS], &changes[..]].concat())?;
             }
         }
         wal.commit()?;
         self.logs.set_own(wal.batches());
-        self.grown += records.len();
+        self.log_growth += records.len();
         records.clear();
         Ok(())
     }
 
-    /// Puts what survives, with an application's state in one piece, in the place of all records.
-    fn begin_anew<P: Protocol>(&mut self, stable: &P::Stable, state: &[u8]) -> Result<(), Error> {
-        let (wal, owner) = self.log.as_mut().ok_or(Error::Broken)?;
+    /// Replaces the log with the stable state and an unchunked snapshot.
+    fn reset<P: Protocol>(&mut self, stable: &P::Stable, snapshot: &[u8]) -> Result<(), Error> {
+        let (wal, owner) = self.log.as_mut().ok_or(Error::Poisoned)?;
         self.planned = None;
         let mut protocol = Vec::new();
         encode(stable, &mut protocol, None);
-        let head = head(owner, state.len());
-        let whole: [&[u8]; 3] = [&head, state, &protocol];
-        let news = self.logs.news(true);
-        wal.begin_anew(&[&whole, &[&[LOGS], &news]])?;
-        (self.grown, self.state_bytes) = (0, state.len());
+        let base_header = base_header(owner, snapshot.len());
+        let base: [&[u8]; 3] = [&base_header, snapshot, &protocol];
+        let changes = self.logs.encode_changes(true);
+        wal.reset(&[&base, &[&[LOGS], &changes]])?;
+        (self.log_growth, self.snapshot_bytes) = (0, snapshot.len());
         self.logs.set_own(wal.batches());
         Ok(())
     }
@@ -239,114 +245,114 @@ impl<D: Disk> Storage<D> {
     }
 }
 
-/// A log on a disk as it was read, before anything there is changed.
+/// Stable storage that has been read and replayed, but not yet opened for writing.
 #[derive(Debug)]
-pub struct Unopened<P: Protocol, D> {
-    log: Closed<D>,
-    owner: Owner,
-    logs: Arc<Logs>,
-    survived: Survived<P>,
+pub struct ScannedStorage<P: Protocol, D> {
+    log: ScannedLog<D>,
+    owner: LogOwner,
+    logs: Arc<PeerLogRegistry>,
+    replayed: ReplayedState<P>,
     is_new: bool,
-    /// The bytes of the state, and of the records after it.
-    state_bytes: usize,
-    grown: usize,
+    /// The size in bytes of the snapshot found in the log. `log_growth` is the size of the records
+    /// after it.
+    snapshot_bytes: usize,
+    log_growth: usize,
 }
 
-impl<P: Protocol, D: Disk> Unopened<P, D> {
+impl<P: Protocol, D: Disk> ScannedStorage<P, D> {
     /// True if there is no log yet.
     pub fn is_new(&self) -> bool {
         self.is_new
     }
 
-    /// The logs of the group, as far as they are known.
-    pub fn logs(&self) -> &Arc<Logs> {
+    /// Returns the registry of the id and length of each process's write-ahead log.
+    pub fn logs(&self) -> &Arc<PeerLogRegistry> {
         &self.logs
     }
 
-    /// Opens the log, or begins one with its owner in the first record.
+    /// Opens the log, or creates one with its owner in the first record.
     ///
     /// # Errors
     /// If the disk fails.
-    pub fn open(self, settings: Settings) -> Result<Found<P, D>, Damage> {
-        let Self { log, owner, logs, survived, is_new, state_bytes, grown } = self;
-        let opened = log.open(settings).map_err(Damage::Log)?;
+    pub fn open(self, settings: Settings) -> Result<RecoveredStorage<P, D>, RecoveryError> {
+        let Self { log, owner, logs, replayed, is_new, snapshot_bytes, log_growth } = self;
+        let opened = log.open(settings).map_err(RecoveryError::Log)?;
         let mut storage = Storage::new(Some((opened.wal, owner)), logs);
-        storage.state_bytes = state_bytes;
-        storage.grown = grown;
+        storage.snapshot_bytes = snapshot_bytes;
+        storage.log_growth = log_growth;
         if is_new {
-            storage.begin(&survived.stable).map_err(Damage::Log)?;
+            storage.begin(&replayed.stable).map_err(RecoveryError::Log)?;
         }
-        let Survived { stable, state } = survived;
-        Ok(Found { storage, stable, state, torn: opened.torn })
+        let ReplayedState { stable, snapshot } = replayed;
+        Ok(RecoveredStorage { storage, stable, snapshot, torn: opened.torn })
     }
 }
 
-/// What a disk has.
+/// Open stable storage, with the state recovered from it.
 #[derive(Debug)]
-pub struct Found<P: Protocol, D> {
-    /// To go on with.
+pub struct RecoveredStorage<P: Protocol, D> {
+    /// The node's recovered stable storage, open for appending records.
     pub storage: Storage<D>,
-    /// What survived.
+    /// The protocol's recovered stable state.
     pub stable: P::Stable,
-    /// The state of the application, without what came after it was kept, and without the parts
-    /// that were loaded before.
-    pub state: Vec<u8>,
-    /// True if the end was torn, and cut off.
+    /// The application's stored snapshot, without any chunks already loaded. It does not reflect
+    /// later records.
+    pub snapshot: Vec<u8>,
+    /// True if a torn write was truncated from the log.
     pub torn: bool,
 }
 
-impl<P: Protocol, D: Disk> Found<P, D> {
-    /// Begins a log anew, with what a record makes of an empty one, and a state of the application,
-    /// which is stored in parts from a size on.
+impl<P: Protocol, D: Disk> RecoveredStorage<P, D> {
+    /// Initialises an empty log with `record` and a snapshot, which is chunked above `chunk_bytes`.
     ///
     /// # Errors
     /// If the disk fails.
-    pub fn begin_with(
+    pub fn initialise_with(
         mut self,
         record: &RecordOf<P>,
-        state: &dyn Sealed,
-        part_bytes: usize,
+        snapshot: &dyn SnapshotStream,
+        chunk_bytes: usize,
     ) -> Result<(), Error> {
         self.stable.apply(record);
-        self.storage.replace_log::<P>(&self.stable, (Some(state), part_bytes))
+        self.storage.replace_log::<P>(&self.stable, (Some(snapshot), chunk_bytes))
     }
 }
 
-impl<P: Protocol, D> Found<P, D> {
-    /// The empty log of a process among `n` that stores nothing.
-    pub fn nothing(config: &P::Config, me: Process, n: u16) -> Self {
-        let logs = Arc::new(Logs::new(me, n, 0));
+impl<P: Protocol, D> RecoveredStorage<P, D> {
+    /// Returns empty storage without a log, for a protocol that stores nothing.
+    pub fn volatile(config: &P::Config, me: Process, n: u16) -> Self {
+        let logs = Arc::new(PeerLogRegistry::new(me, n, 0));
         let storage = Storage::new(None, logs);
-        let Survived { stable, state } = Survived::<P>::blank(config);
-        Self { storage, stable, state, torn: false }
+        let ReplayedState { stable, snapshot } = ReplayedState::<P>::blank(config);
+        Self { storage, stable, snapshot, torn: false }
     }
 }
 
-/// The result of all records of a log.
+/// The stable state and snapshot obtained by replaying a log.
 #[derive(Debug)]
-struct Survived<P: Protocol> {
+struct ReplayedState<P: Protocol> {
     stable: P::Stable,
-    state: Vec<u8>,
+    snapshot: Vec<u8>,
 }
 
-impl<P: Protocol> Survived<P> {
-    /// What there is before the first record.
+impl<P: Protocol> ReplayedState<P> {
+    /// Returns the state of an empty log.
     fn blank(config: &P::Config) -> Self {
-        Self { stable: P::blank(config), state: Vec::new() }
+        Self { stable: P::initial_stable(config), snapshot: Vec::new() }
     }
 
-    /// Takes a record of the log.
+    /// Applies one log record. Returns `None` if it cannot be decoded.
     fn replay(
         &mut self,
         record: Vec<u8>,
         (config, n): (&P::Config, u16),
-        logs: &Logs,
+        logs: &PeerLogRegistry,
     ) -> Option<()> {
         match &record[..] {
-            [WHOLE, ..] => {
-                let stable = &record[WHOLE_BYTES + whole_state(&record)?.len()..];
+            [BASE, ..] => {
+                let stable = &record[BASE_HEADER_BYTES + base_snapshot(&record)?.len()..];
                 self.stable = decode_for::<P, _>(config, stable, n, None).ok()?;
-                self.state = into_state(record);
+                self.snapshot = into_snapshot(record);
             }
             [STEPS, steps @ ..] => {
                 let mut rest = steps;
@@ -367,30 +373,33 @@ impl<P: Protocol> Survived<P> {
     }
 }
 
-/// The head of a record that has everything: the owner, and the size of the application's state.
-fn head(owner: &Owner, state_bytes: usize) -> Vec<u8> {
-    let Owner { cluster, process, log } = owner;
-    let mut head = vec![WHOLE];
-    head.extend(cluster.to_le_bytes());
-    head.extend(process.0.to_le_bytes());
-    head.extend(log.to_le_bytes());
-    head.extend((state_bytes as u64).to_le_bytes());
-    head
+/// Encodes the header of the base record that starts a write-ahead log: the log's owner and the
+/// size of the snapshot.
+fn base_header(owner: &LogOwner, snapshot_bytes: usize) -> Vec<u8> {
+    let LogOwner { cluster, process, log } = owner;
+    let mut base_header = vec![BASE];
+    base_header.extend(cluster.to_le_bytes());
+    base_header.extend(process.0.to_le_bytes());
+    base_header.extend(log.to_le_bytes());
+    base_header.extend((snapshot_bytes as u64).to_le_bytes());
+    base_header
 }
 
-/// Whose a record is that has everything; nothing if it is none.
-fn owner_of(record: &[u8]) -> Option<Owner> {
-    let (cluster, rest) = record.strip_prefix(&[WHOLE])?.split_first_chunk::<8>()?;
+/// Returns the owner named in the base record that starts a write-ahead log, or `None` for any
+/// other record.
+fn owner_of(record: &[u8]) -> Option<LogOwner> {
+    let (cluster, rest) = record.strip_prefix(&[BASE])?.split_first_chunk::<8>()?;
     let (process, rest) = rest.split_first_chunk::<2>()?;
     let (log, _) = rest.split_first_chunk::<8>()?;
-    Some(Owner {
+    Some(LogOwner {
         cluster: u64::from_le_bytes(*cluster),
         process: Process(u16::from_le_bytes(*process)),
         log: u64::from_le_bytes(*log),
     })
 }
 
-/// Puts a record after those of the same batch.
+/// Appends a length-prefixed protocol record to the buffer `records`, which becomes one write-ahead
+/// log record tagged `STEPS`.
 pub(crate) fn put<R: Coded>(record: &R, records: &mut Vec<u8>) {
     if records.is_empty() {
         records.push(STEPS);
@@ -402,16 +411,18 @@ pub(crate) fn put<R: Coded>(record: &R, records: &mut Vec<u8>) {
     records[before..before + 4].copy_from_slice(&bytes.to_le_bytes());
 }
 
-/// The same as [`whole_state`] without a copy; empty if the record has none.
-fn into_state(mut record: Vec<u8>) -> Vec<u8> {
-    record.truncate(WHOLE_BYTES + whole_state(&record).map_or(0, <[u8]>::len));
-    record.drain(..WHOLE_BYTES.min(record.len()));
+/// Reduces the base record that starts a write-ahead log to its snapshot bytes ([`base_snapshot`]),
+/// in place; empty if it has none.
+fn into_snapshot(mut record: Vec<u8>) -> Vec<u8> {
+    record.truncate(BASE_HEADER_BYTES + base_snapshot(&record).map_or(0, <[u8]>::len));
+    record.drain(..BASE_HEADER_BYTES.min(record.len()));
     record
 }
 
-/// The application's state in a record that has everything.
-fn whole_state(record: &[u8]) -> Option<&[u8]> {
-    let (head, rest) = record.split_at_checked(WHOLE_BYTES)?;
-    let length = head.last_chunk::<8>()?;
+/// Returns the snapshot bytes in the base record that starts a write-ahead log, or `None` if the
+/// record is too short.
+fn base_snapshot(record: &[u8]) -> Option<&[u8]> {
+    let (base_header, rest) = record.split_at_checked(BASE_HEADER_BYTES)?;
+    let length = base_header.last_chunk::<8>()?;
     rest.get(..usize::try_from(u64::from_le_bytes(*length)).ok()?)
 }

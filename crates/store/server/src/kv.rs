@@ -1,14 +1,14 @@
-//! The store as the application of a log.
+//! The key-value store as the state machine of a replicated log.
 
-pub(crate) mod backlog;
-mod comparison;
-mod forwarded;
+pub(crate) mod apply_queue;
+mod command_forwarding;
+mod corruption_check;
 mod leases;
-mod others;
+pub(crate) mod membership;
+mod peer_coordination;
+mod pending_requests;
 mod reads;
-pub(crate) mod roster;
-pub(crate) mod sealed;
-mod waiting;
+pub(crate) mod snapshot;
 mod writes;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -17,26 +17,29 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_etcd_api::{LeaseTime, Outcome, Unavailable};
+use quorate_etcd_api::{LeaseTtl, ProposalOutcome, Unavailable};
 use quorate_kernel::{Process, RecordOf};
 use quorate_mvcc::{Quota, Store};
-use quorate_problems::{Applied, Call};
-use quorate_replication::{Item, Log};
-use quorate_runtime::{Application, Backlog, Sealed};
+use quorate_problems::{LogOutput, LogRequest};
+use quorate_replication::{LogCommand, LogProtocol};
+use quorate_runtime::{Application, BacklogStatus, SnapshotStream};
 use tokio::sync::oneshot::Sender;
 
-use self::backlog::Queue;
-use self::comparison::Comparison;
-use self::forwarded::{Forwarded, Forwarding};
-use self::leases::Leases;
-pub use self::others::Founders;
-use self::roster::Roster;
-use self::sealed::{CHECKPOINTS, Incoming, Kept, PART_BYTES, PARTS};
-use self::waiting::{Held, Reader, Write};
-use crate::shared::Shared;
-use crate::shared::leadership::Leadership;
+use self::apply_queue::ApplyQueue;
+use self::command_forwarding::{ForwardBuffer, ForwardDeduplicator};
+use self::corruption_check::CorruptionCheck;
+use self::leases::LeaseTracker;
+use self::membership::MembershipTracker;
+pub use self::peer_coordination::InitialMembers;
+use self::pending_requests::{BarrierWaiter, HeldReply, PendingWrite};
+use self::snapshot::{
+    CHECKPOINTS_VERSION, CHUNK_BYTES, CHUNKS_VERSION, PartialSnapshot, StoreSnapshot,
+};
+use crate::shared_state::MemberSharedState;
+use crate::shared_state::leadership::LeadershipTracker;
 
-/// What the words between stores begin with.
+/// Tag of the corruption-check hash message of older binaries, which gets no answer. This and the
+/// following tags mark the messages that members exchange outside the log.
 const OLD_CLAIM: u8 = 0;
 const LEAD: u8 = 1;
 const FORWARD: u8 = 2;
@@ -46,218 +49,227 @@ const LEASE_TIME: u8 = 5;
 const REMOVED: u8 = 6;
 const CLAIM: u8 = 7;
 
-/// What the store is asked for.
+/// A request from the client API or a timer task to the key-value state machine.
 #[derive(Debug)]
-pub enum Ask {
-    /// To replicate a command, and say what came of it.
-    Propose(Vec<u8>, Sender<Result<Outcome, Unavailable>>),
-    /// To say when it has everything that was done before.
+pub enum KvRequest {
+    /// Replicates a command, and replies with its outcome.
+    Propose(Vec<u8>, Sender<Result<ProposalOutcome, Unavailable>>),
+    /// A linearizable read barrier: replies once everything committed before the request is
+    /// applied.
     Barrier(Sender<Result<(), Unavailable>>),
-    /// How long a lease lives; with `true` it is renewed first.
-    Lease(i64, bool, Sender<Option<LeaseTime>>),
-    /// It is so late, in this life.
+    /// Queries a lease's remaining time, after renewing it if the flag is true.
+    Lease(i64, bool, Sender<Option<LeaseTtl>>),
+    /// Tells the state machine the time since this incarnation started, which drives lease expiry
+    /// and other periodic work.
     Tick(Duration),
-    /// To let another lead: this one, or whoever comes next.
-    HandOver(Option<Process>, Sender<Result<(), Unavailable>>),
-    /// To compare a part of the state with that of the others.
+    /// If this member leads, asks the given process, or else the next voter, to take over. The
+    /// reply does not wait for the transfer.
+    TransferLeadership(Option<Process>, Sender<Result<(), Unavailable>>),
+    /// Compares a hash of part of the store with the other members, to detect corruption.
     Compare,
 }
 
-/// The store, driven by a log.
+/// The key-value store of one member, driven by the log protocol `L`.
 #[derive(Debug)]
-pub struct Kv<L> {
+pub struct KvStateMachine<L> {
     me: Process,
     n: u16,
-    shared: Arc<Shared>,
-    /// The number of commands, and entries that do nothing, are applied.
+    shared: Arc<MemberSharedState>,
+    /// The number of applied log slots: commands, no-op entries and configuration changes.
     applied: u64,
     /// The revision of the store.
     revision: i64,
-    queue: Queue,
-    comparison: Comparison,
-    leadership: Leadership,
-    /// What the next command of a client of this process is called: no two are the same, not even
-    /// in different lives.
+    queue: ApplyQueue,
+    comparison: CorruptionCheck,
+    leadership: LeadershipTracker,
+    /// The token for the next command that this member proposes: a sequence number that matches the
+    /// applied entry to its client. Tokens are unique, even across incarnations.
     token: u64,
-    /// What the first of this life was called.
-    life: u64,
-    /// Commands of clients of this process that are not applied, as they were given.
-    writes: VecDeque<Write>,
+    /// Identifies this incarnation (run) of the member: the random token of its first proposed
+    /// command.
+    incarnation: u64,
+    /// Local commands that are not yet applied, in proposal order.
+    writes: VecDeque<PendingWrite>,
     waiting_bytes: usize,
-    /// Those that are for the leader to propose, since the last commit.
-    forwarding: Forwarding,
-    /// The commands that others have sent to it as the leader.
-    forwarded: Forwarded,
-    /// Reads without an entry, by number; how many were asked for in this life, and whether the
-    /// last of them is so new that it is for whoever reads now.
-    reads: VecDeque<(u64, Reader)>,
-    asked: u64,
-    fresh: bool,
-    leases: Leases,
-    /// How large the store may become, by what this process was told.
+    /// Commands to forward to the leader at the next commit.
+    forwarding: ForwardBuffer,
+    /// Deduplicates the commands forwarded to this member as the leader.
+    forwarded: ForwardDeduplicator,
+    /// Readers waiting for a ReadIndex, each with its request number. `read_requests` counts this
+    /// incarnation's requests; `read_pending` is true while the latest is unsent, so new readers
+    /// can share it.
+    reads: VecDeque<(u64, BarrierWaiter)>,
+    read_requests: u64,
+    read_pending: bool,
+    leases: LeaseTracker,
+    /// The storage quota in this member's configuration, which it proposes for the store when it
+    /// leads.
     quota: Quota,
-    roster: Roster,
-    /// The first members, if members may come and go.
-    founders: Option<Founders>,
-    /// True until the first steps of this life are on the disk.
-    boots: bool,
-    /// True if others have said that this process is no member any more.
+    membership: MembershipTracker,
+    /// The initial members, if membership can change.
+    initial_members: Option<InitialMembers>,
+    /// True from startup until the member's first commit to disk.
+    booting: bool,
+    /// True if a peer has reported that this member was removed.
     removed: bool,
-    held: Vec<Held>,
-    words: VecDeque<(Process, Bytes)>,
-    /// When how many are applied the state is to be kept, with the index that it is named by.
-    keep: Option<(u64, u64)>,
-    /// That state until it is taken, and whether one came from another process since.
-    kept: Option<Kept>,
-    taken_over: bool,
-    /// States that came with messages, by how many commands are in each: not more than there are
-    /// processes, of which each may offer one.
-    opened: BTreeMap<u64, Store>,
-    /// States of which some parts have come, by sender.
-    incoming: BTreeMap<Process, Incoming>,
+    held: Vec<HeldReply>,
+    outbox: VecDeque<(Process, Bytes)>,
+    /// The applied count at which to take the next snapshot, and that snapshot's log index.
+    snapshot_due: Option<(u64, u64)>,
+    /// The latest snapshot, until the runtime takes it. `received_snapshot` is true if the state
+    /// has since been replaced from outside the log.
+    snapshot: Option<StoreSnapshot>,
+    received_snapshot: bool,
+    /// Received snapshots that await installation, by applied count; at most as many as there are
+    /// processes.
+    staged_snapshots: BTreeMap<u64, Store>,
+    /// Partly received snapshots, by sender.
+    incoming: BTreeMap<Process, PartialSnapshot>,
     term: u64,
     /// The leader as of the last commit, and its term.
     leader: Option<Process>,
-    led: u64,
+    leader_term: u64,
     log: PhantomData<fn() -> L>,
 }
 
-impl<L: Log> Kv<L> {
-    /// An empty store of one process among `n`. The commands of its clients are called by numbers
-    /// from `token` on, which no other life of it may use.
-    pub fn new(me: Process, n: u16, shared: Arc<Shared>, token: u64) -> Self {
+impl<L: LogProtocol> KvStateMachine<L> {
+    /// Creates an empty store for process `me` of `n`. Local commands get tokens from `token` on,
+    /// which no other incarnation may use.
+    pub fn new(me: Process, n: u16, shared: Arc<MemberSharedState>, token: u64) -> Self {
         Self {
             me,
             n,
             shared,
             applied: 0,
             revision: 1,
-            queue: Queue::default(),
-            comparison: Comparison::new(me, n),
-            leadership: Leadership::new(me),
+            queue: ApplyQueue::default(),
+            comparison: CorruptionCheck::new(me, n),
+            leadership: LeadershipTracker::new(me),
             token,
-            life: token,
+            incarnation: token,
             writes: VecDeque::new(),
             waiting_bytes: 0,
-            forwarding: Forwarding::default(),
-            forwarded: Forwarded::default(),
+            forwarding: ForwardBuffer::default(),
+            forwarded: ForwardDeduplicator::default(),
             reads: VecDeque::new(),
-            asked: 0,
-            fresh: false,
-            leases: Leases::numbered_from(token),
+            read_requests: 0,
+            read_pending: false,
+            leases: LeaseTracker::numbered_from(token),
             quota: Quota::default(),
-            roster: Roster::new(me, n),
-            founders: None,
-            boots: true,
+            membership: MembershipTracker::new(me, n),
+            initial_members: None,
+            booting: true,
             removed: false,
             held: Vec::new(),
-            words: VecDeque::new(),
-            keep: None,
-            kept: None,
-            taken_over: false,
-            opened: BTreeMap::new(),
+            outbox: VecDeque::new(),
+            snapshot_due: None,
+            snapshot: None,
+            received_snapshot: false,
+            staged_snapshots: BTreeMap::new(),
             incoming: BTreeMap::new(),
             term: 0,
             leader: None,
-            led: 0,
+            leader_term: 0,
             log: PhantomData,
         }
     }
 
-    /// The same, which does so much work between two commits, in the unit of [`Store::work`]. Tests
-    /// choose little, so that outputs have to wait.
+    /// Sets how much work may go into applying commands between two commits, in bytes-equivalent
+    /// units ([`Store::work`]). Tests use a small budget to force a backlog.
     #[must_use]
-    pub fn with_turns_of(mut self, work: u64) -> Self {
-        self.queue.turn_work = work.max(1);
+    pub fn with_apply_budget(mut self, work: u64) -> Self {
+        self.queue.budget = work.max(1);
         self
     }
 
-    /// What it shares with those who answer clients.
-    pub fn shared(&self) -> &Arc<Shared> {
+    /// Returns the state shared with the client API.
+    pub fn shared(&self) -> &Arc<MemberSharedState> {
         &self.shared
     }
 
-    /// Takes an output of the protocol, which was handed out in a term, when it is its turn.
-    fn take(&mut self, output: Applied<Item>, term: u64) {
+    /// Applies the next output of the replication protocol, such as a committed command or a read
+    /// index, to the store. It was produced in `term`.
+    fn apply_output(&mut self, output: LogOutput<LogCommand>, term: u64) {
         match output {
-            Applied::Command { slot, payload, .. } => self.apply_command(slot, payload),
-            Applied::Noop { slot } => {
-                // A leader begins its term: what an earlier one was forwarded may be lost.
-                self.give_up(|write| write.forwarded.is_some_and(|before| before < term));
-                self.pass(slot);
+            LogOutput::Command { slot, payload, .. } => self.apply_command(slot, payload),
+            LogOutput::Noop { slot } => {
+                // A new leader's term begins: commands forwarded to earlier leaders may be lost.
+                self.abandon_writes(|write| write.forwarded.is_some_and(|before| before < term));
+                self.advance_applied(slot);
             }
-            Applied::Members { slot, members } => {
+            LogOutput::Members { slot, members } => {
                 self.set_members(&members);
-                // With 0 it says who the first are.
+                // Slot 0 only announces the initial members.
                 if slot > 0 {
-                    self.pass(slot);
+                    self.advance_applied(slot);
                 }
             }
-            Applied::Installed { through, members, .. } => {
-                self.installed(through);
+            LogOutput::Installed { through, members, .. } => {
+                self.install_snapshot(through);
                 members.iter().for_each(|members| self.set_members(members));
             }
-            Applied::Answer { number, .. } => {
+            LogOutput::Answer { number, .. } => {
                 let number = u64::from(number);
-                while self.reads.front().is_some_and(|(asked, _)| *asked <= number) {
+                while self.reads.front().is_some_and(|(read_requests, _)| *read_requests <= number)
+                {
                     let Some((_, reader)) = self.reads.pop_front() else { break };
-                    self.reached(reader, Ok(()));
+                    self.complete_barrier(reader, Ok(()));
                 }
             }
-            Applied::Anew { .. } => self.empty(),
-            Applied::Changed { .. } => self.roster.asks = false,
+            LogOutput::Reset { .. } => self.reset(),
+            LogOutput::Changed { .. } => self.membership.change_pending = false,
             _ => {}
         }
     }
 
-    /// The next slot of the log is applied.
-    fn pass(&mut self, slot: u64) {
+    /// Records that `slot`, the next of the log, is applied.
+    fn advance_applied(&mut self, slot: u64) {
         assert_eq!(slot, self.applied + 1, "the log is applied in order, and without a gap");
         self.applied = slot;
-        self.passed();
+        self.snapshot_if_due();
     }
 }
 
-impl<L: Log> Application<L> for Kv<L> {
-    type Ask = Ask;
+impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
+    type Request = KvRequest;
 
-    fn ask(&mut self, ask: Ask, _: &L::Stable) -> Option<Call<Item>> {
-        match ask {
-            Ask::Propose(command, to) => self.propose(&command, to),
-            Ask::Barrier(to) => self.barrier(Reader::Client(to)),
-            Ask::Lease(id, renew, to) => self.ask_lease((id, renew), to),
-            Ask::Tick(now) => self.tick(now),
-            Ask::HandOver(chosen, to) => {
-                // Whoever is asked stands for election.
-                let next = chosen.or_else(|| self.roster.next_voter());
+    fn request(&mut self, request: KvRequest, _: &L::Stable) -> Option<LogRequest<LogCommand>> {
+        match request {
+            KvRequest::Propose(command, to) => self.propose(&command, to),
+            KvRequest::Barrier(to) => self.barrier(BarrierWaiter::Client(to)),
+            KvRequest::Lease(id, renew, to) => self.query_lease((id, renew), to),
+            KvRequest::Tick(now) => self.tick(now),
+            KvRequest::TransferLeadership(chosen, to) => {
+                // The transferee starts an election at once.
+                let next = chosen.or_else(|| self.membership.next_voter());
                 if let Some(next) = next.filter(|next| *next != self.me)
                     && self.leader == Some(self.me)
                 {
-                    self.words.push_back((next, Bytes::from_static(&[LEAD])));
+                    self.outbox.push_back((next, Bytes::from_static(&[LEAD])));
                 }
-                self.held.push(Held::Barrier(to, Ok(())));
+                self.held.push(HeldReply::Barrier(to, Ok(())));
                 None
             }
-            Ask::Compare => {
-                self.compare();
+            KvRequest::Compare => {
+                self.broadcast_claim();
                 None
             }
         }
     }
 
-    fn apply(&mut self, output: Applied<Item>, state: Option<&L>, _: &L::Stable) {
+    fn apply(&mut self, output: LogOutput<LogCommand>, state: Option<&L>, _: &L::Stable) {
         self.term = state.map_or(0, |state| u64::from(state.round()));
-        // The state that stands for a drop is kept in the same step.
-        let is_urgent = matches!(output, Applied::Installed { .. } | Applied::Anew { .. });
+        // Apply these at once: the snapshot for their compaction is taken in the same step.
+        let is_urgent = matches!(output, LogOutput::Installed { .. } | LogOutput::Reset { .. });
         match output {
-            // After a crash that is said again, and what was on the disk is right.
-            Applied::Anew { .. } if self.boots => return,
-            // Without sessions nobody is told.
-            Applied::Told { .. }
-            | Applied::Leads { .. }
-            | Applied::Stored { .. }
-            | Applied::Committed { .. } => return,
-            Applied::Answer { .. } => self.fresh = false,
+            // This output is repeated after a crash, when the state on disk is already correct.
+            LogOutput::Reset { .. } if self.booting => return,
+            // The store has no client sessions, so it ignores these.
+            LogOutput::Acknowledged { .. }
+            | LogOutput::Leads { .. }
+            | LogOutput::Stored { .. }
+            | LogOutput::Committed { .. } => return,
+            LogOutput::Answer { .. } => self.read_pending = false,
             _ => {}
         }
         self.enqueue(output, self.term);
@@ -267,10 +279,10 @@ impl<L: Log> Application<L> for Kv<L> {
     }
 
     fn work(&mut self) {
-        self.work_off();
+        self.work_on_backlog();
     }
 
-    fn backlog(&self) -> Backlog {
+    fn backlog(&self) -> BacklogStatus {
         self.queue.backlog()
     }
 
@@ -282,33 +294,35 @@ impl<L: Log> Application<L> for Kv<L> {
         self.queue.is_congested()
     }
 
-    fn is_alone(&self) -> bool {
-        self.roster.is_alone()
+    fn is_sole_voter(&self) -> bool {
+        self.membership.is_sole_voter()
     }
 
     fn on_durable(&mut self, state: &L, stable: &L::Stable) {
-        self.boots = false;
-        self.queue.next_turn();
-        self.held.drain(..).for_each(Held::say);
-        self.fresh = false;
-        let words = self.leader.and_then(|_| self.forwarding.take(FORWARD, self.led, self.life));
-        self.words.extend(self.leader.zip(words));
-        self.words.extend(self.leases.words(self.leader));
-        self.shared.tell_revision(self.revision);
+        self.booting = false;
+        self.queue.reset_budget();
+        self.held.drain(..).for_each(HeldReply::send);
+        self.read_pending = false;
+        let payload = self
+            .leader
+            .and_then(|_| self.forwarding.take(FORWARD, self.leader_term, self.incarnation));
+        self.outbox.extend(self.leader.zip(payload));
+        self.outbox.extend(self.leases.take_messages(self.leader));
+        self.shared.publish_revision(self.revision);
         self.leader = state.leader();
         self.term = state.round().into();
-        self.led = self.term;
-        self.leadership.sees(self.term, self.leader);
+        self.leader_term = self.term;
+        self.leadership.observe(self.term, self.leader);
         let bytes = self.shared.store().bytes();
         let mut known = self.shared.lock();
         known.bytes = bytes;
         known.leadership = self.leadership.counts();
-        (known.voters, known.learners) = (self.roster.voters, self.roster.learners);
-        (known.alive, known.removed) = (self.roster.alive(), self.removed);
+        (known.voters, known.learners) = (self.membership.voters, self.membership.learners);
+        (known.alive, known.removed) = (self.membership.alive(), self.removed);
         known.term = self.term;
         known.leader = self.leader.map(|leader| leader.0);
         known.commit = state.commit();
-        known.last = L::last(stable);
+        known.last = L::last_index(stable);
         if self.queue.is_empty() {
             known.applied = known.commit;
         }
@@ -316,30 +330,32 @@ impl<L: Log> Application<L> for Kv<L> {
         known.commits += 1;
     }
 
-    fn on_message(&mut self, from: Process, words: &[u8]) -> Vec<Call<Item>> {
-        self.roster.hears(from);
-        match words.split_first() {
+    fn on_message(&mut self, from: Process, payload: &[u8]) -> Vec<LogRequest<LogCommand>> {
+        self.membership.heard_from(from);
+        match payload.split_first() {
             Some((&REMOVED, [])) => self.removed = true,
-            // The claims of older programs have another hash.
+            // Older binaries use a different hash, so their claims get no answer.
             Some((&kind @ (CLAIM | OLD_CLAIM), claim)) => {
                 if self.has_left(from) {
-                    self.words.push_back((from, Bytes::from_static(&[REMOVED])));
+                    self.outbox.push_back((from, Bytes::from_static(&[REMOVED])));
                 }
-                let answer = Comparison::answer(claim, &self.shared.store(), self.applied);
+                let answer = CorruptionCheck::answer(claim, &self.shared.store(), self.applied);
                 let answer = answer.filter(|_| kind == CLAIM);
-                let words = answer.map(|answer| [&[ANSWER], &answer[..]].concat());
-                self.words.extend(words.map(|words| (from, words.into())));
+                let payload = answer.map(|answer| [&[ANSWER], &answer[..]].concat());
+                self.outbox.extend(payload.map(|payload| (from, payload.into())));
             }
-            Some((&ANSWER, answer)) => self.compared(from, answer),
-            Some((&LEAD, [])) => return vec![Call::Lead],
-            Some((&LEASE, words)) if self.leader == Some(self.me) => {
-                let questions = self.leases.questions(from, words);
-                return questions.filter_map(|one| self.barrier(Reader::Lease(one))).collect();
+            Some((&ANSWER, answer)) => self.on_claim_answer(from, answer),
+            Some((&LEAD, [])) => return vec![LogRequest::Lead],
+            Some((&LEASE, payload)) if self.leader == Some(self.me) => {
+                let questions = self.leases.queries(from, payload);
+                return questions
+                    .filter_map(|one| self.barrier(BarrierWaiter::Lease(one)))
+                    .collect();
             }
-            Some((&LEASE_TIME, words)) => self.leases.hears(words),
-            Some((&FORWARD, words)) if self.leader == Some(self.me) => {
-                let new = self.forwarded.take(from, words, self.led);
-                return new.into_iter().map(Call::Write).collect();
+            Some((&LEASE_TIME, payload)) => self.leases.on_answers(payload),
+            Some((&FORWARD, payload)) if self.leader == Some(self.me) => {
+                let new = self.forwarded.accept(from, payload, self.leader_term);
+                return new.into_iter().map(LogRequest::Write).collect();
             }
             _ => {}
         }
@@ -347,71 +363,76 @@ impl<L: Log> Application<L> for Kv<L> {
     }
 
     fn poll_message(&mut self) -> Option<(Process, Bytes)> {
-        self.words.pop_front()
+        self.outbox.pop_front()
     }
 
-    fn part_bytes(&self) -> usize {
-        if self.shared.store().version() < PARTS { usize::MAX } else { PART_BYTES }
+    fn chunk_bytes(&self) -> usize {
+        if self.shared.store().version() < CHUNKS_VERSION { usize::MAX } else { CHUNK_BYTES }
     }
 
-    fn load(&mut self, from: Process, part: &[u8]) -> bool {
-        let new = || Incoming::new(&self.shared.store());
-        self.incoming.entry(from).or_insert_with(new).push(part)
+    fn load_chunk(&mut self, from: Process, chunk: &[u8]) -> bool {
+        let new = || PartialSnapshot::new(&self.shared.store());
+        self.incoming.entry(from).or_insert_with(new).push(chunk)
     }
 
-    fn abandon(&mut self, from: Process) {
+    fn abandon_snapshot(&mut self, from: Process) {
         self.incoming.remove(&from);
     }
 
-    fn restore(&mut self, state: &[u8], stable: &L::Stable) -> bool {
-        let (_, dropped) = L::dropped(stable);
-        if state.is_empty() && self.incoming.is_empty() {
+    fn restore(&mut self, bytes: &[u8], stable: &L::Stable) -> bool {
+        let (_, dropped) = L::compacted(stable);
+        if bytes.is_empty() && self.incoming.is_empty() {
             return dropped == 0;
         }
-        let Some((index, applied, kept)) = self.read(self.me, state) else { return false };
-        self.kept = Some(Kept::new(&kept, index, applied));
-        self.begin_with(applied, kept);
+        let Some((index, applied, store)) = self.finish_snapshot(self.me, bytes) else {
+            return false;
+        };
+        self.snapshot = Some(StoreSnapshot::new(&store, index, applied));
+        self.replace_store(applied, store);
         applied >= dropped
     }
 
-    fn drops(&self, record: &RecordOf<L>) -> bool {
-        L::drops(record)
+    fn compacts_log(&self, record: &RecordOf<L>) -> bool {
+        L::compacts_log(record)
     }
 
-    fn dropped(&mut self, stable: &L::Stable) {
-        let (index, slots) = L::dropped(stable);
-        (self.keep, self.kept) = (Some((slots, index)), None);
+    fn on_compaction(&mut self, stable: &L::Stable) {
+        let (index, slots) = L::compacted(stable);
+        (self.snapshot_due, self.snapshot) = (Some((slots, index)), None);
         if self.applied == slots {
-            self.seal();
+            self.capture_snapshot();
         }
     }
 
-    fn take_sealed(&mut self) -> Option<Box<dyn Sealed>> {
-        self.taken_over = false;
-        Some(Box::new(self.kept.take()?))
+    fn take_snapshot(&mut self) -> Option<Box<dyn SnapshotStream>> {
+        self.received_snapshot = false;
+        Some(Box::new(self.snapshot.take()?))
     }
 
-    /// Programs that take part in older versions cannot read a log that went on.
+    /// Returns whether the snapshot must replace the log at once: if it came from another member,
+    /// or it is due and the cluster version cannot read a background checkpoint.
     fn replaces_log(&self, is_due: bool) -> bool {
-        self.taken_over || is_due && self.shared.store().version() < CHECKPOINTS
+        self.received_snapshot || is_due && self.shared.store().version() < CHECKPOINTS_VERSION
     }
 
     fn needs_snapshot(&self, message: &L::Message) -> bool {
-        L::carries(message).is_some()
+        L::carried_snapshot(message).is_some()
     }
 
-    fn gives_state(&self) -> bool {
-        !self.comparison.found().1
+    fn may_send_snapshot(&self) -> bool {
+        !self.comparison.findings().1
     }
 
-    fn open(&mut self, from: Process, message: &L::Message, state: Bytes) -> bool {
-        let Some((index, applied, state)) = self.read(from, &state) else { return false };
-        if L::carries(message) != Some((index, applied)) {
+    fn accept_snapshot(&mut self, from: Process, message: &L::Message, bytes: Bytes) -> bool {
+        let Some((index, applied, bytes)) = self.finish_snapshot(from, &bytes) else {
+            return false;
+        };
+        if L::carried_snapshot(message) != Some((index, applied)) {
             return false;
         }
-        self.opened.insert(applied, state);
-        if self.opened.len() > usize::from(self.n) {
-            self.opened.pop_first();
+        self.staged_snapshots.insert(applied, bytes);
+        if self.staged_snapshots.len() > usize::from(self.n) {
+            self.staged_snapshots.pop_first();
         }
         true
     }

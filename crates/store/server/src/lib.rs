@@ -1,37 +1,38 @@
-//! A process of a group on a machine: any protocol of the catalogue between sockets and disks, and
-//! the replicated store that a protocol with a log drives.
+//! The server: one member of the replicated key-value store, driven by Raft or Multi-Paxos over
+//! real sockets and disks.
 
-mod admission;
-mod archive;
 mod certs;
-mod changes;
 mod config;
-mod data;
-mod gatekeeper;
+mod consensus_thread;
+mod data_dir;
+mod heap_trim;
 mod kv;
-mod memory;
+mod member_list_sync;
+mod membership_changes;
 mod metrics;
-mod owner;
-mod peers;
-mod replica;
+mod node_handle;
+mod peer_admission;
 mod serve;
-mod service;
+mod service_config;
 mod settings;
-mod shared;
+mod shared_state;
+mod startup_admission;
+mod value_spill_file;
 
 pub use certs::{make_certificates, make_client_certificates};
-pub use config::{Clients, Config, Member, SEATS_MAX};
-pub use data::{begin_log, begin_log_with, clear_unused, has_log, runs_as};
-pub use gatekeeper::VERSIONS;
-pub use kv::{Ask, Founders, Kv};
-pub use quorate_transport::certs::clients::{ClientFiles, TrustFiles};
-pub use replica::Handle;
-pub use serve::{Keeper, keep_store, listen, serve_store};
-pub use service::Service;
-pub use settings::{Failure, Settings, member_id};
-pub use shared::leadership::LeadershipCounts;
-pub use shared::{Known, Shared};
+pub use config::{ClientTls, Config, MEMBER_SLOTS_MAX, MemberAddresses};
+pub use data_dir::{clear_unused, create_log, create_log_from, has_log, running_pid};
+pub use kv::{InitialMembers, KvRequest, KvStateMachine};
+pub use node_handle::NodeHandle;
+pub use peer_admission::VERSIONS;
+pub use quorate_transport::certs::client_api::{ClientTlsFiles, ServerTlsFiles};
+pub use serve::{RunningMember, listen, serve_store, start_member};
+pub use service_config::ServiceConfig;
+pub use settings::{ServerError, Settings, member_id};
+pub use shared_state::leadership::LeadershipCounts;
+pub use shared_state::{MemberSharedState, NodeStatus};
 
 /// The names of the threads that change the state of a member. If one of them panics, an invariant
 /// is false, and the process must end at once.
-pub const STATE_THREADS: [&str; 2] = [owner::OWNER_THREAD, kv::backlog::APPLY_THREAD];
+pub const STATE_THREADS: [&str; 2] =
+    [consensus_thread::CONSENSUS_THREAD, kv::apply_queue::APPLY_THREAD];

@@ -1,32 +1,32 @@
-//! What is counted, for Prometheus.
+//! The member's metrics, in Prometheus text format.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use quorate_etcd_api::Scrape;
-use quorate_transport::Counters;
+use quorate_etcd_api::MetricsScrape;
+use quorate_transport::PeerCounters;
 
-use crate::gatekeeper::Gatekeeper;
-use crate::replica::Metrics;
-use crate::shared::Shared;
-use crate::shared::leadership::LeadershipCounts;
-use crate::shared::stalls::StallCounts;
+use crate::node_handle::MetricsSource;
+use crate::peer_admission::PeerAdmission;
+use crate::shared_state::MemberSharedState;
+use crate::shared_state::leadership::LeadershipCounts;
+use crate::shared_state::stalls::StallCounts;
 
-/// Everything that is counted of one process.
+/// The sources of one member's metrics.
 #[derive(Debug)]
-pub(crate) struct Counted {
-    pub(crate) shared: Arc<Shared>,
-    pub(crate) links: Arc<quorate_transport::Links>,
-    pub(crate) gate: Arc<Gatekeeper>,
+pub(crate) struct MemberMetrics {
+    pub(crate) shared: Arc<MemberSharedState>,
+    pub(crate) links: Arc<quorate_transport::PeerLinks>,
+    pub(crate) admission: Arc<PeerAdmission>,
     pub(crate) n: u16,
     pub(crate) me: u16,
-    /// The numbers by which clients know the processes.
+    /// The etcd member id of each process.
     pub(crate) ids: Vec<u64>,
 }
 
-impl Metrics for Counted {
+impl MetricsSource for MemberMetrics {
     fn text(&self) -> String {
-        let mut scrape = Scrape::default();
+        let mut scrape = MetricsScrape::default();
         self.own(&mut scrape);
         self.as_etcd(&mut scrape);
         self.peers(&mut scrape);
@@ -35,9 +35,9 @@ impl Metrics for Counted {
     }
 }
 
-impl Counted {
-    fn own(&self, scrape: &mut Scrape) {
-        let known = self.shared.known();
+impl MemberMetrics {
+    fn own(&self, scrape: &mut MetricsScrape) {
+        let known = self.shared.status();
         let keys = self.shared.store().len() as u64;
         let version = self.shared.store().version().into();
         let mut gauge = |name, help, value| scrape.gauge(name, help, &[], value);
@@ -45,32 +45,32 @@ impl Counted {
         gauge("quorate_has_leader", "Whether a leader is known.", known.leader.is_some().into());
         gauge("quorate_commit_index", "The last index committed.", known.commit);
         gauge("quorate_last_index", "The last index of the log.", known.last);
-        gauge("quorate_disk_bytes", "What the log takes on the disk.", known.disk_bytes);
+        gauge("quorate_disk_bytes", "The size of the log on disk.", known.disk_bytes);
         gauge("quorate_corrupt", "Whether no majority has this state.", known.corrupt.into());
         let alarmed = known.alarmed.count_ones().into();
         gauge("quorate_alarmed", "Processes whose states differ.", alarmed);
-        gauge("quorate_version", "The version of the group.", version);
-        gauge("quorate_keys", "How many keys there are.", keys);
+        gauge("quorate_version", "The cluster version.", version);
+        gauge("quorate_keys", "The number of keys.", keys);
         let StallCounts { is_stalled, stalls, slow_syncs } = self.shared.stalls.counts();
-        gauge("quorate_stalled", "Whether consensus has stood for a second.", is_stalled.into());
+        gauge("quorate_stalled", "Whether consensus is stalled (1 s).", is_stalled.into());
         let LeadershipCounts { terms, leaders, lost } = known.leadership;
         let mut counter = |name, help, value| scrape.counter(name, help, &[], value);
         counter("quorate_log_batches_total", "Batches of the log, a sync each.", known.batches);
         counter("quorate_commands_total", "Commands applied.", known.commands);
-        counter("quorate_commits_total", "Steps finished, with a sync or without.", known.commits);
-        counter("quorate_stalls_total", "Times that consensus stood for a second.", stalls);
+        counter("quorate_commits_total", "Group commits, with or without a sync.", known.commits);
+        counter("quorate_stalls_total", "Consensus stalls of a second or more.", stalls);
         counter("quorate_slow_syncs_total", "Syncs that took half a second or more.", slow_syncs);
-        counter("quorate_garbled_total", "Messages refused.", known.garbled);
-        counter("quorate_compared_total", "Parts of the state that were equal.", known.compared);
+        counter("quorate_garbled_total", "Undecodable messages.", known.undecodable);
+        counter("quorate_compared_total", "Hash checks that matched a peer.", known.hash_matches);
         counter("quorate_terms_total", "Terms that began, one for each election.", terms);
-        counter("quorate_leaders_total", "Leaders of whom was heard.", leaders);
-        counter("quorate_quorum_lost_total", "Times that no leader was known any more.", lost);
+        counter("quorate_leaders_total", "Leaders observed.", leaders);
+        counter("quorate_quorum_lost_total", "Times that the leader was lost.", lost);
     }
 
-    /// The same by the names that etcd has, for its dashboards and rules: those for which there is
-    /// a number here.
-    fn as_etcd(&self, scrape: &mut Scrape) {
-        let known = self.shared.known();
+    /// Exports the metrics that have an etcd equivalent under etcd's names, for existing dashboards
+    /// and alerts.
+    fn as_etcd(&self, scrape: &mut MetricsScrape) {
+        let known = self.shared.status();
         let keys = self.shared.store().len() as u64;
         let quota = self.shared.store().quota().limit();
         let (leads, pending) = (known.leader == Some(self.me), self.shared.pending.load(Relaxed));
@@ -83,25 +83,27 @@ impl Counted {
         gauge("etcd_server_quota_backend_bytes", "The largest size of the store.", quota);
         gauge("etcd_mvcc_db_total_size_in_bytes", "The size of the store.", known.bytes);
         gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The size of the store.", known.bytes);
-        gauge("etcd_debugging_mvcc_keys_total", "How many keys there are.", keys);
+        gauge("etcd_debugging_mvcc_keys_total", "The number of keys.", keys);
         let changes = known.leadership.leaders.saturating_sub(1);
         let failed = self.shared.failed.load(Relaxed);
         let mut counter = |name, help, value| scrape.counter(name, help, &[], value);
         counter("etcd_server_leader_changes_seen_total", "Changes of the leader.", changes);
-        counter("etcd_server_proposals_failed_total", "Commands that were given up.", failed);
+        counter("etcd_server_proposals_failed_total", "Proposals that failed.", failed);
         let name = "etcd_disk_wal_fsync_duration_seconds";
         scrape.histogram(name, "How long syncs of the log took.", &[], &self.shared.syncs);
     }
 
-    /// The traffic with each process to or from which a connection was tried, by etcd's names.
-    fn peers_as_etcd(&self, scrape: &mut Scrape) {
-        for ((at, id), round_trips) in (0..).zip(&self.ids).zip(&self.gate.round_trips) {
+    /// Exports, under etcd's names, the traffic with each peer to or from which a connection was
+    /// attempted.
+    fn peers_as_etcd(&self, scrape: &mut MetricsScrape) {
+        for ((at, id), round_trips) in (0..).zip(&self.ids).zip(&self.admission.round_trips) {
             let id = format!("{id:x}");
             if !round_trips.is_empty() {
                 let name = "etcd_network_peer_round_trip_time_seconds";
                 scrape.histogram(name, "Round trips to a member.", &[("To", &id)], round_trips);
             }
-            let tried = |one: &Counters| one.dialled.get() + one.failed.get() + one.accepted.get();
+            let tried =
+                |one: &PeerCounters| one.dialled.get() + one.failed.get() + one.accepted.get();
             let Some(link) = self.links.counters(at).filter(|one| tried(one) > 0) else { continue };
             for (name, help, label, count) in [
                 ("sent_bytes", "Bytes sent.", "To", &link.sent_bytes),
@@ -114,8 +116,8 @@ impl Counted {
         }
     }
 
-    fn peers(&self, scrape: &mut Scrape) {
-        let known = self.shared.known();
+    fn peers(&self, scrape: &mut MetricsScrape) {
+        let known = self.shared.status();
         let members = known.voters | known.learners;
         for at in (0..self.n).filter(|at| members >> at & 1 == 1) {
             let Some(link) = self.links.counters(at) else { continue };

@@ -1,4 +1,4 @@
-//! A process of a group that keeps the store, from the moment it is started until it is to end.
+//! Starts, supervises and stops one member of the store.
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
@@ -10,251 +10,276 @@ use std::time::{Duration, Instant};
 use quorate_etcd_api::{Listener, Member, Replica};
 use quorate_kernel::Process;
 use quorate_mvcc::{RECENT_BYTES, Store};
-use quorate_replication::{Log, Pulse, STORES, StoreVisitor, visit_store};
-use quorate_runtime::{Event, ProcessSetup, Stopped, known_logs};
-use quorate_transport::protocol::hello::Refusal;
-use quorate_transport::{Arrival, Delivery};
+use quorate_replication::{
+    ElectionTiming, LogProtocol, STORE_PROTOCOLS, StoreProtocolVisitor, visit_store,
+};
+use quorate_runtime::{NodeEvent, ProcessSetup, StopReason, handshake_hooks};
+use quorate_transport::protocol::handshake::HandshakeRefusal;
+use quorate_transport::{DeliveryGuarantee, ReceivedMessage};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{sleep, timeout};
 
-use crate::admission::{admitted, refused};
-use crate::archive::ArchiveFile;
 use crate::certs::certificates;
-use crate::data;
-use crate::gatekeeper::Gatekeeper;
-use crate::kv::Ask;
-use crate::metrics::Counted;
-use crate::owner::{Go, own};
-use crate::peers;
-use crate::replica::{Handle, PROPOSED_BYTES};
-use crate::service::{monitoring, within_file_limit};
-use crate::settings::{Failure, Settings, member_id};
-use crate::shared::Shared;
+use crate::consensus_thread::{ConsensusStartSignal, spawn_consensus};
+use crate::data_dir;
+use crate::kv::KvRequest;
+use crate::member_list_sync;
+use crate::metrics::MemberMetrics;
+use crate::node_handle::{NodeHandle, PROPOSED_BYTES};
+use crate::peer_admission::PeerAdmission;
+use crate::service_config::{monitoring, within_file_limit};
+use crate::settings::{ServerError, Settings, member_id};
+use crate::shared_state::MemberSharedState;
+use crate::startup_admission::{admitted, refused};
+use crate::value_spill_file::ValueSpillFile;
 
-/// The number of events that may wait for the owner of the node.
-const EVENTS: usize = 1 << 13;
-/// The number of clients that may wait for the next barrier.
-const READERS: usize = 1 << 16;
-/// The number of messages that may wait until they become events.
-const ARRIVALS: usize = 1 << 8;
-/// The number of comparisons with the states of others in the least time of an election.
-const COMPARISONS: u32 = 4;
-/// How often the time of leases is looked at.
-const LEASES: Duration = Duration::from_millis(250);
-/// How long a client waits for an answer besides two elections, as in etcd.
-const ANSWER: Duration = Duration::from_secs(5);
-/// How long another may take until it leads, and clients and the log until their last is done, once
-/// this process is to end; and how often that is looked at.
-const HANDS_OVER: Duration = Duration::from_secs(1);
-const ENDS: Duration = Duration::from_secs(3);
-const LOOK: Duration = Duration::from_millis(5);
+/// Capacity of the event loop's input channel.
+const EVENT_CAPACITY: usize = 1 << 13;
+/// The maximum number of clients waiting for the next read barrier.
+const READER_CAPACITY: usize = 1 << 16;
+/// Capacity of the channel that carries received peer messages from the transport to the event
+/// loop.
+const ARRIVAL_CAPACITY: usize = 1 << 8;
+/// The number of corruption check rounds per minimum election timeout.
+const CHECKS_PER_ELECTION: u32 = 4;
+/// Interval between checks for expired leases.
+const LEASE_TICK: Duration = Duration::from_millis(250);
+/// A request times out after this plus two election timeouts, as in etcd.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time allowed at shutdown for the leadership transfer. Clients and the log then get
+/// `SHUTDOWN_TIMEOUT` each.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// A process that runs.
+/// A running member of the store, with its threads and tasks.
 #[derive(Debug)]
-pub struct Keeper {
-    handle: Handle,
-    owner: JoinHandle<Result<Stopped, Failure>>,
+pub struct RunningMember {
+    handle: NodeHandle,
+    consensus: JoinHandle<Result<StopReason, ServerError>>,
     stopped: oneshot::Receiver<()>,
     clients: tokio::task::JoinHandle<()>,
     stop_clients: oneshot::Sender<()>,
     admission: tokio::task::JoinHandle<()>,
-    /// The reason for which the others refuse this process, if they do.
-    forgot: Arc<OnceLock<Refusal>>,
+    /// The reason why this member must stop, if any: its peers refuse it, or it does not support
+    /// the cluster version.
+    refusal: Arc<OnceLock<HandshakeRefusal>>,
     data: PathBuf,
 }
 
-impl Keeper {
-    /// The node, as those who answer clients see it.
-    pub fn handle(&self) -> &Handle {
+impl RunningMember {
+    /// Returns the handle through which the client API reaches the node.
+    pub fn handle(&self) -> &NodeHandle {
         &self.handle
     }
 
-    /// Waits until the node ends by itself: if its disk fails, or the others refuse it.
+    /// Waits until the member stops by itself, for example because its disk failed, it was removed
+    /// or its peers refuse it.
     pub async fn ended(&mut self) {
         let _ = (&mut self.stopped).await;
     }
 
-    /// Lets another lead if this one does, and waits until it does, or for as long as that may take
-    /// where nothing fails.
-    async fn hand_over(&self) {
-        let leads = self.handle.shared.known().leader == Some(self.handle.me);
-        if !leads || self.handle.shared.known().voters.count_ones() < 2 {
+    /// Transfers leadership if this member leads, waiting at most `TRANSFER_TIMEOUT`.
+    async fn step_down(&self) {
+        let leads = self.handle.shared.status().leader == Some(self.handle.me);
+        if !leads || self.handle.shared.status().voters.count_ones() < 2 {
             return;
         }
-        let _ = timeout(HANDS_OVER, self.handle.hand_over_to(None)).await;
+        let _ = timeout(TRANSFER_TIMEOUT, self.handle.transfer_leadership(None)).await;
     }
 
-    /// Ends the process: another leads if this one did, everything that can be said is said.
+    /// Shuts down gracefully: transfers leadership, finishes clients' requests, and makes a final
+    /// commit.
     ///
     /// # Errors
-    /// If it had ended before, since its disk failed or the others refused it; or if its log waits
-    /// for room on the disk.
-    pub async fn stop(self) -> Result<(), Failure> {
-        self.hand_over().await;
+    /// If the member had already stopped because its disk failed or its peers refused it, or if its
+    /// log is waiting for disk space. Removal from the group is not an error.
+    pub async fn stop(self) -> Result<(), ServerError> {
+        self.step_down().await;
         self.admission.abort();
         let _ = self.stop_clients.send(());
-        let _ = timeout(ENDS, self.clients).await;
-        // An owner that waits for room takes nothing more, and would wait on.
-        let owner = async {
-            let _ = self.handle.events.send(Event::Stop).await;
-            while !self.owner.is_finished() {
-                sleep(LOOK).await;
+        let _ = timeout(SHUTDOWN_TIMEOUT, self.clients).await;
+        // An event loop that waits for disk space takes no events, and would never stop.
+        let consensus = async {
+            let _ = self.handle.events.send(NodeEvent::Stop).await;
+            while !self.consensus.is_finished() {
+                sleep(POLL_INTERVAL).await;
             }
         };
-        timeout(ENDS, owner).await.map_err(|_| Failure::NoRoom)?;
-        match (self.owner.join(), self.forgot.get()) {
-            (Ok(Ok(Stopped::Disk(error))), _) => Err(Failure::Disk(error)),
+        timeout(SHUTDOWN_TIMEOUT, consensus).await.map_err(|_| ServerError::DiskFull)?;
+        match (self.consensus.join(), self.refusal.get()) {
+            (Ok(Ok(StopReason::Disk(error))), _) => Err(ServerError::Disk(error)),
             (Ok(Err(failure)), _) => Err(failure),
-            (_, Some(Refusal::Removed { .. })) => Ok(()),
-            (_, Some(why)) => Err(Failure::Forgot(self.data, *why)),
-            (Ok(Ok(Stopped::Asked)), None) => Ok(()),
-            (Err(_), None) => Err(Failure::Defect("the owner of the node")),
+            (_, Some(HandshakeRefusal::Removed { .. })) => Ok(()),
+            (_, Some(why)) => Err(ServerError::Refused(self.data, *why)),
+            (Ok(Ok(StopReason::Requested)), None) => Ok(()),
+            (Err(_), None) => Err(ServerError::Panicked("the event loop")),
         }
     }
 }
 
-/// What a process is started with.
-struct Start<'s> {
+/// The arguments for starting a member with any log protocol.
+struct StartMemberVisitor<'s> {
     settings: &'s Settings,
     peers: TcpListener,
     clients: TcpListener,
 }
 
-impl StoreVisitor for Start<'_> {
-    type Out = Result<Keeper, Failure>;
+impl StoreProtocolVisitor for StartMemberVisitor<'_> {
+    type Out = Result<RunningMember, ServerError>;
 
-    fn visit<L: Log>(self) -> Self::Out {
+    fn visit<L: LogProtocol>(self) -> Self::Out {
         serve_store::<L>(self.settings, self.peers, self.clients)
     }
 }
 
-/// Starts a process of a group that keeps the store, with the protocol that it is told.
+/// Starts a member of the store with the protocol named in `settings`.
 ///
 /// # Errors
-/// As [`serve_store`], and if the protocol has no log that could drive it.
-pub fn keep_store(
+/// If the protocol cannot drive a store, or the settings, log or sockets are unusable
+/// ([`serve_store`]).
+pub fn start_member(
     settings: &Settings,
     peers: TcpListener,
     clients: TcpListener,
-) -> Result<Keeper, Failure> {
-    let start = Start { settings, peers, clients };
+) -> Result<RunningMember, ServerError> {
+    let start = StartMemberVisitor { settings, peers, clients };
     visit_store(&settings.protocol, start).unwrap_or_else(|| {
-        Err(Failure::Settings(format!(
+        Err(ServerError::Settings(format!(
             "the protocol {:?} cannot drive a store; these can: {}",
             settings.protocol,
-            STORES.join(", ")
+            STORE_PROTOCOLS.join(", ")
         )))
     })
 }
 
-/// Starts a process of a group that keeps the store, with a protocol that has a log.
+/// Starts a member of the store with the log protocol `L`.
 ///
-/// It answers clients at once. It takes part once the others have said that its log is the one that
-/// it had (`docs/decisions/0024-identity-of-data.md`); nothing is written before.
+/// It accepts clients at once. It joins the protocol, and first writes to its log, only after its
+/// peers have confirmed the log's identity (`docs/decisions/0024-identity-of-data.md`).
 ///
 /// # Errors
-/// If what it was told does not fit together, its log is damaged or another's, or a socket is
-/// refused.
-pub fn serve_store<L: Log>(
+/// If the settings are invalid, the log is missing, corrupted or another member's, or a socket
+/// cannot be used.
+pub fn serve_store<L: LogProtocol>(
     settings: &Settings,
     peers: TcpListener,
     clients: TcpListener,
-) -> Result<Keeper, Failure> {
-    let config = data::config::<L>(settings)?;
+) -> Result<RunningMember, ServerError> {
+    let config = data_dir::config::<L>(settings)?;
     let options = within_file_limit(settings.options, settings.group.n)?;
     let probes =
         settings.listen_metrics.as_deref().map(|at| monitoring(listen(at)?.0)).transpose()?;
-    if !data::has_log(settings) {
-        return Err(Failure::NoLog(settings.data.clone(), settings.me));
+    if !data_dir::has_log(settings) {
+        return Err(ServerError::NoLog(settings.data.clone(), settings.me));
     }
-    let (events, heard) = mpsc::channel(EVENTS);
-    let archive = Arc::new(ArchiveFile::new(settings.data.clone()));
-    let shared = Arc::new(Shared::of(Store::with_archive(archive, RECENT_BYTES)));
-    let place = ProcessSetup { me: Process(settings.me), group: settings.group, config };
+    let (events, inbox) = mpsc::channel(EVENT_CAPACITY);
+    let archive = Arc::new(ValueSpillFile::new(settings.data.clone()));
+    let shared = Arc::new(MemberSharedState::of(Store::with_archive(archive, RECENT_BYTES)));
+    let setup = ProcessSetup { me: Process(settings.me), group: settings.group, config };
     let (ends, stopped) = oneshot::channel();
-    let (owner, logs) = own::<L>(settings, place, shared.clone(), (heard, ends))?;
-    let (arrivals, arrived) = mpsc::channel(ARRIVALS);
-    let (n, logs) = (settings.group.n, known_logs(logs));
-    let gate = Arc::new(Gatekeeper::new(logs, shared.clone(), n, settings.version));
+    let (consensus, logs) = spawn_consensus::<L>(settings, setup, shared.clone(), (inbox, ends))?;
+    let (arrivals, arrived) = mpsc::channel(ARRIVAL_CAPACITY);
+    let (n, logs) = (settings.group.n, handshake_hooks(logs));
+    let hooks = Arc::new(PeerAdmission::new(logs, shared.clone(), n, settings.version));
     let links = {
-        let _on_the_owners_thread = owner.runtime.enter();
-        Arc::new(link(settings, peers, arrivals, gate.clone())?)
+        let _on_consensus_thread = consensus.runtime.enter();
+        Arc::new(start_links(settings, peers, arrivals, hooks.clone())?)
     };
-    let cut = Cut { file: settings.cut.clone(), from: Vec::new(), read_at: None };
-    owner.runtime.spawn(pass_on(arrived, events.clone(), cut));
-    let handle = handle(settings, events, shared, (&links, &gate));
-    let forgot = Arc::new(OnceLock::new());
+    let cut =
+        InjectedPartition { file: settings.drop_from.clone(), from: Vec::new(), read_at: None };
+    consensus.runtime.spawn(forward_messages(arrived, events.clone(), cut));
+    let handle = handle(settings, events, shared, (&links, &hooks));
+    let refusal = Arc::new(OnceLock::new());
     let admission =
-        admit(handle.clone(), (links.clone(), settings.pulse), owner.go, forgot.clone());
+        admit(handle.clone(), (links.clone(), settings.timing), consensus.start, refusal.clone());
     let admission = tokio::spawn(admission);
-    tokio::spawn(stay_in_touch(handle.clone(), settings.pulse.election));
-    tokio::spawn(count_leases(handle.clone()));
-    tokio::spawn(watch_owner(handle.clone()));
-    let every = settings.pulse.election / COMPARISONS;
-    tokio::spawn(compare(handle.clone(), every, settings.spoil.clone()));
-    let followed = (links.clone(), gate);
+    tokio::spawn(probe_leader(handle.clone(), settings.timing.election));
+    tokio::spawn(tick_leases(handle.clone()));
+    tokio::spawn(watch_event_loop(handle.clone()));
+    let every = settings.timing.election / CHECKS_PER_ELECTION;
+    tokio::spawn(check_corruption(handle.clone(), every, settings.corrupt_state.clone()));
+    let followed = (links.clone(), hooks);
     let data = settings.data.clone();
-    tokio::spawn(peers::follow(handle.clone(), followed, data, forgot.clone()));
+    tokio::spawn(member_list_sync::follow_member_list(
+        handle.clone(),
+        followed,
+        data,
+        refusal.clone(),
+    ));
     let (stop_clients, stops) = oneshot::channel::<()>();
-    clients.set_nonblocking(true).map_err(Failure::System)?;
-    let listener = tokio::net::TcpListener::from_std(clients).map_err(Failure::System)?;
+    clients.set_nonblocking(true).map_err(ServerError::System)?;
+    let listener = tokio::net::TcpListener::from_std(clients).map_err(ServerError::System)?;
     let listener = match &settings.client_files {
         None => Listener::plain(listener),
         Some(files) => Listener::tls(listener, certificates(files)?),
     };
-    let replica = Arc::new(Handle { options, ..handle.clone() });
+    let replica = Arc::new(NodeHandle { options, ..handle.clone() });
     let listeners = probes.into_iter().chain([listener]).collect();
     let shutdown = async { drop(stops.await) };
     let clients = tokio::spawn(quorate_etcd_api::serve(replica, listeners, shutdown));
-    let (owner, data) = (owner.thread, settings.data.clone());
-    Ok(Keeper { handle, owner, stopped, clients, stop_clients, admission, forgot, data })
+    let (consensus, data) = (consensus.thread, settings.data.clone());
+    Ok(RunningMember {
+        handle,
+        consensus,
+        stopped,
+        clients,
+        stop_clients,
+        admission,
+        refusal,
+        data,
+    })
 }
 
-/// Lets the owner begin once the others have nothing against it, and ends it if somebody who was
-/// away knows better.
+/// Starts the event loop once the peers admit this member, and stops it if one refuses it later.
 async fn admit(
-    handle: Handle,
-    (links, pulse): (Arc<quorate_transport::Links>, Pulse),
-    go: Go,
-    forgot: Arc<OnceLock<Refusal>>,
+    handle: NodeHandle,
+    (links, timing): (Arc<quorate_transport::PeerLinks>, ElectionTiming),
+    start: ConsensusStartSignal,
+    refusal: Arc<OnceLock<HandshakeRefusal>>,
 ) {
     let mut waiting = None;
-    let why = match admitted(&links, handle.me, pulse.election).await {
+    let why = match admitted(&links, handle.me, timing.election).await {
         Ok(()) => {
-            let _ = go.send(links.clone());
+            let _ = start.send(links.clone());
             refused(&links).await
         }
         Err(why) => {
-            waiting = Some(go);
+            waiting = Some(start);
             why
         }
     };
-    if let Refusal::Removed { .. } = why {
+    if let HandshakeRefusal::Removed { .. } = why {
         tracing::warn!("{why}");
     }
-    let _ = forgot.set(why);
-    // An owner that has not begun ends now, and the reason is known by then.
+    let _ = refusal.set(why);
+    // This ends a consensus thread that has not started, after the reason is recorded.
     drop(waiting);
-    let _ = handle.events.send(Event::Stop).await;
+    let _ = handle.events.send(NodeEvent::Stop).await;
 }
 
-fn link(
+fn start_links(
     settings: &Settings,
     listener: TcpListener,
-    arrivals: mpsc::Sender<Arrival>,
-    gate: Arc<Gatekeeper>,
-) -> Result<quorate_transport::Links, Failure> {
-    let (me, peers) = (settings.me, peers::known(settings));
+    arrivals: mpsc::Sender<ReceivedMessage>,
+    hooks: Arc<PeerAdmission>,
+) -> Result<quorate_transport::PeerLinks, ServerError> {
+    let (me, peers) = (settings.me, member_list_sync::known_addresses(settings));
     let wire = quorate_transport::Settings {
         cluster: settings.cluster,
         fingerprint: fingerprint(settings),
-        logs: Some(gate),
-        ..quorate_transport::Settings::new(me, peers, Delivery::Lossy, settings.security.clone())
+        hooks: Some(hooks),
+        ..quorate_transport::Settings::new(
+            me,
+            peers,
+            DeliveryGuarantee::Lossy,
+            settings.security.clone(),
+        )
     };
-    quorate_transport::Links::start(wire, listener, arrivals).map_err(Failure::Links)
+    quorate_transport::PeerLinks::start(wire, listener, arrivals).map_err(ServerError::Links)
 }
 
-/// What all processes of a group have to agree on before they speak.
+/// Hashes (FNV-1a) the settings that all members must share in order to connect.
 fn fingerprint(settings: &Settings) -> u64 {
     let Settings { protocol, parameters, group, .. } = settings;
     let text = format!("{protocol} {} {} {parameters:?}", group.n, group.f);
@@ -263,18 +288,18 @@ fn fingerprint(settings: &Settings) -> u64 {
     })
 }
 
-/// The links that are cut on purpose, by a file with the names of those at their other ends.
-struct Cut {
+/// A partition injected for testing: a file names the peers whose messages are dropped.
+struct InjectedPartition {
     file: Option<PathBuf>,
     from: Vec<u16>,
     read_at: Option<Instant>,
 }
 
-impl Cut {
-    /// True if nothing is to arrive from a process. The file is read now and then.
-    fn has(&mut self, from: u16) -> bool {
+impl InjectedPartition {
+    /// Returns whether messages from `from` are dropped. Rereads the file periodically.
+    fn blocks(&mut self, from: u16) -> bool {
         let Some(file) = &self.file else { return false };
-        if self.read_at.is_none_or(|at| at.elapsed() > LOOK) {
+        if self.read_at.is_none_or(|at| at.elapsed() > POLL_INTERVAL) {
             let text = std::fs::read_to_string(file).unwrap_or_default();
             let names = text.split_whitespace().filter_map(|name| name.strip_prefix('p'));
             self.from = names.filter_map(|number| number.parse().ok()).collect();
@@ -284,81 +309,82 @@ impl Cut {
     }
 }
 
-async fn pass_on(
-    mut arrived: mpsc::Receiver<Arrival>,
-    events: mpsc::Sender<Event<Ask>>,
-    mut cut: Cut,
+async fn forward_messages(
+    mut arrived: mpsc::Receiver<ReceivedMessage>,
+    events: mpsc::Sender<NodeEvent<KvRequest>>,
+    mut cut: InjectedPartition,
 ) {
     while let Some((from, message)) = arrived.recv().await {
-        if cut.has(from) {
+        if cut.blocks(from) {
             continue;
         }
-        if events.send(Event::Heard(Process(from), message)).await.is_err() {
+        if events.send(NodeEvent::Message(Process(from), message)).await.is_err() {
             return;
         }
     }
 }
 
-/// A leader that has nothing to do is silent, and nobody would miss it: asking where to read now
-/// and then keeps an idle group from finding out only when a client comes. Without that no
-/// lease would expire. With Multi-Paxos each such read is an entry of the log.
-async fn stay_in_touch(handle: Handle, every: Duration) {
+/// Requests a read barrier periodically, so that an idle group detects a failed leader, which sends
+/// no heartbeats when idle. Otherwise no lease would expire. With Multi-Paxos each such read is a
+/// log entry.
+async fn probe_leader(handle: NodeHandle, every: Duration) {
     while !handle.events.is_closed() {
         sleep(every).await;
         let _ = handle.barrier().await;
     }
 }
 
-/// Compares the state with that of the others, a part at a time. By that they also hear how far
-/// this process's log has come.
-async fn compare(handle: Handle, every: Duration, spoil: Option<PathBuf>) {
+/// Triggers the corruption check periodically. Its messages also tell peers the length of this
+/// member's log.
+async fn check_corruption(handle: NodeHandle, every: Duration, trigger: Option<PathBuf>) {
     let mut commits = 0;
     while !handle.events.is_closed() {
         sleep(every).await;
-        if cfg!(debug_assertions) && spoil.iter().any(|file| std::fs::remove_file(file).is_ok()) {
-            handle.shared.spoil();
+        if cfg!(debug_assertions) && trigger.iter().any(|file| std::fs::remove_file(file).is_ok()) {
+            handle.shared.inject_corruption();
         }
-        // Whoever has not taken the last one is busy, or waits until it may begin.
-        if std::mem::replace(&mut commits, handle.shared.known().commits) != commits {
-            let _ = handle.events.try_send(Event::Ask(Ask::Compare));
+        // Skip the round if nothing was committed: the event loop is busy or has not started.
+        if std::mem::replace(&mut commits, handle.shared.status().commits) != commits {
+            let _ = handle.events.try_send(NodeEvent::Request(KvRequest::Compare));
         }
     }
 }
 
-/// Tells the node how late it is, for the leases.
-async fn count_leases(handle: Handle) {
+/// Sends the current time to the event loop periodically, for lease expiry.
+async fn tick_leases(handle: NodeHandle) {
     let began = Instant::now();
     while !handle.events.is_closed() {
-        sleep(LEASES).await;
-        // The time is that at which it can be heard: what is asked before is not later.
-        if let Ok(room) = handle.events.reserve().await {
-            room.send(Event::Ask(Ask::Tick(began.elapsed())));
+        sleep(LEASE_TICK).await;
+        // Read the clock after reserving the slot, so that no earlier request is later than the
+        // tick.
+        if let Ok(permit) = handle.events.reserve().await {
+            permit.send(NodeEvent::Request(KvRequest::Tick(began.elapsed())));
         }
     }
 }
 
-/// Logs stalls of the owner, and gives the memory that it has freed back to the system.
-async fn watch_owner(handle: Handle) {
+/// Logs stalls of the event loop, and returns the memory that it has freed to the system.
+async fn watch_event_loop(handle: NodeHandle) {
     while !handle.events.is_closed() {
-        sleep(LEASES).await;
+        sleep(LEASE_TICK).await;
         handle.shared.stalls.watch(Instant::now());
         if handle.shared.freed_memory.swap(false, Ordering::Relaxed) {
-            let _ = tokio::task::spawn_blocking(crate::memory::release).await;
+            let _ = tokio::task::spawn_blocking(crate::heap_trim::release).await;
         }
     }
 }
 
-/// As in etcd: one and a half times as long as a leader is waited for, in whole seconds.
+/// Returns the minimum lease time-to-live as in etcd: 1.5 election timeouts, rounded up to seconds.
 fn lease_seconds_min(election: Duration) -> i64 {
     i64::try_from(election.mul_f64(1.5).as_millis().div_ceil(1000)).unwrap_or(i64::MAX)
 }
 
 fn handle(
     settings: &Settings,
-    events: mpsc::Sender<Event<Ask>>,
-    shared: Arc<Shared>,
-    (links, gate): (&Arc<quorate_transport::Links>, &Arc<Gatekeeper>),
-) -> Handle {
+    events: mpsc::Sender<NodeEvent<KvRequest>>,
+    shared: Arc<MemberSharedState>,
+    (links, hooks): (&Arc<quorate_transport::PeerLinks>, &Arc<PeerAdmission>),
+) -> NodeHandle {
     let members = (0..settings.clients.len() as u16).map(|at| {
         let scheme = if settings.client_files.is_some() { "https" } else { "http" };
         let url =
@@ -371,22 +397,22 @@ fn handle(
             learner: false,
         }
     });
-    let (n, (readers, waiting)) = (settings.group.n, mpsc::channel(READERS));
-    let handle = Handle {
+    let (n, (readers, waiting)) = (settings.group.n, mpsc::channel(READER_CAPACITY));
+    let handle = NodeHandle {
         events,
         readers,
-        room: Arc::new(Semaphore::new(PROPOSED_BYTES)),
+        permits: Arc::new(Semaphore::new(PROPOSED_BYTES)),
         cluster: settings.cluster,
         me: settings.me,
         members: Arc::new(members.collect()),
-        patience: ANSWER + 2 * settings.pulse.election,
-        can_change: settings.founders.is_some(),
-        lease_seconds_min: lease_seconds_min(settings.pulse.election),
+        request_timeout: REQUEST_TIMEOUT + 2 * settings.timing.election,
+        can_change: settings.initial_members.is_some(),
+        lease_seconds_min: lease_seconds_min(settings.timing.election),
         options: settings.options,
-        metrics: Arc::new(Counted {
+        metrics: Arc::new(MemberMetrics {
             shared: shared.clone(),
             links: links.clone(),
-            gate: gate.clone(),
+            admission: hooks.clone(),
             n,
             me: settings.me,
             ids: (0..n).map(|at| member_id(settings.cluster, at)).collect(),
@@ -398,14 +424,14 @@ fn handle(
     handle
 }
 
-/// A listener on a free port of this machine, or on a given one.
+/// Binds a listener to `address`, where port 0 picks a free port, and returns the bound address.
 ///
 /// # Errors
-/// If the address is taken.
-pub fn listen(address: &str) -> Result<(TcpListener, SocketAddr), Failure> {
+/// If the address cannot be bound.
+pub fn listen(address: &str) -> Result<(TcpListener, SocketAddr), ServerError> {
     let listener = TcpListener::bind(address).map_err(|error| {
-        Failure::Settings(format!("cannot listen at {address}: {error}; name a free address"))
+        ServerError::Settings(format!("cannot listen at {address}: {error}; name a free address"))
     })?;
-    let bound = listener.local_addr().map_err(Failure::System)?;
+    let bound = listener.local_addr().map_err(ServerError::System)?;
     Ok((listener, bound))
 }

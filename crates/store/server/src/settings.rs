@@ -1,4 +1,4 @@
-//! The settings of a process, and the reasons for which it does not start or ends.
+//! The validated settings of a member, and the errors that stop it.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -6,86 +6,86 @@ use std::time::Duration;
 
 use quorate_etcd_api::Options;
 use quorate_kernel::Group;
-use quorate_replication::Pulse;
-use quorate_runtime::Damage;
-use quorate_transport::Security;
-use quorate_transport::certs::clients::ClientFiles;
-use quorate_transport::protocol::hello::Refusal;
+use quorate_replication::ElectionTiming;
+use quorate_runtime::RecoveryError;
+use quorate_transport::PeerSecurity;
+use quorate_transport::certs::client_api::ServerTlsFiles;
+use quorate_transport::protocol::handshake::HandshakeRefusal;
 
-/// The settings of one process of a group.
+/// The validated settings of one member of the store: its identity, addresses, data directory,
+/// protocol and limits.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// The number of the process.
+    /// The member's slot, which is its process number.
     pub me: u16,
-    /// The group.
+    /// The number of member slots and of tolerated faults.
     pub group: Group,
-    /// The number of the first members, if members may come and go: then the group has room for
-    /// more.
-    pub founders: Option<u16>,
-    /// The group's number.
+    /// The number of initial members, if membership can change; `group` then includes the spare
+    /// slots.
+    pub initial_members: Option<u16>,
+    /// The id of the cluster to which this member belongs. Peers with another id are refused.
     pub cluster: u64,
-    /// The addresses at which processes listen to each other, by number; empty for one that is not
-    /// there.
+    /// The peer address of each member, by slot; empty for an unused slot.
     pub peers: Vec<String>,
-    /// The addresses at which processes listen to clients, by number.
+    /// The client address of each member, by slot.
     pub clients: Vec<String>,
-    /// The folder of its log.
+    /// The member's data directory, which holds its write-ahead log.
     pub data: PathBuf,
-    /// The newest version of the group that it takes part in.
+    /// The highest cluster version that this member agrees to.
     pub version: u16,
-    /// As long as this file is there, no sync of its log succeeds.
+    /// Fault injection: every sync of the log fails while this file exists.
     pub fail_sync: Option<PathBuf>,
-    /// Once this file is there, the process changes its state behind the log's back, and removes
-    /// it.
-    pub spoil: Option<PathBuf>,
-    /// From the processes that this file names, nothing arrives.
-    pub cut: Option<PathBuf>,
-    /// The number of bytes that the store may have; 0 if none is set.
+    /// Fault injection: when this file appears, the member removes it and changes its store outside
+    /// the log.
+    pub corrupt_state: Option<PathBuf>,
+    /// Fault injection: messages from the processes named in this file are dropped.
+    pub drop_from: Option<PathBuf>,
+    /// The store's quota in bytes; 0 selects the default.
     pub quota_bytes: u64,
-    /// The name of the protocol.
+    /// The name of the replication protocol that the member runs, such as `raft`.
     pub protocol: String,
-    /// The protocol's own parameters, as in the catalogue.
+    /// The replication protocol's own parameters as key-value pairs, as given with `--set`.
     pub parameters: Vec<(String, String)>,
-    /// The time between heartbeats, and the election timeout.
-    pub pulse: Pulse,
-    /// The certificates of the group.
-    pub security: Security,
-    /// The files by which clients know the process, and it them; `None` without TLS.
-    pub client_files: Option<ClientFiles>,
-    /// The limits and intervals with which it serves clients.
+    /// The heartbeat interval and the election timeout.
+    pub timing: ElectionTiming,
+    /// How connections between members are secured: mutual TLS, or plain TCP on loopback.
+    pub security: PeerSecurity,
+    /// The TLS files of the client API; `None` without TLS.
+    pub client_files: Option<ServerTlsFiles>,
+    /// The limits and intervals of the client API.
     pub options: Options,
-    /// The address of its port for probes and metrics, if it has one.
+    /// The extra address for health probes and metrics, if any.
     pub listen_metrics: Option<String>,
 }
 
-/// The reason for which a process does not start, or has ended.
+/// The reason why a member fails to start, or has stopped.
 #[derive(Debug)]
-pub enum Failure {
-    /// The settings do not fit together.
+pub enum ServerError {
+    /// The member cannot start because its settings are invalid; the text says why.
     Settings(String),
-    /// The log in this folder cannot be read, or is not the process's own.
-    Damage(PathBuf, Damage),
-    /// A process has no log in its folder.
+    /// The log in this directory cannot be read, or belongs to another member.
+    Recovery(PathBuf, RecoveryError),
+    /// The data directory of this member contains no log.
     NoLog(PathBuf, u16),
-    /// The others know that this process has forgotten something.
-    Forgot(PathBuf, Refusal),
-    /// The links between processes do not start.
+    /// Peers refuse this member, for example because its log was replaced or rolled back.
+    Refused(PathBuf, HandshakeRefusal),
+    /// The peer links cannot be started, or a certificate is invalid.
     Links(quorate_transport::Error),
-    /// The disk failed.
+    /// The member stopped because an operation of its write-ahead log failed on the disk.
     Disk(quorate_wal::Error),
-    /// The operating system refused something.
+    /// The member failed because a system call returned this I/O error.
     System(std::io::Error),
-    /// It was to end while its log waited for room on the disk.
-    NoRoom,
-    /// A part of it stopped by an error in it.
-    Defect(&'static str),
+    /// Shutdown timed out, usually because the log was waiting for disk space.
+    DiskFull,
+    /// The named component stopped because of a bug.
+    Panicked(&'static str),
 }
 
-impl fmt::Display for Failure {
+impl fmt::Display for ServerError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Settings(text) => out.write_str(text),
-            Self::Damage(folder, damage) => write!(out, "{}: {damage}", folder.display()),
+            Self::Recovery(folder, damage) => write!(out, "{}: {damage}", folder.display()),
             Self::NoLog(folder, me) => write!(
                 out,
                 "{}: p{me} has no log there. If its disk is not mounted, mount it. If the folder \
@@ -94,31 +94,31 @@ impl fmt::Display for Failure {
                  serve --new",
                 folder.display()
             ),
-            Self::Forgot(folder, why) => {
+            Self::Refused(folder, why) => {
                 write!(out, "{}: the others refuse this process: {why}", folder.display())
             }
             Self::Links(error) => error.fmt(out),
             Self::Disk(error) => error.fmt(out),
             Self::System(error) => error.fmt(out),
-            Self::NoRoom => out.write_str(
+            Self::DiskFull => out.write_str(
                 "ended while the log waited for room on the disk, or took in a large state. \
                  Nothing that was answered is lost. If the disk is full, make room first",
             ),
-            Self::Defect(part) => write!(out, "{part} stopped by an error in it"),
+            Self::Panicked(part) => write!(out, "{part} stopped because of a bug"),
         }
     }
 }
 
-impl std::error::Error for Failure {}
+impl std::error::Error for ServerError {}
 
-/// The number by which clients know a process; never 0.
+/// Returns the etcd member id of slot `at`, which is never 0.
 pub fn member_id(cluster: u64, at: u16) -> u64 {
     let mixed = (cluster ^ (u64::from(at) + 1)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     (mixed ^ mixed >> 29) | 1
 }
 
-/// A time as it is written: 100ms, 2s, 5m, 1h.
-pub(crate) fn time(key: &str, text: &str) -> Result<Duration, Failure> {
+/// Parses a positive duration such as 100ms, 2s, 5m or 1h.
+pub(crate) fn parse_duration(key: &str, text: &str) -> Result<Duration, ServerError> {
     let end = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
     let number = text[..end].parse::<u32>().ok().filter(|number| *number > 0);
     let time = number.and_then(|number| match &text[end..] {
@@ -130,6 +130,6 @@ pub(crate) fn time(key: &str, text: &str) -> Result<Duration, Failure> {
         _ => None,
     });
     time.ok_or_else(|| {
-        Failure::Settings(format!("{key} is {text:?}: it is a time as in 100ms, 2s"))
+        ServerError::Settings(format!("{key} is {text:?}: it is a time as in 100ms, 2s"))
     })
 }

@@ -1,13 +1,13 @@
-//! What is counted, for whoever exports metrics.
+//! Counters and gauges of the transport, for export as metrics.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// A number that only grows, or a level.
+/// An atomic metric: a monotonic counter or a gauge.
 #[derive(Default, Debug)]
 pub struct Counter(AtomicU64);
 
 impl Counter {
-    /// What it is now.
+    /// Returns the current value of the counter or gauge.
     pub fn get(&self) -> u64 {
         self.0.load(Relaxed)
     }
@@ -21,46 +21,46 @@ impl Counter {
     }
 }
 
-/// What is counted for each peer. Bytes are those of messages, without frames.
+/// Metrics for one peer. Byte counts cover message payloads, without framing.
 #[derive(Default, Debug)]
-pub struct Counters {
-    /// Messages that were given to a connection to the peer, each time that they were.
+pub struct PeerCounters {
+    /// Messages written to a connection to the peer, including retransmissions.
     pub sent_messages: Counter,
-    /// Their bytes.
+    /// Total payload size, in bytes, of the messages sent to the peer.
     pub sent_bytes: Counter,
-    /// Those among them that had been given to a connection before.
+    /// The number of messages retransmitted to the peer after a reconnection.
     pub resent_messages: Counter,
-    /// Messages that were dropped since the peer is away, its queue is full, or it began anew.
+    /// Messages dropped because the peer was disconnected, its queue was full, or it restarted.
     pub dropped_messages: Counter,
-    /// Messages from the peer that were handed out.
+    /// Messages from the peer that were delivered to the application.
     pub received_messages: Counter,
-    /// Their bytes.
+    /// Total payload size, in bytes, of the messages from the peer that were delivered.
     pub received_bytes: Counter,
-    /// Messages from the peer that had come before.
+    /// Duplicate messages received from the peer.
     pub duplicate_messages: Counter,
-    /// Messages that wait now, those that are not acknowledged included.
+    /// Messages currently in the send queue, including unacknowledged ones.
     pub queued_messages: Counter,
-    /// Their bytes.
+    /// Total payload size, in bytes, of the messages now in the send queue for the peer.
     pub queued_bytes: Counter,
-    /// Connections to the peer that were made.
+    /// Outgoing connections established to the peer.
     pub dialled: Counter,
-    /// Attempts to make one that failed.
+    /// Failed attempts to connect to the peer.
     pub failed: Counter,
-    /// Connections from the peer that were made.
+    /// Incoming connections accepted from the peer.
     pub accepted: Counter,
-    /// Connections from the peer that ended since it sent something malformed.
+    /// Incoming connections closed because the peer sent malformed data.
     pub malformed: Counter,
 }
 
-/// What is counted for connections before it is known who speaks.
+/// Metrics for incoming connections that have not completed the handshake.
 #[derive(Default, Debug)]
-pub struct DoorCounters {
-    /// Connections that came.
-    pub strangers: Counter,
-    /// Those that were refused, or sent nonsense.
+pub struct ListenerCounters {
+    /// The number of TCP connections that the peer listener has accepted.
+    pub incoming: Counter,
+    /// Connections that were refused in the handshake or sent malformed data.
     pub refused: Counter,
-    /// Those that did not say in time who speaks.
-    pub late: Counter,
-    /// Those that made room for one more.
-    pub crowded_out: Counter,
+    /// The number of incoming connections that did not complete the handshake in time.
+    pub timed_out: Counter,
+    /// Unauthenticated connections closed to make room for a new one.
+    pub evicted: Counter,
 }

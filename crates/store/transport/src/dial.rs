@@ -1,4 +1,4 @@
-//! The connection to a peer: made, kept, and made again.
+//! Outgoing connections: dialling a peer, sending to it, and reconnecting.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -10,99 +10,104 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{Instant, timeout};
 
-use crate::outbox::Outbox;
-use crate::protocol::error::Ended;
-use crate::protocol::frame::{self, Decoder, Kind, Malformed};
-use crate::protocol::hello::{HELLO_MAX, Refusal, read_number};
-use crate::protocol::message::put_piece;
-use crate::protocol::stream::{Stream, read_more, read_one, write_one};
-use crate::shared::{Answer, Shared};
+use crate::outbox::PeerOutbox;
+use crate::protocol::error::DisconnectReason;
+use crate::protocol::fragmentation::put_fragment;
+use crate::protocol::frame::{self, FrameDecoder, FrameError, FrameKind};
+use crate::protocol::frame_io::{TcpOrTlsStream, read_frame, read_more, write_frame};
+use crate::protocol::handshake::{HELLO_MAX, HandshakeRefusal, read_number};
+use crate::shared_link_state::{DialOutcome, SharedLinkState};
 
-/// The longest wait after the first attempt that failed, and after many.
-const WAIT_FIRST: Duration = Duration::from_millis(20);
-const WAIT_LAST: Duration = Duration::from_secs(1);
-/// The time between two questions to a peer that measure its answers.
-const PING: Duration = Duration::from_secs(3);
-/// The number of bytes that are written at a time.
+/// Upper bound of the reconnect delay after the first failure; `BACKOFF_MAX` is its cap.
+const BACKOFF_MIN: Duration = Duration::from_millis(20);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
+/// Interval between pings, which measure the round-trip time to a peer.
+const PING_INTERVAL: Duration = Duration::from_secs(3);
+/// The number of bytes of queued messages that are gathered for one write to a peer's connection.
 const BATCH_BYTES: usize = 1 << 18;
 
-/// Keeps a connection to a peer for as long as it is let. After a failure it waits for a random
-/// part of a time that doubles (Brooker 2015, "full jitter"), or until the peer dials. A connection
-/// over which nothing went, and soon ended, is a failure too.
-pub(crate) async fn keep(shared: Arc<Shared>, to: u16) {
+/// Keeps a connection to peer `to` until the task is cancelled. After a failure it waits with
+/// exponential backoff and full jitter (Brooker 2015), or until the peer dials. A short-lived
+/// connection that made no progress counts as a failure.
+pub(crate) async fn maintain_connection(shared: Arc<SharedLinkState>, to: u16) {
     let peer = shared.peer(to);
-    let mut chance = Pcg32::seed_from_u64(shared.own.incarnation ^ u64::from(to));
-    let mut longest = WAIT_FIRST;
+    let mut rng = Pcg32::seed_from_u64(shared.own.incarnation ^ u64::from(to));
+    let mut backoff = BACKOFF_MIN;
     loop {
         while shared.address(to).is_none() {
-            peer.outbox.awake.notified().await;
+            peer.outbox.redial.notified().await;
         }
         match connect(&shared, to).await {
             Ok(link) => {
                 let (begun, first) = (Instant::now(), peer.outbox.first());
                 peer.counters.dialled.add(1);
-                shared.answered(to, Answer::Welcome);
-                peer.set_trouble(None);
+                shared.set_dial_outcome(to, DialOutcome::Accepted);
+                peer.set_last_error(None);
                 shared.set_connected(|connected| connected[usize::from(to)].to = true);
                 tracing::info!("p{} is connected to p{to}", shared.own.from);
-                let ended = link.keep(&shared, to).await;
+                let ended = link.run(&shared, to).await;
                 peer.outbox.close();
                 shared.set_connected(|connected| connected[usize::from(to)].to = false);
-                shared.lost(to, &ended);
-                if peer.outbox.first() != first || begun.elapsed() > WAIT_LAST {
-                    longest = WAIT_FIRST;
+                shared.log_outgoing_closed(to, &ended);
+                if peer.outbox.first() != first || begun.elapsed() > BACKOFF_MAX {
+                    backoff = BACKOFF_MIN;
                 }
             }
             Err(ended) => {
                 peer.counters.failed.add(1);
-                shared.answered(
+                shared.set_dial_outcome(
                     to,
                     match ended {
-                        Ended::RefusedThere(why) => Answer::Refused(why),
-                        _ => Answer::Silent,
+                        DisconnectReason::RefusedByPeer(why) => DialOutcome::Refused(why),
+                        _ => DialOutcome::Unreachable,
                     },
                 );
-                shared.lost(to, &ended);
+                shared.log_outgoing_closed(to, &ended);
             }
         }
-        let wait = longest.mul_f64(f64::from(chance.next_u32()) / f64::from(u32::MAX));
-        let _ = timeout(wait, peer.outbox.awake.notified()).await;
-        longest = (longest * 2).min(WAIT_LAST);
+        let wait = backoff.mul_f64(f64::from(rng.next_u32()) / f64::from(u32::MAX));
+        let _ = timeout(wait, peer.outbox.redial.notified()).await;
+        backoff = (backoff * 2).min(BACKOFF_MAX);
     }
 }
 
-/// A connection over which messages may go.
-struct Link {
-    stream: Stream,
-    decoder: Decoder,
+/// An outgoing connection that has completed the handshake.
+struct OutgoingConnection {
+    stream: TcpOrTlsStream,
+    decoder: FrameDecoder,
     connection: u64,
 }
 
-/// Makes a connection.
-async fn connect(shared: &Shared, to: u16) -> Result<Link, Ended> {
-    let most = shared.settings.handshake;
+/// Dials a peer and performs the handshake, within the handshake timeout.
+async fn connect(
+    shared: &SharedLinkState,
+    to: u16,
+) -> Result<OutgoingConnection, DisconnectReason> {
+    let limit = shared.settings.handshake_timeout;
     let made = async {
         let stream = dial(shared, to).await?;
-        greet(shared, to, stream).await
+        handshake(shared, to, stream).await
     };
-    timeout(most, made).await.unwrap_or(Err(Ended::Late(most)))
+    timeout(limit, made).await.unwrap_or(Err(DisconnectReason::HandshakeTimeout(limit)))
 }
 
-/// Dials each address that the peer's name has, until one answers.
-async fn dial(shared: &Shared, to: u16) -> Result<Stream, Ended> {
+/// Tries each address that the peer's name resolves to, until one accepts.
+async fn dial(shared: &SharedLinkState, to: u16) -> Result<TcpOrTlsStream, DisconnectReason> {
     let name = &shared.address(to).unwrap_or_default();
-    let none = |why: &dyn std::fmt::Display| Ended::Address(format!("{name} is no address: {why}"));
+    let none = |why: &dyn std::fmt::Display| {
+        DisconnectReason::Address(format!("{name} is no address: {why}"))
+    };
     let found: Vec<SocketAddr> = lookup_host(name).await.map_err(|why| none(&why))?.collect();
     let mut last = none(&"it has no meaning here");
     for address in found {
-        if let Err(refused) = shared.settings.security.allows(address) {
-            last = Ended::Address(refused.to_string());
+        if let Err(refused) = shared.settings.security.check_address(address) {
+            last = DisconnectReason::Address(refused.to_string());
             continue;
         }
         match TcpStream::connect(address).await {
             Ok(tcp) => {
                 tcp.set_nodelay(true)?;
-                return shared.settings.security.dialled(tcp, to).await;
+                return shared.settings.security.secure_outgoing(tcp, to).await;
             }
             Err(error) => last = error.into(),
         }
@@ -110,101 +115,117 @@ async fn dial(shared: &Shared, to: u16) -> Result<Stream, Ended> {
     Err(last)
 }
 
-/// Says who dials, and hears who is there and what has arrived.
-async fn greet(shared: &Shared, to: u16, mut stream: Stream) -> Result<Link, Ended> {
-    let most = shared.settings.handshake;
+/// Performs the dialler's side of the handshake, which yields the peer's incarnation and its
+/// cumulative acknowledgement.
+async fn handshake(
+    shared: &SharedLinkState,
+    to: u16,
+    mut stream: TcpOrTlsStream,
+) -> Result<OutgoingConnection, DisconnectReason> {
+    let limit = shared.settings.handshake_timeout;
     let outbox = &shared.peer(to).outbox;
     let own = shared.hello(to);
-    let mut decoder = Decoder::new(HELLO_MAX);
-    write_one(&mut stream, Kind::Hello, &own.payload(), most).await?;
-    let incarnation = read_one(&mut stream, &mut decoder, |frame| match frame.kind {
-        Kind::Refused => Err(Ended::RefusedThere(Refusal::read(frame, &own)?)),
-        _ => Ok(read_number(frame, Kind::Welcome)?),
+    let mut decoder = FrameDecoder::new(HELLO_MAX);
+    write_frame(&mut stream, FrameKind::Hello, &own.payload(), limit).await?;
+    let incarnation = read_frame(&mut stream, &mut decoder, |frame| match frame.kind {
+        FrameKind::Refused => {
+            Err(DisconnectReason::RefusedByPeer(HandshakeRefusal::read(frame, &own)?))
+        }
+        _ => Ok(read_number(frame, FrameKind::Welcome)?),
     });
     let incarnation = incarnation.await?;
-    outbox.met(incarnation);
-    write_one(&mut stream, Kind::Begin, &[], most).await?;
+    outbox.observe_incarnation(incarnation);
+    write_frame(&mut stream, FrameKind::Begin, &[], limit).await?;
     let through =
-        read_one(&mut stream, &mut decoder, |frame| Ok(read_number(frame, Kind::Through)?));
+        read_frame(&mut stream, &mut decoder, |frame| Ok(read_number(frame, FrameKind::Ack)?));
     let through = through.await?;
     let connection = outbox.open(incarnation, through)?;
-    Ok(Link { stream, decoder, connection })
+    Ok(OutgoingConnection { stream, decoder, connection })
 }
 
-impl Link {
-    /// Sends and hears until that fails.
-    async fn keep(self, shared: &Shared, to: u16) -> Ended {
+impl OutgoingConnection {
+    /// Sends messages and receives acknowledgements until the connection fails.
+    async fn run(self, shared: &SharedLinkState, to: u16) -> DisconnectReason {
         let (read, write) = tokio::io::split(self.stream);
         let (settings, outbox) = (&shared.settings, &shared.peer(to).outbox);
         let began = Instant::now();
-        let answered = |asked| {
-            if let Some(logs) = &settings.logs {
-                logs.answered(to, began.elapsed().saturating_sub(Duration::from_micros(asked)));
+        let on_pong = |sent_at| {
+            if let Some(logs) = &settings.hooks {
+                logs.on_round_trip(
+                    to,
+                    began.elapsed().saturating_sub(Duration::from_micros(sent_at)),
+                );
             }
         };
-        let heard = hear(read, self.decoder, (outbox, self.connection), settings.silence, answered);
+        let received = receive_acks(
+            read,
+            self.decoder,
+            (outbox, self.connection),
+            settings.idle_timeout,
+            on_pong,
+        );
         let sent = send(write, outbox, self.connection, (settings.keepalive, began));
         let ended = tokio::select! {
-            ended = heard => ended,
+            ended = received => ended,
             ended = sent => ended,
         };
-        ended.err().unwrap_or(Ended::Closed)
+        ended.err().unwrap_or(DisconnectReason::Closed)
     }
 }
 
-/// Hears what has arrived there. Only this tells whether the other end is alive: one that reads
-/// slowly makes a write wait, and is not dead.
-async fn hear(
+/// Reads acknowledgements, keepalives and pongs on an outgoing connection. Only this reading half
+/// detects a dead peer: a blocked write may just mean a slow reader.
+async fn receive_acks(
     mut read: impl AsyncRead + Unpin,
-    mut decoder: Decoder,
-    (outbox, connection): (&Outbox, u64),
+    mut decoder: FrameDecoder,
+    (outbox, connection): (&PeerOutbox, u64),
     silence: Duration,
-    answered: impl Fn(u64),
-) -> Result<(), Ended> {
+    on_pong: impl Fn(u64),
+) -> Result<(), DisconnectReason> {
     loop {
         while let Some(frame) = decoder.frame()? {
             match frame.kind {
-                Kind::Through => {
-                    outbox.acknowledge(connection, read_number(frame, Kind::Through)?)?;
+                FrameKind::Ack => {
+                    outbox.acknowledge(connection, read_number(frame, FrameKind::Ack)?)?;
                 }
-                Kind::Alive if frame.payload.is_empty() => {}
-                Kind::Pong => answered(read_number(frame, Kind::Pong)?),
-                kind => return Err(Malformed::Turn { kind }.into()),
+                FrameKind::Keepalive if frame.payload.is_empty() => {}
+                FrameKind::Pong => on_pong(read_number(frame, FrameKind::Pong)?),
+                kind => return Err(FrameError::Unexpected { kind }.into()),
             }
         }
         let more = timeout(silence, read_more(&mut read, &mut decoder)).await;
-        more.unwrap_or(Err(Ended::Silent(silence)))?;
+        more.unwrap_or(Err(DisconnectReason::IdleTimeout(silence)))?;
     }
 }
 
-/// Sends what waits, all of it at a time, and a sign of life where nothing does. Now and then it
-/// asks a question, which has the time at which it was asked, in microseconds.
+/// Writes queued messages in batches, and a keepalive when idle. Periodically sends a ping that
+/// carries its send time in microseconds.
 async fn send(
     mut write: impl AsyncWrite + Unpin,
-    outbox: &Outbox,
+    outbox: &PeerOutbox,
     connection: u64,
     (keepalive, began): (Duration, Instant),
-) -> Result<(), Ended> {
+) -> Result<(), DisconnectReason> {
     let (mut batch, mut bytes) = (Vec::new(), Vec::new());
-    let mut asks = Duration::ZERO;
+    let mut next_ping = Duration::ZERO;
     loop {
         outbox.take(connection, BATCH_BYTES, &mut batch)?;
         if batch.is_empty() {
             if timeout(keepalive, outbox.wake.notified()).await.is_ok() {
                 continue;
             }
-            frame::put(&mut bytes, Kind::Alive, &[]);
+            frame::put(&mut bytes, FrameKind::Keepalive, &[]);
         }
         let now = began.elapsed();
-        if now >= asks {
-            asks = now + PING;
+        if now >= next_ping {
+            next_ping = now + PING_INTERVAL;
             let micros = u64::try_from(now.as_micros()).unwrap_or(u64::MAX);
-            frame::put(&mut bytes, Kind::Ping, &[&micros.to_le_bytes()]);
+            frame::put(&mut bytes, FrameKind::Ping, &[&micros.to_le_bytes()]);
         }
         for (sequence, message) in batch.drain(..) {
             let mut left = Some(&message[..]);
             while let Some(rest) = left {
-                left = put_piece(&mut bytes, sequence, rest);
+                left = put_fragment(&mut bytes, sequence, rest);
                 if bytes.len() >= BATCH_BYTES {
                     write.write_all(&bytes).await?;
                     bytes.clear();

@@ -1,55 +1,55 @@
-//! Links between the processes of a group, over TCP.
+//! Point-to-point links between the processes of a group, over TCP with optional mutual TLS.
 //!
-//! Each process dials each other, so that there are two connections between any two: each is for
-//! messages in one direction and for the acknowledgements of those. What goes over a connection is
-//! [frames](protocol::frame), each with a checksum. The first say who speaks (`hello`); before
-//! that is known a connection can cost little, and there are few of them.
+//! Every process dials every other, so each pair has two connections. Each carries messages in one
+//! direction and their acknowledgements in the other, as checksummed [frames](protocol::frame). A
+//! connection starts with a handshake (`handshake`); until it completes, the number of connections
+//! and their resources are tightly limited.
 //!
-//! # What is promised
+//! # Guarantees
 //!
-//! Lossy links hand out messages once and in the order in which they were sent, but for those that
-//! are lost. Reliable links lose none as long as both processes live: messages have numbers, the
-//! receiver acknowledges them, and after a connection has ended what was not acknowledged goes over
-//! the next one. What was handed to the owner is acknowledged; whether the owner did anything with
-//! it is not known.
+//! Lossy links deliver messages at most once and in FIFO order. Reliable links also lose none while
+//! both processes stay up: messages have sequence numbers, the receiver acknowledges them, and
+//! unacknowledged ones are retransmitted on the next connection. An acknowledgement means that the
+//! message was queued for the application, not that it was processed.
 //!
-//! A process that begins anew has another incarnation, and does not know what arrived before. What
-//! was on its way to it then is lost, as it is where a process crashes. What is sent after a first
-//! message of the new incarnation has arrived is not among that.
+//! A restarted process has a new incarnation and does not know what it received before. Messages in
+//! flight to it are lost, as in any crash. Messages sent after the first message from the new
+//! incarnation has arrived are not affected.
 //!
-//! # What is bounded
+//! # Bounds
 //!
-//! What waits for a peer, by messages and bytes; more is refused, or dropped by lossy links. What
-//! has arrived and was not taken, by the capacity of the owner's channel. A frame, to 1 MiB, and
-//! a message, by a setting; memory for it is taken as it arrives.
+//! The send queue of each peer is bounded in messages and bytes; beyond that, reliable links return
+//! an error and lossy links drop. Received messages are bounded by the capacity of the
+//! application's channel. A frame is at most 1 MiB. A setting limits the size of a message, and
+//! memory for it is allocated as it arrives.
 //!
-//! # Who is there
+//! # Authentication
 //!
-//! With certificates of the group's own authority ([`certs`]), each end has to show that of the
-//! process that it is to be. Without, anybody can say that he is anybody, so only loopback
-//! addresses are allowed then.
+//! With certificates from the group's own authority ([`certs`]), each end must present the
+//! certificate of the process that it claims to be. Without them nobody is authenticated, so only
+//! loopback addresses are allowed.
 //!
-//! Whoever dials also says which log it has, and how far that has come. One that is not the log
-//! that the process had, or less of it, is refused ([`Logs`]).
+//! The dialling process also sends the identity and length of its log. It is refused if the log was
+//! replaced or rolled back ([`HandshakeHooks`]).
 
 pub mod certs;
 mod counters;
 mod dial;
-mod door;
+mod inbox;
 mod links;
+mod listener;
 mod outbox;
+mod peer_authentication;
 pub mod protocol;
-mod security;
 mod settings;
-mod shared;
-mod source;
-mod strangers;
+mod shared_link_state;
+mod unauthenticated_connection_limit;
 
 pub use crate::protocol::error::Error;
-pub use crate::protocol::hello::Delivery;
-pub use counters::{Counter, Counters, DoorCounters};
-pub use links::Links;
-pub use security::Security;
-pub use settings::{Logs, Settings};
-pub use shared::{Answer, Connected};
-pub use source::Arrival;
+pub use crate::protocol::handshake::DeliveryGuarantee;
+pub use counters::{Counter, ListenerCounters, PeerCounters};
+pub use inbox::ReceivedMessage;
+pub use links::PeerLinks;
+pub use peer_authentication::PeerSecurity;
+pub use settings::{HandshakeHooks, Settings};
+pub use shared_link_state::{ConnectionState, DialOutcome};

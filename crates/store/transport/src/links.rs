@@ -1,4 +1,4 @@
-//! The links of one process.
+//! The public handle to a process's links.
 
 use std::net::{SocketAddr, TcpListener};
 use std::sync::{Arc, RwLock};
@@ -8,41 +8,43 @@ use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
-use crate::counters::{Counters, DoorCounters};
+use crate::counters::{ListenerCounters, PeerCounters};
 use crate::dial;
-use crate::door;
+use crate::inbox::ReceivedMessage;
+use crate::listener;
 use crate::protocol::error::Error;
-use crate::protocol::hello::{Hello, LogState, Versions};
+use crate::protocol::handshake::{ClusterVersionRange, Hello, LogIdAndLength};
 use crate::settings::Settings;
-use crate::shared::{Answer, Connected, Peer, Shared, Trouble};
-use crate::source::Arrival;
-use crate::strangers::Strangers;
+use crate::shared_link_state::{
+    ConnectionState, DialOutcome, LastConnectionError, PeerState, SharedLinkState,
+};
+use crate::unauthenticated_connection_limit::UnauthenticatedConnections;
 
-/// The links of one process to all others of its group, for as long as this is not dropped.
+/// The links from one process to all others in its group. Dropping it closes them.
 #[derive(Debug)]
-pub struct Links {
-    shared: Arc<Shared>,
+pub struct PeerLinks {
+    shared: Arc<SharedLinkState>,
     tasks: JoinSet<()>,
 }
 
-impl Links {
-    /// Begins to accept connections from the other processes and to dial them. What arrives goes to
-    /// `arrivals`, with the number of whoever sent it; where there is no room nothing more is read.
-    /// So what waits there is bounded by its capacity times `message_max`.
+impl PeerLinks {
+    /// Starts accepting connections and dialling the other processes. Received messages go to
+    /// `arrivals` with their sender. Reading pauses while that channel is full, so it buffers at
+    /// most its capacity times `message_max` bytes.
     ///
     /// # Errors
-    /// If there is no tokio runtime around, an address is not allowed, or the settings do not fit
-    /// together.
+    /// If called outside a tokio runtime, an address is not allowed, or the settings are
+    /// inconsistent.
     pub fn start(
         settings: Settings,
         listener: TcpListener,
-        arrivals: mpsc::Sender<Arrival>,
+        arrivals: mpsc::Sender<ReceivedMessage>,
     ) -> Result<Self, Error> {
         let runtime = Handle::try_current().map_err(|_| Error::NoRuntime)?;
         check(&settings)?;
         settings.check()?;
         let address = listener.local_addr().map_err(Error::Listener)?;
-        settings.security.allows(address)?;
+        settings.security.check_address(address)?;
         listener.set_nonblocking(true).map_err(Error::Listener)?;
         let listener = tokio::net::TcpListener::from_std(listener).map_err(Error::Listener)?;
         let own = Hello {
@@ -52,146 +54,148 @@ impl Links {
             from: settings.me,
             to: settings.me,
             delivery: settings.delivery,
-            log: LogState::default(),
-            versions: Versions::default(),
+            log: LogIdAndLength::default(),
+            versions: ClusterVersionRange::default(),
         };
         let n = settings.peers.len() as u16;
         let answer = |address: &String| match address.is_empty() {
-            true => Answer::Absent,
-            false => Answer::None,
+            true => DialOutcome::NoAddress,
+            false => DialOutcome::None,
         };
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(SharedLinkState {
             own,
-            peers: (0..n).map(|number| Peer::new(number, &settings)).collect(),
+            peers: (0..n).map(|number| PeerState::new(number, &settings)).collect(),
             arrivals,
-            connected: watch::Sender::new(vec![Connected::default(); settings.peers.len()]),
+            connected: watch::Sender::new(vec![ConnectionState::default(); settings.peers.len()]),
             answers: watch::Sender::new(settings.peers.iter().map(answer).collect()),
             addresses: RwLock::new(settings.peers.clone()),
-            strangers: Strangers::default(),
-            door: DoorCounters::default(),
-            door_trouble: Trouble::default(),
+            unauthenticated: UnauthenticatedConnections::default(),
+            listener_counters: ListenerCounters::default(),
+            last_listener_error: LastConnectionError::default(),
             settings,
         });
         let mut tasks = JoinSet::new();
-        tasks.spawn_on(door::keep_open(shared.clone(), listener), &runtime);
+        tasks.spawn_on(listener::accept_loop(shared.clone(), listener), &runtime);
         for to in (0..n).filter(|to| *to != own.from) {
-            tasks.spawn_on(dial::keep(shared.clone(), to), &runtime);
+            tasks.spawn_on(dial::maintain_connection(shared.clone(), to), &runtime);
         }
         Ok(Self { shared, tasks })
     }
 
-    /// Sends a message, from any thread, and never waits. Lossy links drop it where the peer is not
-    /// connected or too much waits for it, and count that.
+    /// Queues a message for peer `to` without blocking; any thread may call this. Lossy links drop
+    /// and count it if the peer is disconnected or its queue is full.
     ///
     /// # Errors
-    /// If it is too long, there is no such peer, or, on reliable links, too much waits for it; then
-    /// the message is not sent.
+    /// If the message is too long, the peer does not exist, or a reliable link's queue is full. The
+    /// message is then not sent.
     pub fn send(&self, to: u16, message: Bytes) -> Result<(), Error> {
         let peer = self.peer(to).filter(|_| to != self.shared.own.from);
         let peer = peer.ok_or(Error::NoPeer { to, n: self.shared.peers.len() })?;
         peer.outbox.put(message)
     }
 
-    /// A peer listens at an address from now on, `host:port`. It is dialled there once there is no
-    /// connection to it any more.
+    /// Sets a peer's address (`host:port`). It takes effect at the next reconnect.
     pub fn set_address(&self, to: u16, address: &str) {
         if let Some(peer) = self.peer(to).filter(|_| self.shared.set_address(to, address)) {
-            peer.outbox.awake.notify_one();
+            peer.outbox.redial.notify_one();
         }
     }
 
-    /// The state of each connection, by process number; this process's own entry means nothing.
-    pub fn connected(&self) -> watch::Receiver<Vec<Connected>> {
+    /// Subscribes to the state of the connections to and from each peer, indexed by process id.
+    /// This process's own entry is meaningless.
+    pub fn connected(&self) -> watch::Receiver<Vec<ConnectionState>> {
         self.shared.connected.subscribe()
     }
 
-    /// The answer of each process when it was dialled last, by number.
-    pub fn answers(&self) -> watch::Receiver<Vec<Answer>> {
+    /// Subscribes to the outcome of the latest attempt to dial each peer, indexed by process id.
+    pub fn dial_outcomes(&self) -> watch::Receiver<Vec<DialOutcome>> {
         self.shared.answers.subscribe()
     }
 
-    /// Waits until there are connections to and from all others.
+    /// Waits until this process has connections to and from all its peers.
     pub async fn all_connected(&self) {
         let me = usize::from(self.shared.own.from);
-        let all = |connected: &Vec<Connected>| {
-            let both = |at: usize, one: &Connected| at == me || one.to && one.from;
+        let all = |connected: &Vec<ConnectionState>| {
+            let both = |at: usize, one: &ConnectionState| at == me || one.to && one.from;
             connected.iter().enumerate().all(|(at, one)| both(at, one))
         };
-        // The sender lives as long as this does.
+        // The watch channel's sender lives as long as `self`.
         let _ = self.connected().wait_for(all).await;
     }
 
-    /// Waits until nothing waits for any peer, not even for an acknowledgement. What lossy links
-    /// have given to a connection counts as sent.
+    /// Waits until all send queues are empty: reliable links have had every message acknowledged,
+    /// and lossy links have passed every message to a connection.
     pub async fn flushed(&self) {
         for peer in &self.shared.peers {
             loop {
-                let less = peer.outbox.less.notified();
+                let drained = peer.outbox.drained.notified();
                 if peer.outbox.is_empty() {
                     break;
                 }
-                less.await;
+                drained.await;
             }
         }
     }
 
-    /// What is counted for a peer.
-    pub fn counters(&self, peer: u16) -> Option<&Counters> {
+    /// Returns the metrics for a peer.
+    pub fn counters(&self, peer: u16) -> Option<&PeerCounters> {
         self.peer(peer).map(|peer| &*peer.counters)
     }
 
-    /// What is counted for connections before it is known who speaks.
-    pub fn door(&self) -> &DoorCounters {
-        &self.shared.door
+    /// Returns the metrics for incoming connections that have not completed the handshake.
+    pub fn listener_counters(&self) -> &ListenerCounters {
+        &self.shared.listener_counters
     }
 
-    /// The reason why there is no connection to a peer, as far as it is known.
-    pub fn trouble(&self, peer: u16) -> Option<String> {
-        self.peer(peer)?.trouble()
+    /// Returns the reason why there is no connection to a peer, if it is known.
+    pub fn last_error(&self, peer: u16) -> Option<String> {
+        self.peer(peer)?.last_error()
     }
 
-    /// The reason why the last connection was turned away of which it was not known who speaks.
-    pub fn door_trouble(&self) -> Option<String> {
-        self.shared.door_trouble.get()
+    /// Returns the reason why the last unauthenticated connection was rejected.
+    pub fn last_listener_error(&self) -> Option<String> {
+        self.shared.last_listener_error.get()
     }
 
-    /// The number that this process has until it begins anew.
+    /// Returns this process's incarnation, a random number that changes on restart.
     pub fn incarnation(&self) -> u64 {
         self.shared.own.incarnation
     }
 
-    /// Ends all connections, and returns once nothing more arrives. What waits is lost.
+    /// Closes all connections, and returns once no more messages can arrive. Queued messages are
+    /// lost.
     pub async fn close(mut self) {
         self.tasks.shutdown().await;
-        self.shared.peers.iter().for_each(|peer| peer.source.shut());
+        self.shared.peers.iter().for_each(|peer| peer.inbox.close());
     }
 
-    fn peer(&self, number: u16) -> Option<&Peer> {
+    fn peer(&self, number: u16) -> Option<&PeerState> {
         self.shared.peers.get(usize::from(number))
     }
 }
 
-/// True if the settings fit together, as far as that can be known before anything is dialled.
+/// Validates the transport's process id, timeouts and peer addresses as far as is possible before
+/// dialling.
 fn check(settings: &Settings) -> Result<(), Error> {
     let n = settings.peers.len();
     if n > usize::from(u16::MAX) || usize::from(settings.me) >= n {
         return Err(Error::Settings(
-            "the number of this process is none of the list: give the addresses of all processes, by number",
+            "this process's number is out of range: give the addresses of all processes, by number",
         ));
     }
-    if settings.keepalive.is_zero() || settings.silence <= settings.keepalive {
+    if settings.keepalive.is_zero() || settings.idle_timeout <= settings.keepalive {
         return Err(Error::Settings(
-            "a connection would be given up before a sign of life is due: let the silence be longer than the keepalive",
+            "the idle timeout must be longer than the keepalive interval, which must not be zero",
         ));
     }
-    if settings.handshake.is_zero() {
-        return Err(Error::Settings("there is no time for a handshake: give it some seconds"));
+    if settings.handshake_timeout.is_zero() {
+        return Err(Error::Settings("the handshake timeout is zero: set it to a few seconds"));
     }
     for (at, peer) in settings.peers.iter().enumerate() {
         if at != usize::from(settings.me)
             && let Ok(address) = peer.parse::<SocketAddr>()
         {
-            settings.security.allows(address)?;
+            settings.security.check_address(address)?;
         }
     }
     Ok(())

@@ -1,82 +1,84 @@
-//! What links are asked for.
+//! Configuration of the network links between peers.
 
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::peer_authentication::PeerSecurity;
 use crate::protocol::error::Error;
-use crate::protocol::hello::{Delivery, LogState, Refusal, Versions};
-use crate::security::Security;
+use crate::protocol::handshake::{
+    ClusterVersionRange, DeliveryGuarantee, HandshakeRefusal, LogIdAndLength,
+};
 
-/// What a process knows of its group: the logs, and which versions the programs of others can take
-/// part in. It is asked in each handshake.
-pub trait Logs: fmt::Debug + Send + Sync {
-    /// Its own.
-    fn own(&self) -> LogState;
+/// Callbacks through which each handshake exchanges and checks log identities and supported
+/// versions.
+pub trait HandshakeHooks: fmt::Debug + Send + Sync {
+    /// Returns the identity and length of this process's log.
+    fn own_log(&self) -> LogIdAndLength;
 
-    /// Another process says which log it has.
+    /// Checks the log that peer `from` announces against what is known of it.
     ///
     /// # Errors
-    /// If that is not the one that it had.
-    fn meets(&self, from: u16, log: LogState) -> Result<(), Refusal>;
+    /// If the log was replaced or rolled back, or the peer is refused for another reason.
+    fn check_peer_log(&self, from: u16, log: LogIdAndLength) -> Result<(), HandshakeRefusal>;
 
-    /// The versions of the group that this process can take part in.
-    fn versions(&self) -> Versions {
-        Versions::default()
+    /// Returns the cluster versions that this process supports, to be announced in the handshake.
+    fn versions(&self) -> ClusterVersionRange {
+        ClusterVersionRange::default()
     }
 
-    /// Another process has said which versions its program can take part in.
-    fn hears(&self, from: u16, versions: Versions) {
+    /// Callback that is given the cluster versions that peer `from` announced in its handshake.
+    fn on_peer_versions(&self, from: u16, versions: ClusterVersionRange) {
         let _ = (from, versions);
     }
 
-    /// The links of another process have answered a question after so long.
-    fn answered(&self, by: u16, took: Duration) {
+    /// Callback that is given the measured round-trip time of a ping to peer `by`.
+    fn on_round_trip(&self, by: u16, took: Duration) {
         let _ = (by, took);
     }
 }
 
-/// What links are asked for. [`Settings::new`] fills in what is usual.
+/// Configuration of a process's network links to its peers. [`Settings::new`] supplies defaults.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// The number of this process, from 0.
+    /// The id of this process, from 0, which is its index in the list of peer addresses.
     pub me: u16,
-    /// Where each process of the group listens, `host:port` by number; empty for one that there is
-    /// not yet. This process's own is not used.
+    /// The listening address (`host:port`) of each process, by number; empty for an unused member
+    /// slot. This process's entry is ignored.
     pub peers: Vec<String>,
-    /// The group.
+    /// The id of this process's cluster; peers with another id are refused in the handshake.
     pub cluster: u64,
-    /// What the group does: a hash of the protocol and its parameters, the same in all processes.
+    /// A hash of the protocol and its parameters, which must be equal in all processes.
     pub fingerprint: u64,
-    /// What the links promise; the same in all processes.
-    pub delivery: Delivery,
-    /// How the ends know each other.
-    pub security: Security,
-    /// The processes' logs, as far as they are known; none if they have none.
-    pub logs: Option<Arc<dyn Logs>>,
-    /// The number of bytes that may wait for each peer. Besides, one message may wait that is
-    /// longer than that.
+    /// Whether the links are lossy or reliable, which must be the same in all processes.
+    pub delivery: DeliveryGuarantee,
+    /// The authentication of peers: none or mutual TLS.
+    pub security: PeerSecurity,
+    /// Callbacks that check logs and versions in the handshake and receive round-trip times; `None`
+    /// if the processes have no logs.
+    pub hooks: Option<Arc<dyn HandshakeHooks>>,
+    /// Capacity of each peer's send queue in bytes. One larger message may be queued in addition.
     pub queue_bytes: usize,
-    /// The number of messages that may wait for each peer.
+    /// Capacity of each peer's send queue in messages.
     pub queue_messages: usize,
-    /// The number of bytes that a message may have, in both directions.
+    /// Maximum size of a sent or received message in bytes.
     pub message_max: usize,
-    /// After how long without anything else a sign of life is sent.
+    /// Idle time after which a keepalive frame is sent.
     pub keepalive: Duration,
-    /// After how long without a sign of life a connection is given up; more than `keepalive`.
-    pub silence: Duration,
-    /// How long it may take to dial and to be known, or once accepted to be known.
-    pub handshake: Duration,
-    /// The number of accepted connections that may be there of which it is not known yet who
-    /// speaks. The oldest makes room for one more.
-    pub strangers: usize,
+    /// Time without any received frame after which a connection is closed. Must exceed `keepalive`.
+    pub idle_timeout: Duration,
+    /// Time limit for connecting and completing the handshake, on either side.
+    pub handshake_timeout: Duration,
+    /// Maximum number of accepted connections that have not completed the handshake. A new one
+    /// evicts the oldest.
+    pub unauthenticated_max: usize,
 }
 
 impl Settings {
     /// Checks that the certificates are those of this process and cluster.
     pub(crate) fn check(&self) -> Result<(), Error> {
         match &self.security {
-            Security::Tls(own) if (own.me, own.cluster) != (self.me, self.cluster) => {
+            PeerSecurity::Tls(own) if (own.me, own.cluster) != (self.me, self.cluster) => {
                 Err(Error::Settings(
                     "the certificates are those of another process or of another cluster: load \
                      those of this one",
@@ -86,9 +88,15 @@ impl Settings {
         }
     }
 
-    /// The defaults: 64 MiB and 65,536 messages in a queue, messages of up to 3 GiB, a sign of
-    /// life each second, 5 s of silence, 5 s to be known, 64 strangers.
-    pub fn new(me: u16, peers: Vec<String>, delivery: Delivery, security: Security) -> Self {
+    /// Creates settings with these defaults: queues of 64 MiB and 65,536 messages, messages of up
+    /// to 3 GiB, a keepalive every second, idle and handshake timeouts of 5 s, and 64
+    /// unauthenticated connections.
+    pub fn new(
+        me: u16,
+        peers: Vec<String>,
+        delivery: DeliveryGuarantee,
+        security: PeerSecurity,
+    ) -> Self {
         Self {
             me,
             peers,
@@ -96,14 +104,14 @@ impl Settings {
             fingerprint: 0,
             delivery,
             security,
-            logs: None,
+            hooks: None,
             queue_bytes: 64 << 20,
             queue_messages: 1 << 16,
             message_max: 3 << 30,
             keepalive: Duration::from_secs(1),
-            silence: Duration::from_secs(5),
-            handshake: Duration::from_secs(5),
-            strangers: 64,
+            idle_timeout: Duration::from_secs(5),
+            handshake_timeout: Duration::from_secs(5),
+            unauthenticated_max: 64,
         }
     }
 }

@@ -1,14 +1,14 @@
-//! Commits of records of 256 bytes: in a folder, where a sync takes most of the time, and on a disk
-//! that does nothing, where what is left is ours.
+//! Benchmarks commits of 256-byte records: in a real directory, where fsync dominates, and on a
+//! no-op disk, which isolates the log's own overhead.
 //!
-//! `cargo bench -p quorate-wal`, with TMPDIR on the disk that is meant
+//! Run `cargo bench -p quorate-wal` with TMPDIR on the disk to measure.
 
 use std::collections::BTreeMap;
 use std::io;
 
 use divan::counter::ItemsCount;
 use divan::{AllocProfiler, Bencher};
-use quorate_wal::{Disk, Folder, Settings, Wal};
+use quorate_wal::{Disk, LockedDirectory, Settings, Wal};
 
 #[global_allocator]
 static ALLOCATIONS: AllocProfiler = AllocProfiler::system();
@@ -28,7 +28,7 @@ fn commits<D: Disk>(bencher: Bencher<'_, '_>, batch: usize, disk: D) {
         }
         wal.commit().expect("there is room");
         if wal.disk_bytes() > 64 << 20 {
-            wal.begin_anew(&[]).expect("there is room");
+            wal.reset(&[]).expect("there is room");
         }
     });
 }
@@ -36,7 +36,7 @@ fn commits<D: Disk>(bencher: Bencher<'_, '_>, batch: usize, disk: D) {
 #[divan::bench(args = BATCHES, sample_count = 200, max_time = 3)]
 fn folder(bencher: Bencher<'_, '_>, batch: usize) {
     let at = tempfile::tempdir().expect("a folder");
-    commits(bencher, batch, Folder::open(at.path()).expect("nobody has it"));
+    commits(bencher, batch, LockedDirectory::open(at.path()).expect("nobody has it"));
 }
 
 #[divan::bench(args = BATCHES, sample_count = 1000, max_time = 3)]
@@ -44,7 +44,7 @@ fn no_disk(bencher: Bencher<'_, '_>, batch: usize) {
     commits(bencher, batch, NoDisk::default());
 }
 
-/// Keeps nothing but the sizes of files.
+/// A disk that discards all data and tracks only file sizes.
 #[derive(Default)]
 struct NoDisk(BTreeMap<String, u64>);
 
@@ -92,7 +92,7 @@ impl Disk for NoDisk {
         Ok(())
     }
 
-    fn sync_names(&mut self) -> io::Result<()> {
+    fn sync_directory(&mut self) -> io::Result<()> {
         Ok(())
     }
 }

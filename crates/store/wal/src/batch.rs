@@ -1,77 +1,78 @@
-//! The form of a batch on the disk: a preface and the records, over sectors that follow each other.
+//! On-disk format of a batch: a header and the records, spread over consecutive sectors.
 
-use crate::sector::{Kind, PAYLOAD_BYTES};
-use crate::segment::Chain;
+use crate::sector::{PAYLOAD_BYTES, SectorKind};
+use crate::segment::ChainHash;
 
-/// The size of the head of a batch: the hash of the records before, the number of sectors, and the
-/// number of bytes in records.
-pub(crate) const PREFACE_BYTES: usize = 24;
+/// Size of a batch header: the hash of the earlier batches, the sector count and the length of the
+/// records in bytes.
+pub(crate) const BATCH_HEADER_BYTES: usize = 24;
 
-/// The number of sectors that a batch takes with so many bytes of records.
-pub(crate) fn sectors_of(bytes: usize) -> u64 {
-    (PREFACE_BYTES + bytes).div_ceil(PAYLOAD_BYTES) as u64
+/// Returns the number of sectors that a batch with `bytes` bytes of records occupies.
+pub(crate) fn sectors_needed(bytes: usize) -> u64 {
+    (BATCH_HEADER_BYTES + bytes).div_ceil(PAYLOAD_BYTES) as u64
 }
 
-/// The head of a batch after the batches with this hash, whose records have so many bytes with
-/// their lengths.
-pub(crate) fn preface(before: &Chain, bytes: usize) -> Vec<u8> {
-    let lengths = [(sectors_of(bytes) as u32).to_le_bytes(), (bytes as u32).to_le_bytes()];
+/// Encodes a batch header. `before` is the hash of the earlier batches, and `bytes` the size of the
+/// records with their length prefixes.
+pub(crate) fn batch_header(before: &ChainHash, bytes: usize) -> Vec<u8> {
+    let lengths = [(sectors_needed(bytes) as u32).to_le_bytes(), (bytes as u32).to_le_bytes()];
     [&before[..], lengths.as_flattened()].concat()
 }
 
-/// The destination of the sectors of a batch: its number, its kind, and its payload.
-pub(crate) type Put<'a> = dyn FnMut(u64, Kind, &[u8]) + 'a;
+/// A callback that receives each sector of a batch: its index, its kind and its payload.
+pub(crate) type SectorSink<'a> = dyn FnMut(u64, SectorKind, &[u8]) + 'a;
 
-/// A batch that is put into sectors part by part.
+/// Splits the bytes of a batch into sector payloads incrementally.
 #[derive(Debug)]
-pub(crate) struct Sectors {
-    /// The number that it has, and the next.
-    many: u64,
+pub(crate) struct SectorSplitter {
+    /// The number of disk sectors that the batch being split occupies; `at` is the index of the
+    /// next one.
+    count: u64,
     at: u64,
-    /// The bytes that are not a whole sector yet.
+    /// Buffered bytes that do not fill a sector yet.
     payload: Vec<u8>,
 }
 
-impl Sectors {
-    /// A batch that has so many.
-    pub(crate) fn new(many: u64) -> Self {
-        Self { many, at: 0, payload: Vec::with_capacity(PAYLOAD_BYTES) }
+impl SectorSplitter {
+    /// Creates a splitter for a batch of `count` sectors.
+    pub(crate) fn new(count: u64) -> Self {
+        Self { count, at: 0, payload: Vec::with_capacity(PAYLOAD_BYTES) }
     }
 
-    /// The next part; sectors that are full are handed out.
-    pub(crate) fn push(&mut self, mut part: &[u8], put: &mut Put<'_>) {
+    /// Appends the bytes `part` to the batch, and passes every completed sector to `put`.
+    pub(crate) fn push(&mut self, mut part: &[u8], put: &mut SectorSink<'_>) {
         while !part.is_empty() {
             let (now, after) = part.split_at(part.len().min(PAYLOAD_BYTES - self.payload.len()));
             self.payload.extend_from_slice(now);
             part = after;
             if self.payload.len() == PAYLOAD_BYTES {
-                self.hand_out(put);
+                self.emit(put);
             }
         }
     }
 
-    /// There is no more: the last sector is handed out.
-    pub(crate) fn end(&mut self, put: &mut Put<'_>) {
+    /// Passes the final, partly filled sector to `put`, if there is one.
+    pub(crate) fn end(&mut self, put: &mut SectorSink<'_>) {
         if !self.payload.is_empty() {
-            self.hand_out(put);
+            self.emit(put);
         }
     }
 
-    fn hand_out(&mut self, put: &mut Put<'_>) {
-        put(self.at, kind(self.at, self.many), &self.payload);
+    fn emit(&mut self, put: &mut SectorSink<'_>) {
+        put(self.at, kind(self.at, self.count), &self.payload);
         self.payload.clear();
         self.at += 1;
     }
 }
 
-/// The kind of a sector, by its place in the batch.
-pub(crate) fn kind(at: u64, many: u64) -> Kind {
-    let first = if at == 0 { Kind::FIRST } else { Kind::INNER };
-    if at + 1 == many { first.and(Kind::LAST) } else { first }
+/// Returns the kind of the sector at index `at` in a batch of `count` sectors.
+pub(crate) fn kind(at: u64, count: u64) -> SectorKind {
+    let first = if at == 0 { SectorKind::FIRST } else { SectorKind::INNER };
+    if at + 1 == count { first.and(SectorKind::LAST) } else { first }
 }
 
-/// The hash of all batches, with one more.
-pub(crate) fn chained(before: &Chain, records: &[&[u8]]) -> Chain {
+/// Extends the hash chain `before` with the records of one more batch.
+pub(crate) fn extend_chain(before: &ChainHash, records: &[&[u8]]) -> ChainHash {
     let mut hasher = blake3::Hasher::new();
     hasher.update(before);
     for part in records {

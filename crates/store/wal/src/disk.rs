@@ -1,86 +1,86 @@
-//! What the log asks of a disk.
+//! The file system interface that the write-ahead log needs.
 
 use std::io;
 
-/// A folder of files, by name. Nothing is sure to survive a crash before it is synced: the bytes of
-/// a file by [`Disk::sync`], its name by [`Disk::sync_names`].
+/// A directory of named files. Nothing is durable until it is synced: a file's contents by
+/// [`Disk::sync`], its directory entry by [`Disk::sync_directory`].
 pub trait Disk {
-    /// The names of all files, in any order.
+    /// Returns the names of all files, in any order.
     ///
     /// # Errors
-    /// Whatever the disk says.
+    /// Any I/O error.
     fn names(&mut self) -> io::Result<Vec<String>>;
 
-    /// The number of bytes that a file has.
+    /// Returns the size of a file in bytes.
     ///
     /// # Errors
-    /// Whatever the disk says.
+    /// Any I/O error.
     fn size(&mut self, name: &str) -> io::Result<u64>;
 
-    /// Makes a file of so many bytes, all zero; one of that name is replaced.
+    /// Creates a file of `bytes` zero bytes, replacing any file of that name.
     ///
     /// # Errors
-    /// If there is no room, or whatever else the disk says.
+    /// If the disk is full, or on any other I/O error.
     fn create(&mut self, name: &str, bytes: u64) -> io::Result<()>;
 
-    /// Reads exactly as many bytes as there is room for.
+    /// Fills `into` with the bytes at offset `at`.
     ///
     /// # Errors
-    /// If there are fewer, or whatever else the disk says.
+    /// If the file is too short, or on any other I/O error.
     fn read(&mut self, name: &str, at: u64, into: &mut [u8]) -> io::Result<()>;
 
-    /// Writes all the bytes.
+    /// Writes all of `bytes` at offset `at`.
     ///
     /// # Errors
-    /// Whatever the disk says; then any of them may have been written.
+    /// Any I/O error; the write may then be partial.
     fn write(&mut self, name: &str, at: u64, bytes: &[u8]) -> io::Result<()>;
 
-    /// Writes bytes behind the end of a file, which has so many more then.
+    /// Appends `bytes` to a file, which grows accordingly.
     ///
     /// # Errors
-    /// If there is no room, or whatever else the disk says; then any of them may have been written.
+    /// If the disk is full, or on any other I/O error; the write may then be partial.
     fn append(&mut self, name: &str, bytes: &[u8]) -> io::Result<()>;
 
-    /// Returns once the bytes of a file will survive a crash.
+    /// Makes the contents of a file durable (fsync).
     ///
     /// # Errors
-    /// Whatever the disk says; then nothing is known of what was written since the last time.
+    /// Any I/O error; the state of all writes since the last sync is then unknown.
     fn sync(&mut self, name: &str) -> io::Result<()>;
 
-    /// Gives a file another name, and replaces one that has it.
+    /// Renames a file, replacing any file named `to`.
     ///
     /// # Errors
-    /// Whatever the disk says.
+    /// Any I/O error.
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()>;
 
     /// Removes a file.
     ///
     /// # Errors
-    /// Whatever the disk says.
+    /// Any I/O error.
     fn remove(&mut self, name: &str) -> io::Result<()>;
 
-    /// Removes files that are not needed any more. Their room may be free only a little later.
+    /// Removes obsolete files. Their space may be freed asynchronously.
     ///
     /// # Errors
-    /// Whatever the disk says; then any of them may be left.
+    /// Any I/O error; some of the files may then remain.
     fn discard(&mut self, names: &[String]) -> io::Result<()> {
         names.iter().try_for_each(|name| self.remove(name))
     }
 
-    /// Returns once what was made, renamed and removed will survive a crash.
+    /// Makes file creations, renames and removals durable (fsync of the directory).
     ///
     /// # Errors
-    /// Whatever the disk says.
-    fn sync_names(&mut self) -> io::Result<()>;
+    /// Any I/O error.
+    fn sync_directory(&mut self) -> io::Result<()>;
 
-    /// Notes elsewhere that so many batches are safe here, if there is a place for that. It need
-    /// not survive a crash.
-    fn note(&mut self, batches: u64) {
+    /// Records the number of durable batches outside the directory, if supported, so that a
+    /// rollback to an older copy can be detected. The record need not survive a crash.
+    fn set_high_water_mark(&mut self, batches: u64) {
         let _ = batches;
     }
 
-    /// The number that was noted last, if it is known.
-    fn noted(&mut self) -> Option<u64> {
+    /// Returns the last recorded number of durable batches, if there is one.
+    fn high_water_mark(&mut self) -> Option<u64> {
         None
     }
 }

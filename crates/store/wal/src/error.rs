@@ -1,80 +1,82 @@
-//! What can go wrong.
+//! Errors of the write-ahead log.
 
 use std::{error, fmt, io};
 
 /// The reason why the log cannot be opened or written.
 #[derive(Debug)]
 pub enum Error {
-    /// The disk refused something. A log that is open is not to be used any more.
+    /// An I/O operation failed. An open log must not be used afterwards.
     Disk {
-        /// What was being done.
-        doing: &'static str,
-        /// The file.
+        /// The disk operation that failed, as a verb phrase for the error message.
+        operation: &'static str,
+        /// The name of the file or folder on which the I/O operation failed.
         name: String,
-        /// What the disk said.
+        /// The underlying I/O error.
         source: io::Error,
     },
-    /// There is no room for the next segment. Nothing was written, and the log can be used on.
+    /// The disk has no space for the next segment or for more of a checkpoint. No committed record
+    /// has changed, and the log remains usable.
     Full {
-        /// The number of bytes that it takes.
+        /// The number of bytes of log for which the disk had no space.
         bytes: u64,
-        /// What the disk said.
+        /// The I/O error with which the disk reported that it is full.
         source: io::Error,
     },
-    /// Something is there that no crash explains.
+    /// The log is corrupted in a way that no crash can explain.
     Damaged {
-        /// The file.
+        /// The name of the corrupted segment file.
         name: String,
-        /// The sector in it, from 0.
+        /// The index, from 0, of the corrupted sector in the segment file.
         sector: u64,
-        /// What is wrong there.
-        what: What,
+        /// The way in which the log's sector or segment file is corrupted.
+        corruption: CorruptionKind,
     },
-    /// Another process has the folder.
-    Taken {
-        /// The folder.
+    /// Another process holds the lock on the log's directory.
+    Locked {
+        /// The path of the log directory that another process has locked.
         folder: String,
-        /// Its number in the system, if it has said it.
+        /// The OS id of the process that holds the lock, if the lock file records it.
         by: Option<u32>,
     },
-    /// The log has been longer.
-    Older {
-        /// The number of its batches.
+    /// The log is shorter than its recorded high-water mark: it is an older copy.
+    RolledBack {
+        /// The number of batches that the rolled-back log has now.
         has: u64,
-        /// The number that it had.
+        /// The number of batches that the log had earlier, according to its high-water mark.
         had: u64,
     },
-    /// A write or a sync failed before: what is on the disk is not known.
-    Broken,
-    /// A record is longer than a log can hold.
+    /// An earlier write or sync failed, so the disk's contents are unknown.
+    Poisoned,
+    /// The records would exceed the maximum size of a batch, or a checkpoint would exceed that of a
+    /// segment.
     TooLong {
-        /// The number of bytes that it has.
+        /// The size, in bytes, of the record or records that were refused.
         bytes: usize,
     },
 }
 
-/// What is wrong with a sector.
+/// The kind of corruption found in a sector.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum What {
-    /// Its checksum does not fit.
+pub enum CorruptionKind {
+    /// The sector's checksum does not match.
     Checksum,
-    /// It is empty or of another batch, and a later batch is there.
+    /// The sector is empty or belongs to another batch, although a later batch exists.
     Missing,
-    /// Its checksum fits, and what it says cannot be.
-    Nonsense,
-    /// It does not follow from the batches before it.
-    Chain,
-    /// The file has the wrong size, or is not there although a later one is.
+    /// The sector's checksum matches, but its contents are invalid.
+    InvalidContents,
+    /// The sector does not continue the hash chain of the earlier batches.
+    HashChain,
+    /// The segment file has the wrong size, or is missing although a later one exists.
     File,
 }
 
-impl fmt::Display for What {
+impl fmt::Display for CorruptionKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Checksum => "its checksum does not fit",
+            Self::Checksum => "its checksum does not match",
             Self::Missing => "it is missing, although later ones are there",
-            Self::Nonsense => "what it says cannot be",
-            Self::Chain => "it does not follow from what is before it",
+            Self::InvalidContents => "its contents are invalid",
+            Self::HashChain => "it breaks the hash chain of the earlier batches",
             Self::File => {
                 "the file is not there or has the wrong size, although later ones are there"
             }
@@ -85,42 +87,43 @@ impl fmt::Display for What {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Disk { doing, name, source } => {
+            Self::Disk { operation, name, source } => {
                 write!(
                     f,
-                    "the disk failed to {doing} {name}: {source}; end this process, and look at \
+                    "the disk failed to {operation} {name}: {source}; end this process, and check \
                      the disk"
                 )
             }
             Self::Full { bytes, source } => write!(
                 f,
-                "there is no room for {bytes} bytes more of log: {source}; make room, nothing is lost"
+                "there is no room for {bytes} bytes more of log: {source}; free some space, \
+                 nothing is lost"
             ),
-            Self::Damaged { name, sector, what } => write!(
+            Self::Damaged { name, sector, corruption } => write!(
                 f,
-                "{name} is damaged at sector {sector}: {what}; nothing was changed: leave this \
-                 process out, since an older copy or an empty folder would forget what it has \
-                 promised to the others"
+                "{name} is damaged at sector {sector}: {corruption}; nothing was changed: leave \
+                 this process out, since an older copy or an empty folder would forget what it \
+                 has promised to the others"
             ),
-            Self::Taken { folder, by } => {
+            Self::Locked { folder, by } => {
                 let by = by.map_or("another process".into(), |by| format!("process {by}"));
                 write!(f, "{by} uses {folder}: end it first, or take another folder")
             }
-            Self::Older { has: 0, had } => write!(
+            Self::RolledBack { has: 0, had } => write!(
                 f,
                 "there is no log, and there was one of {had} batches: its disk may not be mounted. \
                  Put the log back as it was; without it this process has forgotten what it \
                  promised to the others, and must not run"
             ),
-            Self::Older { has, had } => write!(
+            Self::RolledBack { has, had } => write!(
                 f,
                 "the log has {has} batches and had {had}: it is an older copy, which has forgotten \
                  what this process promised to the others since. Put the newest one back, or leave \
                  this process out"
             ),
-            Self::Broken => f.write_str(
-                "the disk failed before, and what it holds is not known: end this process and \
-                 begin anew",
+            Self::Poisoned => f.write_str(
+                "an earlier write or sync failed, so the disk's contents are unknown: \
+                 restart this process",
             ),
             Self::TooLong { bytes } => {
                 write!(f, "a record of {bytes} bytes is too long: a batch takes at most 3 GiB")
@@ -139,9 +142,9 @@ impl error::Error for Error {
 }
 
 impl Error {
-    /// Says what failed, of what.
-    pub(crate) fn disk(doing: &'static str, name: &str) -> impl FnOnce(io::Error) -> Self {
+    /// Returns a function that wraps an I/O error with the operation and the file name.
+    pub(crate) fn disk(operation: &'static str, name: &str) -> impl FnOnce(io::Error) -> Self {
         let name = name.to_string();
-        move |source| Self::Disk { doing, name, source }
+        move |source| Self::Disk { operation, name, source }
     }
 }

@@ -1,36 +1,48 @@
-//! A write-ahead log: what was committed is there after any crash, and damage is never taken for
-//! an end.
+//! A write-ahead log: committed records survive any crash, and corruption is never mistaken for the
+//! end of the log.
 //!
-//! Records are handed out again in the order in which they were written. Those that are written
-//! together are one batch: after a crash all of them are there, or none.
+//! Records are read back in the order in which they were written. Records that are committed
+//! together form a batch (group commit), which is atomic across a crash.
 //!
-//! # What is on the disk
+//! ```
+//! use quorate_wal::memory::MemoryDisk;
+//! use quorate_wal::{Settings, Wal};
 //!
-//! The log is a row of segments, files of a fixed size that are full of zeros before anything is
-//! written to them. A segment is made of sectors of 512 bytes, and no sector is written twice. Each
-//! has a checksum (CRC-32C) over what it says and where it belongs, so that a sector in the wrong
-//! place is found too. A batch begins in a sector of its own and names a hash of all batches before
-//! it.
+//! let disk = MemoryDisk::new(0);
+//! let mut wal = Wal::open(disk.clone(), Settings::default())?.wal;
+//! wal.append(b"a vote")?;
+//! wal.commit()?;
+//! disk.crash();
+//! assert_eq!(Wal::open(disk, Settings::default())?.records, [b"a vote"]);
+//! # Ok::<(), quorate_wal::Error>(())
+//! ```
 //!
-//! # Torn or damaged
+//! # Layout on disk
 //!
-//! A batch is written only once the one before it is on the disk. So where the last batch is
-//! incomplete, a sector of it is either what was written or zeros; that is a crash in the middle of
-//! writing, and the batch, which nobody was told of, is cut off. Anything else is damage: a sector
-//! that is neither, or one that is missing although a later batch is there. Damage is an
-//! [error](Error::Damaged), and nothing is cut off. What is not noticed is the loss of all of the
-//! last batch, or of the name of the last segment, by a disk that said that they were safe.
+//! The log is a sequence of segments: files of a fixed size, preallocated with zeros. A segment
+//! consists of 512-byte sectors, and no sector is written twice. Each sector has a checksum
+//! (CRC-32C) over its contents and its position, which also detects misdirected writes. A batch
+//! starts in a new sector and holds a hash of all earlier batches.
 //!
-//! What is assumed: a sector is written whole or not at all (Pillai et al. 2014, section 2), and
-//! what was synced stays, but for damage. After an error of a write or a sync nothing is known of
-//! what is on the disk (Rebello et al. 2020), so the log is not used any more: it has to be opened
-//! again, by a process that begins anew.
+//! # Torn writes and corruption
+//!
+//! A batch is written only after the previous one is durable. So each sector of an incomplete last
+//! batch is either intact or all zeros. That is a torn write: the batch was never acknowledged, and
+//! it is truncated. Anything else is corruption: a sector that is neither intact nor zeros, or one
+//! that is missing although a later batch exists. Corruption is an [error](Error::Damaged), and
+//! nothing is truncated. The log cannot detect that a disk lost the whole last batch, or the
+//! directory entry of the last segment, after reporting it durable.
+//!
+//! The log assumes that sector writes are atomic (Pillai et al. 2014, section 2) and that synced
+//! data persists unless it is corrupted. After a failed write or sync the disk's contents are
+//! unknown (Rebello et al. 2020), so the log refuses further use: the process must restart and
+//! reopen it.
 
 mod batch;
 mod disk;
-pub mod durable;
+pub mod durable_files;
 mod error;
-mod folder;
+mod locked_directory;
 pub mod memory;
 mod recover;
 mod sector;
@@ -38,7 +50,7 @@ mod segment;
 mod wal;
 
 pub use disk::Disk;
-pub use error::{Error, What};
-pub use folder::{Folder, holder};
+pub use error::{CorruptionKind, Error};
+pub use locked_directory::{LockedDirectory, lock_holder};
 pub use sector::SECTOR_BYTES;
-pub use wal::{Closed, Opened, Settings, Wal};
+pub use wal::{OpenedLog, ScannedLog, Settings, Wal};

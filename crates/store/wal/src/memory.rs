@@ -1,8 +1,8 @@
-//! A disk in memory that fails as disks do.
+//! An in-memory disk with fault injection.
 //!
-//! What was written and not synced survives a crash sector by sector, or not, as it falls; what was
-//! made, renamed and removed survives up to some moment. A sync that fails forgets what it should
-//! have brought to the disk, and the next one says that all is well (Rebello et al. 2020).
+//! In a crash each unsynced sector survives or not at random, and a random prefix of the unsynced
+//! directory changes survives. A failed sync marks the dirty sectors clean without persisting them
+//! all, so the next sync reports success (Rebello et al. 2020).
 
 use std::cell::{RefCell, RefMut};
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,146 +15,146 @@ use rand_pcg::Pcg64Mcg;
 use crate::disk::Disk;
 use crate::sector::SECTOR_BYTES;
 
-/// What is to go wrong, by the number of the operation, counted from 1 over all that change
-/// anything.
+/// A fault injected into one operation of the simulated disk. Operations that modify the disk are
+/// numbered from 1.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Fault {
-    /// The operation fails. A write may have been made in part; a sync forgets what it was to bring
-    /// to the disk.
+pub enum DiskFault {
+    /// Injected fault: the disk operation returns an error. A write may be partial; a sync may drop
+    /// dirty sectors.
     Fails,
-    /// A write is not made, and nobody is told.
-    Lost,
-    /// A write is made so many sectors further on, and nobody is told.
+    /// A write is silently dropped.
+    LostWrite,
+    /// A write silently lands this many sectors after its target.
     Misdirected(u64),
-    /// A sync of a file does nothing, and nobody is told.
-    Lies,
-    /// A sync of names does nothing, and nobody is told.
-    ForgetsNames,
-    /// The machine stops before the operation is over: it may be made in part, and it and all that
-    /// follow fail.
-    Stops,
+    /// A file sync reports success but persists nothing.
+    IgnoredSync,
+    /// A directory sync reports success but persists nothing.
+    IgnoredDirectorySync,
+    /// The machine crashes during the operation: it may take partial effect, and it and all later
+    /// operations fail.
+    Crash,
 }
 
-/// A file, whatever its name.
+/// The contents of a file, independent of its name.
 #[derive(Clone, Debug, Default)]
-struct Body {
-    /// What is on the disk.
+struct Inode {
+    /// The file's contents on simulated stable storage, which survive a crash.
     durable: Vec<u8>,
-    /// What is read.
-    now: Vec<u8>,
-    /// The sectors in which these differ and that the next sync brings to the disk.
+    /// The file's contents in the simulated page cache, which reads return.
+    cached: Vec<u8>,
+    /// The sectors that the next sync persists.
     dirty: BTreeSet<usize>,
 }
 
-/// A change of names.
+/// The creation, renaming or removal of a file in the simulated disk's directory.
 #[derive(Clone, Debug)]
-enum Change {
+enum DirectoryChange {
     Make(String, usize),
     Rename(String, String),
     Remove(String),
 }
 
-/// A disk in memory. A clone is the same disk.
+/// An in-memory disk with fault injection. Clones share the same disk.
 #[derive(Clone, Debug)]
-pub struct Memory(Rc<RefCell<State>>);
+pub struct MemoryDisk(Rc<RefCell<MemoryDiskState>>);
 
 #[derive(Debug)]
-struct State {
-    bodies: Vec<Body>,
+struct MemoryDiskState {
+    inodes: Vec<Inode>,
     durable: BTreeMap<String, usize>,
-    now: BTreeMap<String, usize>,
-    /// What changes the names on the disk into those of now.
-    changes: Vec<Change>,
-    faults: BTreeMap<u64, Fault>,
-    /// The number of operations that there were that change anything.
+    cached: BTreeMap<String, usize>,
+    /// The unsynced directory changes that turn `durable` into `cached`.
+    changes: Vec<DirectoryChange>,
+    faults: BTreeMap<u64, DiskFault>,
+    /// The number of operations so far that modify the simulated disk.
     operations: u64,
     stopped: bool,
-    /// The number of bytes that there is room for.
-    room: u64,
-    /// The number of batches that are safe, if it is noted.
-    notes: Option<u64>,
-    chance: Pcg64Mcg,
+    /// The limit on the total size of the simulated disk's files, in bytes.
+    capacity: u64,
+    /// The recorded number of durable batches; `None` if recording is disabled.
+    high_water: Option<u64>,
+    rng: Pcg64Mcg,
 }
 
-impl Memory {
-    /// An empty disk, on which what is not sure is drawn from a seed.
+impl MemoryDisk {
+    /// Creates an empty disk whose random choices derive from `seed`.
     pub fn new(seed: u64) -> Self {
-        Self(Rc::new(RefCell::new(State {
-            bodies: Vec::new(),
+        Self(Rc::new(RefCell::new(MemoryDiskState {
+            inodes: Vec::new(),
             durable: BTreeMap::new(),
-            now: BTreeMap::new(),
+            cached: BTreeMap::new(),
             changes: Vec::new(),
             faults: BTreeMap::new(),
             operations: 0,
             stopped: false,
-            room: u64::MAX,
-            notes: None,
-            chance: Pcg64Mcg::seed_from_u64(seed),
+            capacity: u64::MAX,
+            high_water: None,
+            rng: Pcg64Mcg::seed_from_u64(seed),
         })))
     }
 
-    /// The same, which notes how many batches are safe; that survives whatever happens.
+    /// Enables recording of the number of durable batches. The record survives every fault.
     #[must_use]
-    pub fn noting(self) -> Self {
-        self.state().notes = Some(0);
+    pub fn with_high_water_mark(self) -> Self {
+        self.state().high_water = Some(0);
         self
     }
 
-    /// Another disk with what this one has now, as if it had been copied.
+    /// Returns an independent disk with a durable copy of the currently readable files.
     #[must_use]
     pub fn copied(&self) -> Self {
         let state = self.state();
         let mut names = BTreeMap::new();
-        let mut bodies = Vec::new();
-        for (name, at) in &state.now {
-            let now = state.bodies[*at].now.clone();
-            names.insert(name.clone(), bodies.len());
-            bodies.push(Body { durable: now.clone(), now, dirty: BTreeSet::new() });
+        let mut inodes = Vec::new();
+        for (name, at) in &state.cached {
+            let cached = state.inodes[*at].cached.clone();
+            names.insert(name.clone(), inodes.len());
+            inodes.push(Inode { durable: cached.clone(), cached, dirty: BTreeSet::new() });
         }
         let copy = Self::new(state.operations);
         let mut into = copy.state();
-        (into.bodies, into.durable, into.now) = (bodies, names.clone(), names);
+        (into.inodes, into.durable, into.cached) = (inodes, names.clone(), names);
         drop(into);
         copy
     }
 
-    fn state(&self) -> RefMut<'_, State> {
+    fn state(&self) -> RefMut<'_, MemoryDiskState> {
         self.0.borrow_mut()
     }
 
-    /// Lets something go wrong in an operation that is still to come: 1 is the next.
-    pub fn let_fail(&self, operation: u64, fault: Fault) {
+    /// Schedules `fault` for a future modifying operation; 1 is the next one.
+    pub fn inject(&self, operation: u64, fault: DiskFault) {
         let mut state = self.state();
         let at = state.operations + operation;
         state.faults.insert(at, fault);
     }
 
-    /// The number of operations that there were that change anything.
+    /// Returns the number of operations so far that modify the simulated disk.
     pub fn operations(&self) -> u64 {
         self.state().operations
     }
 
-    /// There is room for so many bytes in all.
-    pub fn set_room(&self, bytes: u64) {
-        self.state().room = bytes;
+    /// Limits the total size of all files to `bytes`.
+    pub fn set_capacity(&self, bytes: u64) {
+        self.state().capacity = bytes;
     }
 
-    /// The machine stops and starts: what was not sure to survive does or does not. Nothing more is
-    /// to go wrong.
+    /// Simulates a power failure and reboot: unsynced data survives at random. Clears scheduled
+    /// faults and the capacity limit.
     pub fn crash(&self) {
         self.state().crash();
     }
 
-    /// The process ends and another begins: what is read is as it was. Nothing more is to go wrong.
+    /// Simulates a process restart, which keeps the page cache. Clears scheduled faults.
     pub fn restart(&self) {
         self.state().faults.clear();
     }
 
-    /// Flips a bit of a file, on the disk and in what is read.
+    /// Flips a bit of a file, both on stable storage and in the page cache.
     pub fn flip(&self, name: &str, byte: usize, bit: u8) {
         let mut state = self.state();
-        if let Ok(body) = state.body(name) {
-            for bytes in [&mut body.durable, &mut body.now] {
+        if let Ok(inode) = state.inode(name) {
+            for bytes in [&mut inode.durable, &mut inode.cached] {
                 if let Some(byte) = bytes.get_mut(byte) {
                     *byte ^= 1 << (bit % 8);
                 }
@@ -162,39 +162,40 @@ impl Memory {
         }
     }
 
-    /// A number below another, as it falls.
-    pub fn below(&self, many: u64) -> u64 {
-        self.state().below(many)
+    /// Returns a random number below `count`, or 0 if `count` is 0.
+    pub fn random_below(&self, count: u64) -> u64 {
+        self.state().random_below(count)
     }
 }
 
-impl State {
+impl MemoryDiskState {
     fn crash(&mut self) {
-        let sure = self.below(self.changes.len() as u64 + 1) as usize;
-        for change in self.changes.drain(..).take(sure) {
+        let persisted = self.random_below(self.changes.len() as u64 + 1) as usize;
+        for change in self.changes.drain(..).take(persisted) {
             change.apply(&mut self.durable);
         }
-        self.now = self.durable.clone();
-        for at in 0..self.bodies.len() {
-            let dirty = std::mem::take(&mut self.bodies[at].dirty);
+        self.cached = self.durable.clone();
+        for at in 0..self.inodes.len() {
+            let dirty = std::mem::take(&mut self.inodes[at].dirty);
             for sector in dirty {
-                if self.below(2) == 0 {
-                    self.bodies[at].bring(sector);
+                if self.random_below(2) == 0 {
+                    self.inodes[at].persist(sector);
                 }
             }
-            let body = &mut self.bodies[at];
-            body.now = body.durable.clone();
+            let inode = &mut self.inodes[at];
+            inode.cached = inode.durable.clone();
         }
-        (self.stopped, self.room) = (false, u64::MAX);
+        (self.stopped, self.capacity) = (false, u64::MAX);
         self.faults.clear();
     }
 
-    fn below(&mut self, many: u64) -> u64 {
-        self.chance.next_u64() % many.max(1)
+    fn random_below(&mut self, count: u64) -> u64 {
+        self.rng.next_u64() % count.max(1)
     }
 
-    /// What goes wrong in the next operation.
-    fn next(&mut self) -> io::Result<Option<Fault>> {
+    /// Counts a disk operation and returns the fault scheduled for it, if any. Fails if the machine
+    /// has crashed.
+    fn next_fault(&mut self) -> io::Result<Option<DiskFault>> {
         if self.stopped {
             return Err(io::Error::other("the machine has stopped"));
         }
@@ -202,16 +203,17 @@ impl State {
         Ok(self.faults.remove(&self.operations))
     }
 
-    fn body(&mut self, name: &str) -> io::Result<&mut Body> {
-        let at = *self.now.get(name).ok_or(ErrorKind::NotFound)?;
-        self.bodies.get_mut(at).ok_or_else(|| ErrorKind::NotFound.into())
+    fn inode(&mut self, name: &str) -> io::Result<&mut Inode> {
+        let at = *self.cached.get(name).ok_or(ErrorKind::NotFound)?;
+        self.inodes.get_mut(at).ok_or_else(|| ErrorKind::NotFound.into())
     }
 
-    /// True if an operation is made, after what goes wrong with it.
-    fn may(&mut self, fault: Option<Fault>) -> io::Result<()> {
+    /// Returns the result that a disk operation reports under `fault`, and stops the machine if
+    /// that is a crash.
+    fn outcome(&mut self, fault: Option<DiskFault>) -> io::Result<()> {
         match fault {
-            Some(Fault::Fails) => Err(io::Error::other("the disk failed")),
-            Some(Fault::Stops) => {
+            Some(DiskFault::Fails) => Err(io::Error::other("the disk failed")),
+            Some(DiskFault::Crash) => {
                 self.stopped = true;
                 Err(io::Error::other("the machine stopped"))
             }
@@ -219,39 +221,40 @@ impl State {
         }
     }
 
-    fn change(&mut self, change: Change) -> io::Result<()> {
-        let fault = self.next()?;
-        let half = matches!(fault, Some(Fault::Stops | Fault::Fails)) && self.below(2) == 0;
-        if half || self.may(fault).is_ok() {
-            change.apply(&mut self.now);
+    fn change(&mut self, change: DirectoryChange) -> io::Result<()> {
+        let fault = self.next_fault()?;
+        let half =
+            matches!(fault, Some(DiskFault::Crash | DiskFault::Fails)) && self.random_below(2) == 0;
+        if half || self.outcome(fault).is_ok() {
+            change.apply(&mut self.cached);
             self.changes.push(change);
         }
-        self.may(fault)
+        self.outcome(fault)
     }
 }
 
-impl Body {
-    fn bring(&mut self, sector: usize) {
+impl Inode {
+    fn persist(&mut self, sector: usize) {
         let from = sector * SECTOR_BYTES;
-        let until = (from + SECTOR_BYTES).min(self.now.len());
-        if self.durable.len() < self.now.len() {
-            self.durable.resize(self.now.len(), 0);
+        let until = (from + SECTOR_BYTES).min(self.cached.len());
+        if self.durable.len() < self.cached.len() {
+            self.durable.resize(self.cached.len(), 0);
         }
-        self.durable[from..until].copy_from_slice(&self.now[from..until]);
+        self.durable[from..until].copy_from_slice(&self.cached[from..until]);
     }
 
     fn put(&mut self, at: usize, bytes: &[u8]) -> io::Result<()> {
         let until = at + bytes.len();
-        if until > self.now.len() {
+        if until > self.cached.len() {
             return Err(io::Error::other("nothing is written behind the end of a file"));
         }
-        self.now[at..until].copy_from_slice(bytes);
+        self.cached[at..until].copy_from_slice(bytes);
         self.dirty.extend(at / SECTOR_BYTES..until.div_ceil(SECTOR_BYTES));
         Ok(())
     }
 }
 
-impl Change {
+impl DirectoryChange {
     fn apply(&self, names: &mut BTreeMap<String, usize>) {
         match self {
             Self::Make(name, at) => {
@@ -269,110 +272,115 @@ impl Change {
     }
 }
 
-impl State {
-    /// The number of bytes that all files have.
-    fn held(&self) -> u64 {
-        self.now.values().map(|at| self.bodies[*at].now.len() as u64).sum()
+impl MemoryDiskState {
+    /// Returns the total size of all files.
+    fn used_bytes(&self) -> u64 {
+        self.cached.values().map(|at| self.inodes[*at].cached.len() as u64).sum()
     }
 
     fn create(&mut self, name: &str, bytes: u64) -> io::Result<()> {
-        let fault = self.next()?;
-        if self.held() + bytes > self.room {
+        let fault = self.next_fault()?;
+        if self.used_bytes() + bytes > self.capacity {
             return Err(ErrorKind::StorageFull.into());
         }
-        self.may(fault)?;
+        self.outcome(fault)?;
         let zeros = vec![0; bytes as usize];
         let dirty = (0..zeros.len().div_ceil(SECTOR_BYTES)).collect();
-        self.bodies.push(Body { durable: Vec::new(), now: zeros, dirty });
-        let change = Change::Make(name.into(), self.bodies.len() - 1);
-        change.apply(&mut self.now);
+        self.inodes.push(Inode { durable: Vec::new(), cached: zeros, dirty });
+        let change = DirectoryChange::Make(name.into(), self.inodes.len() - 1);
+        change.apply(&mut self.cached);
         self.changes.push(change);
         Ok(())
     }
 
     fn read(&mut self, name: &str, at: u64, into: &mut [u8]) -> io::Result<()> {
         let from = at as usize;
-        let there = self.body(name)?.now.get(from..from + into.len());
+        let there = self.inode(name)?.cached.get(from..from + into.len());
         into.copy_from_slice(there.ok_or(ErrorKind::UnexpectedEof)?);
         Ok(())
     }
 
     fn write(&mut self, name: &str, at: u64, bytes: &[u8]) -> io::Result<()> {
-        let fault = self.next()?;
-        let many = match fault {
-            Some(Fault::Lost) => return Ok(()),
-            Some(Fault::Fails | Fault::Stops) => self.below(bytes.len() as u64 + 1) as usize,
+        let fault = self.next_fault()?;
+        let count = match fault {
+            Some(DiskFault::LostWrite) => return Ok(()),
+            Some(DiskFault::Fails | DiskFault::Crash) => {
+                self.random_below(bytes.len() as u64 + 1) as usize
+            }
             _ => bytes.len(),
         };
-        // A sector is written whole or not at all.
-        let many = if many < bytes.len() { many / SECTOR_BYTES * SECTOR_BYTES } else { many };
-        let aside = match fault {
-            Some(Fault::Misdirected(sectors)) => sectors as usize * SECTOR_BYTES,
+        // Sector writes are atomic.
+        let count = if count < bytes.len() { count / SECTOR_BYTES * SECTOR_BYTES } else { count };
+        let shift = match fault {
+            Some(DiskFault::Misdirected(sectors)) => sectors as usize * SECTOR_BYTES,
             _ => 0,
         };
-        let body = self.body(name)?;
-        let at = (at as usize + aside).min(body.now.len().saturating_sub(many));
-        body.put(at, &bytes[..many])?;
-        self.may(fault)
+        let inode = self.inode(name)?;
+        let at = (at as usize + shift).min(inode.cached.len().saturating_sub(count));
+        inode.put(at, &bytes[..count])?;
+        self.outcome(fault)
     }
 
     fn append(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        let end = self.body(name)?.now.len();
-        if self.held() + bytes.len() as u64 > self.room {
+        let end = self.inode(name)?.cached.len();
+        if self.used_bytes() + bytes.len() as u64 > self.capacity {
             return Err(ErrorKind::StorageFull.into());
         }
-        self.body(name)?.now.resize(end + bytes.len(), 0);
+        self.inode(name)?.cached.resize(end + bytes.len(), 0);
         self.write(name, end as u64, bytes)
     }
 
     fn sync(&mut self, name: &str) -> io::Result<()> {
-        let fault = self.next()?;
-        let luck = self.below(u64::MAX);
-        let body = self.body(name)?;
-        let dirty = std::mem::take(&mut body.dirty);
+        let fault = self.next_fault()?;
+        let mask = self.random_below(u64::MAX);
+        let inode = self.inode(name)?;
+        let dirty = std::mem::take(&mut inode.dirty);
         match fault {
-            Some(Fault::Lies) => {}
-            Some(Fault::Fails) => {
-                let some = dirty.iter().filter(|sector| luck >> (**sector % 64) & 1 == 1);
-                some.for_each(|sector| body.bring(*sector));
+            Some(DiskFault::IgnoredSync) => {}
+            Some(DiskFault::Fails) => {
+                let some = dirty.iter().filter(|sector| mask >> (**sector % 64) & 1 == 1);
+                some.for_each(|sector| inode.persist(*sector));
             }
-            Some(Fault::Stops) => body.dirty = dirty,
-            _ => dirty.iter().for_each(|sector| body.bring(*sector)),
+            Some(DiskFault::Crash) => inode.dirty = dirty,
+            _ => dirty.iter().for_each(|sector| inode.persist(*sector)),
         }
-        self.may(fault)
+        self.outcome(fault)
     }
 
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
-        if !self.now.contains_key(from) {
+        if !self.cached.contains_key(from) {
             return Err(ErrorKind::NotFound.into());
         }
-        self.change(Change::Rename(from.into(), to.into()))
+        self.change(DirectoryChange::Rename(from.into(), to.into()))
     }
 
     fn remove(&mut self, name: &str) -> io::Result<()> {
-        if !self.now.contains_key(name) {
+        if !self.cached.contains_key(name) {
             return Err(ErrorKind::NotFound.into());
         }
-        self.change(Change::Remove(name.into()))
+        self.change(DirectoryChange::Remove(name.into()))
     }
 
     fn sync_names(&mut self) -> io::Result<()> {
-        let fault = self.next()?;
-        if !matches!(fault, Some(Fault::ForgetsNames | Fault::Fails | Fault::Stops)) {
+        let fault = self.next_fault()?;
+        if !matches!(
+            fault,
+            Some(DiskFault::IgnoredDirectorySync | DiskFault::Fails | DiskFault::Crash)
+        ) {
             let changes = std::mem::take(&mut self.changes);
             changes.iter().for_each(|change| change.apply(&mut self.durable));
         }
-        self.may(fault)
+        self.outcome(fault)
     }
 }
 
-impl Disk for Memory {
+impl Disk for MemoryDisk {
     fn names(&mut self) -> io::Result<Vec<String>> {
-        Ok(self.state().now.keys().cloned().collect())
+        Ok(self.state().cached.keys().cloned().collect())
     }
 
     fn size(&mut self, name: &str) -> io::Result<u64> {
-        Ok(self.state().body(name)?.now.len() as u64)
+        Ok(self.state().inode(name)?.cached.len() as u64)
     }
 
     fn create(&mut self, name: &str, bytes: u64) -> io::Result<()> {
@@ -403,16 +411,16 @@ impl Disk for Memory {
         self.state().remove(name)
     }
 
-    fn sync_names(&mut self) -> io::Result<()> {
+    fn sync_directory(&mut self) -> io::Result<()> {
         self.state().sync_names()
     }
 
-    fn note(&mut self, batches: u64) {
+    fn set_high_water_mark(&mut self, batches: u64) {
         let mut state = self.state();
-        state.notes = state.notes.map(|_| batches);
+        state.high_water = state.high_water.map(|_| batches);
     }
 
-    fn noted(&mut self) -> Option<u64> {
-        self.state().notes
+    fn high_water_mark(&mut self) -> Option<u64> {
+        self.state().high_water
     }
 }

@@ -1,54 +1,54 @@
-//! Reads a log after a crash: what is whole, what was torn, and what is damaged.
+//! Crash recovery: reads a log and distinguishes complete batches, torn writes and corruption.
 
-use crate::batch::{PREFACE_BYTES, chained, kind, sectors_of};
+use crate::batch::{BATCH_HEADER_BYTES, extend_chain, kind, sectors_needed};
 use crate::disk::Disk;
-use crate::error::{Error, What};
-use crate::sector::{self, Found, PAYLOAD_BYTES, SECTOR_BYTES, SectorId};
-use crate::segment::{self, Begins, CHECKPOINT, Chain, Head, NEW};
+use crate::error::{CorruptionKind, Error};
+use crate::sector::{self, DecodedSector, PAYLOAD_BYTES, SECTOR_BYTES, SectorId};
+use crate::segment::{self, BaseSegmentKind, CHECKPOINT, ChainHash, NEW, SegmentHeader};
 
-/// The place at which writing goes on.
+/// The end of the log, where the next batch is written.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Tail {
-    pub(crate) head: Head,
+pub(crate) struct LogTail {
+    pub(crate) head: SegmentHeader,
     pub(crate) sector: u64,
     pub(crate) batch: u64,
-    pub(crate) chain: Chain,
-    /// The beginning of the last batch of this segment, if it has one.
+    pub(crate) chain: ChainHash,
+    /// The first sector of this segment's last batch, if it has one.
     last: Option<u64>,
 }
 
-/// A log as it was read. Nothing on the disk has changed.
+/// The result of scanning a log, before any repair.
 #[derive(Debug)]
-pub(crate) struct Recovered {
-    /// The segments that are needed, in order.
-    pub(crate) segments: Vec<Head>,
-    pub(crate) tail: Tail,
+pub(crate) struct LogScanResult {
+    /// The headers of the log's live segments, oldest first.
+    pub(crate) segments: Vec<SegmentHeader>,
+    pub(crate) tail: LogTail,
     pub(crate) torn: bool,
-    /// Segments that are not needed.
-    old: Vec<u64>,
-    /// The sectors of the last segment that are left of a torn batch.
-    leftover: Vec<u64>,
-    /// The last batch of the last segment, as it is read.
+    /// The numbers of segments that a checkpoint or reset has superseded.
+    obsolete: Vec<u64>,
+    /// The sectors of a torn batch in the last segment.
+    torn_tail: Vec<u64>,
+    /// The raw sectors of the last complete batch in the last segment.
     last: Vec<u8>,
 }
 
-/// The number of sectors that are read at once.
-const WINDOW: u64 = 2 << 10;
+/// The number of sectors that recovery reads from a segment at once.
+const WINDOW_SECTORS: u64 = 2 << 10;
 
-/// Reads everything, and hands out the records; `None` if there is no log.
+/// Scans the log and passes each record to `each`. Returns `None` if there is no log.
 pub(crate) fn read<D: Disk>(
     disk: &mut D,
     each: &mut dyn FnMut(Vec<u8>),
-) -> Result<Option<Recovered>, Error> {
+) -> Result<Option<LogScanResult>, Error> {
     let names = disk.names().map_err(Error::disk("list the files of", "the folder"))?;
     let mut segments: Vec<u64> = names.iter().filter_map(|name| segment::number(name)).collect();
     segments.sort_unstable();
     let Some(&newest) = segments.last() else { return Ok(None) };
     let mut heads = Vec::new();
     for number in segments.iter().rev() {
-        let head = read_head(disk, *number)?;
+        let head = read_header(disk, *number)?;
         heads.push(head);
-        if head.begins.is_some() {
+        if head.base.is_some() {
             break;
         }
     }
@@ -56,96 +56,99 @@ pub(crate) fn read<D: Disk>(
     let oldest = heads[0].segment;
     let missing = |number: u64| {
         let name = segment::name(number);
-        Err(Error::Damaged { name, sector: 0, what: What::File })
+        Err(Error::Damaged { name, sector: 0, corruption: CorruptionKind::File })
     };
-    if heads[0].begins.is_none() {
+    if heads[0].base.is_none() {
         let there = |number: &u64| segments.contains(number);
         return missing((0..newest).rev().find(|number| !there(number)).unwrap_or(0));
     }
-    // The log went on in another segment before this one had its name.
-    if heads.len() == 1 && heads[0].begins == Some(Begins::Checkpoint) {
+    // A checkpoint gets its name only after its successor exists, so the successor is missing.
+    if heads.len() == 1 && heads[0].base == Some(BaseSegmentKind::Checkpoint) {
         return missing(newest + 1);
     }
     let head = heads[0];
-    let mut tail = Tail { head, sector: 1, batch: head.batch, chain: head.chain, last: None };
-    let (mut leftover, mut last) = (Vec::new(), Vec::new());
+    let mut tail = LogTail { head, sector: 1, batch: head.batch, chain: head.chain, last: None };
+    let (mut torn_tail, mut last) = (Vec::new(), Vec::new());
     for (at, head) in heads.iter().enumerate() {
         if (head.batch, head.chain) != (tail.batch, tail.chain) {
-            // A number is left out where a checkpoint was given up. Then nothing is missing.
+            // An abandoned checkpoint also leaves a gap in the numbers, but does not break the
+            // chain.
             if head.segment > tail.head.segment + 1 {
                 return missing(head.segment - 1);
             }
             let name = segment::name(head.segment);
-            return Err(Error::Damaged { name, sector: 0, what: What::Chain });
+            return Err(Error::Damaged { name, sector: 0, corruption: CorruptionKind::HashChain });
         }
-        tail = Tail { head: *head, sector: 1, last: None, ..tail };
+        tail = LogTail { head: *head, sector: 1, last: None, ..tail };
         let is_last = at + 1 == heads.len();
-        (leftover, last) = read_segment(disk, &mut tail, each, is_last)?;
-        if head.begins == Some(Begins::Checkpoint) {
+        (torn_tail, last) = read_segment(disk, &mut tail, each, is_last)?;
+        if head.base == Some(BaseSegmentKind::Checkpoint) {
             (tail.batch, tail.chain) = (head.batch, head.chain);
         }
     }
-    let old = segments.into_iter().filter(|number| *number < oldest).collect();
-    let torn = !leftover.is_empty();
-    Ok(Some(Recovered { segments: heads, tail, torn, old, leftover, last }))
+    let obsolete = segments.into_iter().filter(|number| *number < oldest).collect();
+    let torn = !torn_tail.is_empty();
+    Ok(Some(LogScanResult { segments: heads, tail, torn, obsolete, torn_tail, last }))
 }
 
-/// Cuts off what was torn, and removes what is not needed, before anybody acts on what was read.
-pub(crate) fn mend<D: Disk>(disk: &mut D, found: Option<&Recovered>) -> Result<(), Error> {
+/// Truncates a torn write from the log and removes obsolete files. Must run before the recovered
+/// records are acted on.
+pub(crate) fn repair<D: Disk>(disk: &mut D, found: Option<&LogScanResult>) -> Result<(), Error> {
     let names = disk.names().map_err(Error::disk("list the files of", "the folder"))?;
     for name in names.iter().filter(|name| [NEW, CHECKPOINT].contains(&name.as_str())) {
         disk.remove(name).map_err(Error::disk("remove", name))?;
     }
-    // A name may be in memory only, if who gave it ended before it was synced: what is written to
-    // that file next would be lost with it, and what it stands for must not be removed before.
-    disk.sync_names().map_err(Error::disk("sync", "the folder"))?;
-    let Some(Recovered { tail, old, leftover, last, .. }) = found else { return Ok(()) };
+    // The previous process may have crashed before syncing a directory entry. Sync it now: later
+    // writes to that file would be lost with it, and the segments that it supersedes must not be
+    // removed first.
+    disk.sync_directory().map_err(Error::disk("sync", "the folder"))?;
+    let Some(LogScanResult { tail, obsolete, torn_tail, last, .. }) = found else { return Ok(()) };
     let name = segment::name(tail.head.segment);
-    for at in leftover {
+    for at in torn_tail {
         let written = disk.write(&name, at * SECTOR_BYTES as u64, &[0; SECTOR_BYTES]);
         written.map_err(Error::disk("clean the end of", &name))?;
     }
-    if !leftover.is_empty() {
+    if !torn_tail.is_empty() {
         disk.sync(&name).map_err(Error::disk("sync", &name))?;
     }
     if let Some(from) = tail.last {
-        // What was read may be in memory only, after a sync that failed and was forgotten: it is
-        // written once more, the same, before anybody acts on it.
+        // After a failed sync the last batch may exist only in the page cache. Rewrite it unchanged
+        // before the caller acts on it.
         let written = disk.write(&name, from * SECTOR_BYTES as u64, last);
         written.map_err(Error::disk("write", &name))?;
         disk.sync(&name).map_err(Error::disk("sync", &name))?;
     }
-    for old in old {
-        let name = segment::name(*old);
+    for obsolete in obsolete {
+        let name = segment::name(*obsolete);
         disk.remove(&name).map_err(Error::disk("remove", &name))?;
     }
-    if !old.is_empty() {
-        disk.sync_names().map_err(Error::disk("sync", "the folder"))?;
+    if !obsolete.is_empty() {
+        disk.sync_directory().map_err(Error::disk("sync", "the folder"))?;
     }
     Ok(())
 }
 
-fn read_head<D: Disk>(disk: &mut D, number: u64) -> Result<Head, Error> {
+fn read_header<D: Disk>(disk: &mut D, number: u64) -> Result<SegmentHeader, Error> {
     let name = segment::name(number);
     let size = disk.size(&name).map_err(Error::disk("measure", &name))?;
     if size < SECTOR_BYTES as u64 {
-        return Err(Error::Damaged { name, sector: 0, what: What::File });
+        return Err(Error::Damaged { name, sector: 0, corruption: CorruptionKind::File });
     }
     let mut bytes = [0; SECTOR_BYTES];
     disk.read(&name, 0, &mut bytes).map_err(Error::disk("read", &name))?;
-    Head::read(&bytes, number, size)
+    SegmentHeader::read(&bytes, number, size)
 }
 
-/// A segment that is read.
-struct Segment<'a, D> {
+/// A buffered reader of a segment's sectors.
+struct SegmentReader<'a, D> {
     disk: &'a mut D,
-    head: Head,
-    /// Some of its sectors, and the number of the first.
+    head: SegmentHeader,
+    /// The raw bytes of the sectors read ahead from the segment; `first` is the index of the first.
     window: Vec<u8>,
     first: u64,
 }
 
-impl<D: Disk> Segment<'_, D> {
+impl<D: Disk> SegmentReader<'_, D> {
     fn read(&mut self, from: u64, until: u64) -> Result<Vec<u8>, Error> {
         let name = segment::name(self.head.segment);
         let mut bytes = vec![0; (until - from) as usize * SECTOR_BYTES];
@@ -153,131 +156,137 @@ impl<D: Disk> Segment<'_, D> {
         read.map(|()| bytes).map_err(Error::disk("read", &name))
     }
 
-    fn sector(&mut self, at: u64) -> Result<Found<'_>, Error> {
+    fn sector(&mut self, at: u64) -> Result<DecodedSector<'_>, Error> {
         if !(self.first..self.first + (self.window.len() / SECTOR_BYTES) as u64).contains(&at) {
-            (self.first, self.window) = (at, self.read(at, self.head.sectors.min(at + WINDOW))?);
+            (self.first, self.window) =
+                (at, self.read(at, self.head.sectors.min(at + WINDOW_SECTORS))?);
         }
         let from = (at - self.first) as usize * SECTOR_BYTES;
-        let place = SectorId { segment: self.head.segment, sector: at };
-        Ok(sector::get(&self.window[from..from + SECTOR_BYTES], place))
+        let id = SectorId { segment: self.head.segment, sector: at };
+        Ok(sector::decode(&self.window[from..from + SECTOR_BYTES], id))
     }
 }
 
-impl Head {
-    fn damaged(&self, sector: u64, what: What) -> Error {
-        Error::Damaged { name: segment::name(self.segment), sector, what }
+impl SegmentHeader {
+    fn damaged(&self, sector: u64, what: CorruptionKind) -> Error {
+        Error::Damaged { name: segment::name(self.segment), sector, corruption: what }
     }
 
-    /// Of a batch that was whole and began at a sector only some are left: the first other one.
-    fn lacks(&self, from: u64, left: &[u64]) -> Error {
+    /// Returns the error for the first missing sector of a once complete batch that starts at
+    /// `from`, given the sectors that are `left`.
+    fn missing_sector(&self, from: u64, left: &[u64]) -> Error {
         let gone = (from..).zip(left).find(|(at, left)| at != *left);
-        self.damaged(gone.map_or(from + left.len() as u64, |(at, _)| at), What::Missing)
+        self.damaged(gone.map_or(from + left.len() as u64, |(at, _)| at), CorruptionKind::Missing)
     }
 }
 
-/// Reads the batches of a segment: what is left of one that was torn, which only the last segment's
-/// may be, and there the bytes of the last one that is whole.
+/// Reads the batches of a segment. For the last segment, the only one that may have a torn write,
+/// returns the torn sectors and the bytes of the last complete batch.
 fn read_segment<D: Disk>(
     disk: &mut D,
-    tail: &mut Tail,
+    tail: &mut LogTail,
     each: &mut dyn FnMut(Vec<u8>),
     is_last: bool,
 ) -> Result<(Vec<u64>, Vec<u8>), Error> {
     let head = tail.head;
-    let segment = &mut Segment { disk, head, window: Vec::new(), first: 0 };
-    while let Some((batch, many)) = batch_at(segment, tail)? {
-        tail.chain = chained(&tail.chain, &[&batch]);
-        read_records(batch, each).ok_or_else(|| head.damaged(tail.sector, What::Nonsense))?;
+    let segment = &mut SegmentReader { disk, head, window: Vec::new(), first: 0 };
+    while let Some((batch, count)) = next_batch(segment, tail)? {
+        tail.chain = extend_chain(&tail.chain, &[&batch]);
+        read_records(batch, each)
+            .ok_or_else(|| head.damaged(tail.sector, CorruptionKind::InvalidContents))?;
         tail.last = Some(tail.sector);
         tail.batch += 1;
-        tail.sector += many;
+        tail.sector += count;
     }
-    let leftover = leftovers(segment, tail, is_last)?;
-    let is_whole = match head.begins {
-        Some(Begins::Batch) => tail.last.is_some(),
-        Some(Begins::Checkpoint) => tail.last.is_some() && tail.sector == head.sectors,
-        Some(Begins::Empty) | None => true,
+    let torn_tail = torn_sectors(segment, tail, is_last)?;
+    let is_whole = match head.base {
+        Some(BaseSegmentKind::Batch) => tail.last.is_some(),
+        Some(BaseSegmentKind::Checkpoint) => tail.last.is_some() && tail.sector == head.sectors,
+        Some(BaseSegmentKind::Empty) | None => true,
     };
     if !is_whole {
-        return Err(head.lacks(tail.sector, &leftover));
+        return Err(head.missing_sector(tail.sector, &torn_tail));
     }
     let last = tail.last.filter(|_| is_last).map(|from| segment.read(from, tail.sector));
-    Ok((leftover, last.transpose()?.unwrap_or_default()))
+    Ok((torn_tail, last.transpose()?.unwrap_or_default()))
 }
 
-/// The records of the next batch and how many sectors it has, if it is whole.
-fn batch_at(
-    segment: &mut Segment<'_, impl Disk>,
-    tail: &Tail,
+/// Returns the records and the sector count of the next batch, if it is complete.
+fn next_batch(
+    segment: &mut SegmentReader<'_, impl Disk>,
+    tail: &LogTail,
 ) -> Result<Option<(Vec<u8>, u64)>, Error> {
     let (head, first) = (segment.head, tail.sector);
     let left = head.sectors.saturating_sub(first);
-    let nonsense = |at| head.damaged(at, What::Nonsense);
+    let invalid = |at| head.damaged(at, CorruptionKind::InvalidContents);
     if left == 0 {
         return Ok(None);
     }
-    let Found::Whole { batch, payload, .. } = segment.sector(first)? else { return Ok(None) };
-    if batch != tail.batch || payload.len() < PREFACE_BYTES {
+    let DecodedSector::Intact { batch, payload, .. } = segment.sector(first)? else {
+        return Ok(None);
+    };
+    if batch != tail.batch || payload.len() < BATCH_HEADER_BYTES {
         return Ok(None);
     }
     let number = |at: usize| {
         u32::from_le_bytes([payload[at], payload[at + 1], payload[at + 2], payload[at + 3]])
     };
-    let (many, length) = (u64::from(number(16)), number(20) as usize);
-    if many > left || many != sectors_of(length) {
-        return Err(nonsense(first));
+    let (count, length) = (u64::from(number(16)), number(20) as usize);
+    if count > left || count != sectors_needed(length) {
+        return Err(invalid(first));
     }
     if payload[..16] != tail.chain {
-        return Err(head.damaged(first, What::Chain));
+        return Err(head.damaged(first, CorruptionKind::HashChain));
     }
-    let mut bytes = Vec::with_capacity(PREFACE_BYTES + length);
-    for at in 0..many {
-        let Found::Whole { kind: of, batch, payload } = segment.sector(first + at)? else {
+    let mut bytes = Vec::with_capacity(BATCH_HEADER_BYTES + length);
+    for at in 0..count {
+        let DecodedSector::Intact { kind: of, batch, payload } = segment.sector(first + at)? else {
             return Ok(None);
         };
         if batch != tail.batch {
             return Ok(None);
         }
-        let wanted = (PREFACE_BYTES + length - bytes.len()).min(PAYLOAD_BYTES);
-        if of != kind(at, many) || payload.len() != wanted {
-            return Err(nonsense(first + at));
+        let wanted = (BATCH_HEADER_BYTES + length - bytes.len()).min(PAYLOAD_BYTES);
+        if of != kind(at, count) || payload.len() != wanted {
+            return Err(invalid(first + at));
         }
         bytes.extend(payload);
     }
-    bytes.drain(..PREFACE_BYTES);
-    Ok(Some((bytes, many)))
+    bytes.drain(..BATCH_HEADER_BYTES);
+    Ok(Some((bytes, count)))
 }
 
-/// The sectors that are left of a batch that was torn. Everything else that is behind the last
-/// batch is damage.
-fn leftovers(
-    segment: &mut Segment<'_, impl Disk>,
-    tail: &Tail,
+/// Returns the sectors of a torn batch. Any other data after the last complete batch is corruption.
+fn torn_sectors(
+    segment: &mut SegmentReader<'_, impl Disk>,
+    tail: &LogTail,
     is_last: bool,
 ) -> Result<Vec<u64>, Error> {
     let (head, mut left) = (segment.head, Vec::new());
     let mut later = false;
     for at in tail.sector..segment.head.sectors {
         match segment.sector(at)? {
-            Found::Empty => {}
-            Found::Damaged => return Err(head.damaged(at, What::Checksum)),
-            Found::Whole { kind, batch, .. } => match batch.cmp(&tail.batch) {
-                _ if kind == sector::Kind::HEAD => {
-                    return Err(head.damaged(at, What::Nonsense));
+            DecodedSector::Empty => {}
+            DecodedSector::Damaged => return Err(head.damaged(at, CorruptionKind::Checksum)),
+            DecodedSector::Intact { kind, batch, .. } => match batch.cmp(&tail.batch) {
+                _ if kind == sector::SectorKind::SEGMENT_HEADER => {
+                    return Err(head.damaged(at, CorruptionKind::InvalidContents));
                 }
-                std::cmp::Ordering::Less => return Err(head.damaged(at, What::Nonsense)),
+                std::cmp::Ordering::Less => {
+                    return Err(head.damaged(at, CorruptionKind::InvalidContents));
+                }
                 std::cmp::Ordering::Equal => left.push(at),
                 std::cmp::Ordering::Greater => later = true,
             },
         }
     }
     if later || !(is_last || left.is_empty()) {
-        return Err(head.lacks(tail.sector, &left));
+        return Err(head.missing_sector(tail.sector, &left));
     }
     Ok(left)
 }
 
-/// Splits a batch into its records. The first may be a whole state, and is not copied.
+/// Splits a batch into its records. The first may be a whole snapshot, so it is not copied.
 fn read_records(mut batch: Vec<u8>, each: &mut dyn FnMut(Vec<u8>)) -> Option<()> {
     if batch.is_empty() {
         return Some(());
@@ -295,7 +304,7 @@ fn read_records(mut batch: Vec<u8>, each: &mut dyn FnMut(Vec<u8>)) -> Option<()>
     Some(())
 }
 
-/// The record that follows its length, and the bytes after it.
+/// Splits off one length-prefixed record, and returns it with the remaining bytes.
 fn split_record(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (length, rest) = bytes.split_first_chunk::<4>()?;
     rest.split_at_checked(u32::from_le_bytes(*length) as usize)

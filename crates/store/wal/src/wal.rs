@@ -1,29 +1,28 @@
-//! The log that is open: batches are put together, written and synced.
+//! The open log: collects records into batches, then writes and syncs them (group commit).
 
 mod checkpoint;
 
 use std::io::{self, ErrorKind};
 use std::iter;
 
-use crate::batch::{Sectors, chained, preface, sectors_of};
+use crate::batch::{SectorSplitter, batch_header, extend_chain, sectors_needed};
 use crate::disk::Disk;
 use crate::error::Error;
-use crate::recover::{self, Recovered, Tail};
-use crate::sector::{self, Kind, SECTOR_BYTES, SectorId};
-use crate::segment::{self, Begins, Chain, Head, NEW, SECTORS_MAX};
-use checkpoint::Checkpoint;
+use crate::recover::{self, LogScanResult, LogTail};
+use crate::sector::{self, SECTOR_BYTES, SectorId, SectorKind};
+use crate::segment::{self, BaseSegmentKind, ChainHash, NEW, SECTORS_MAX, SegmentHeader};
+use checkpoint::CheckpointInProgress;
 
-/// The number of bytes that the records of a batch have at most, with their lengths.
+/// Maximum size of a batch's records in bytes, including their length prefixes.
 const BATCH_MAX: usize = 3 << 30;
-/// In how many parts at least a segment that begins anew, and is full, is written: more than one is
-/// never in memory besides what it is made of.
-const PARTS: u64 = 4;
+/// A reset writes its segment in chunks of `segment_bytes` divided by this number, so that only one
+/// encoded chunk is in memory at a time.
+const WRITE_CHUNKS: u64 = 4;
 
-/// How the log uses the disk.
+/// Settings of the write-ahead log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settings {
-    /// The number of bytes that a segment has, at most 32 GiB; one that has to hold a larger batch
-    /// has more.
+    /// Size of a segment in bytes, at most 32 GiB. A segment is larger if a single batch needs it.
     pub segment_bytes: u64,
 }
 
@@ -33,80 +32,83 @@ impl Default for Settings {
     }
 }
 
-/// A log that is open for writing.
+/// A write-ahead log that is open for writing.
 #[derive(Debug)]
 pub struct Wal<D> {
     disk: D,
     settings: Settings,
-    /// The segments that are needed, in order. The last is written to.
-    segments: Vec<Head>,
-    head: Head,
-    /// The next sector in it.
+    /// The headers of the log's live segments, oldest first. Writes go to the last.
+    segments: Vec<SegmentHeader>,
+    head: SegmentHeader,
+    /// The next free sector of the last segment.
     sector: u64,
     batch: u64,
-    chain: Chain,
-    /// The records of the next batch, each after its length.
+    chain: ChainHash,
+    /// The length-prefixed records of the next batch.
     records: Vec<u8>,
     sectors: Vec<u8>,
-    checkpoint: Option<Checkpoint>,
-    broken: bool,
+    checkpoint: Option<CheckpointInProgress>,
+    poisoned: bool,
 }
 
-/// A log as it was found.
+/// The result of opening a write-ahead log: the writable log and the recovered records.
 #[derive(Debug)]
-pub struct Opened<D> {
-    /// The log, to go on with.
+pub struct OpenedLog<D> {
+    /// The log, ready for writing.
     pub wal: Wal<D>,
-    /// Its records, from the last [`Wal::begin_anew`] on.
+    /// The recovered records, from the last [`Wal::reset`] or completed checkpoint on. Empty if the
+    /// log was read with `Wal::read_each`.
     pub records: Vec<Vec<u8>>,
-    /// True if the end was torn, and cut off.
+    /// True if recovery truncated a torn write from the end of the log.
     pub torn: bool,
 }
 
-/// A log that was read, and not opened: nothing on the disk has changed.
+/// A log that has been read but not opened for writing. The disk is unchanged.
 #[derive(Debug)]
-pub struct Closed<D> {
+pub struct ScannedLog<D> {
     disk: D,
-    found: Option<Recovered>,
+    found: Option<LogScanResult>,
     records: Vec<Vec<u8>>,
 }
 
-impl<D: Disk> Closed<D> {
-    /// Its records, from the last [`Wal::begin_anew`] on.
+impl<D: Disk> ScannedLog<D> {
+    /// Returns the recovered records, from the last [`Wal::reset`] or completed checkpoint on.
+    /// Empty if the log was read with `Wal::read_each`.
     pub fn records(&self) -> &[Vec<u8>] {
         &self.records
     }
 
-    /// The number of batches that were ever committed to it.
+    /// Returns the number of batches ever committed to the log.
     pub fn batches(&self) -> u64 {
         self.found.as_ref().map_or(0, |found| found.tail.batch)
     }
 
-    /// Refuses an older copy: the log had more batches, by what was noted.
+    /// Checks that the log has at least as many batches as its recorded high-water mark.
     ///
     /// # Errors
-    /// [`Error::Older`].
-    pub fn refuse_older(&mut self) -> Result<(), Error> {
+    /// [`Error::RolledBack`].
+    pub fn check_not_rolled_back(&mut self) -> Result<(), Error> {
         let has = self.batches();
-        match self.disk.noted() {
-            Some(had) if had > has => Err(Error::Older { has, had }),
+        match self.disk.high_water_mark() {
+            Some(had) if had > has => Err(Error::RolledBack { has, had }),
             _ => Ok(()),
         }
     }
 
-    /// Opens it, or begins one if there is none. What it returns is on the disk.
+    /// Repairs and opens the log, or creates one if there is none. The returned records are
+    /// durable.
     ///
     /// # Errors
-    /// If it is older than it was, or the disk fails.
-    pub fn open(mut self, settings: Settings) -> Result<Opened<D>, Error> {
-        self.refuse_older()?;
+    /// If the log is an older copy, or the disk fails.
+    pub fn open(mut self, settings: Settings) -> Result<OpenedLog<D>, Error> {
+        self.check_not_rolled_back()?;
         let Self { mut disk, found, records } = self;
-        recover::mend(&mut disk, found.as_ref())?;
+        recover::repair(&mut disk, found.as_ref())?;
         let Some(found) = found else {
-            let wal = Wal::begin(disk, settings)?;
-            return Ok(Opened { wal, records: Vec::new(), torn: false });
+            let wal = Wal::create(disk, settings)?;
+            return Ok(OpenedLog { wal, records: Vec::new(), torn: false });
         };
-        let Tail { head, sector, batch, chain, .. } = found.tail;
+        let LogTail { head, sector, batch, chain, .. } = found.tail;
         let wal = Wal {
             disk,
             settings,
@@ -118,45 +120,50 @@ impl<D: Disk> Closed<D> {
             records: Vec::new(),
             sectors: Vec::new(),
             checkpoint: None,
-            broken: false,
+            poisoned: false,
         };
-        Ok(Opened { wal, records, torn: found.torn })
+        Ok(OpenedLog { wal, records, torn: found.torn })
     }
 }
 
 impl<D: Disk> Wal<D> {
-    /// Reads the log in a folder, and changes nothing there.
+    /// Reads the log without modifying the disk.
     ///
     /// # Errors
     /// If the log is damaged, or the disk fails.
-    pub fn read(disk: D) -> Result<Closed<D>, Error> {
+    pub fn read(disk: D) -> Result<ScannedLog<D>, Error> {
         let mut records = Vec::new();
         let closed = Self::read_each(disk, &mut |record| records.push(record))?;
-        Ok(Closed { records, ..closed })
+        Ok(ScannedLog { records, ..closed })
     }
 
-    /// The same, which hands out each record as it is read, and keeps none. So the log need not fit
-    /// into memory. After an error, what was handed out must not be used.
+    /// Reads the log and passes each record to `each` instead of keeping it, so the log need not
+    /// fit into memory. After an error the records already passed must not be used.
     ///
     /// # Errors
     /// As [`Wal::read`].
-    pub fn read_each(mut disk: D, each: &mut dyn FnMut(Vec<u8>)) -> Result<Closed<D>, Error> {
+    pub fn read_each(mut disk: D, each: &mut dyn FnMut(Vec<u8>)) -> Result<ScannedLog<D>, Error> {
         let found = recover::read(&mut disk, each)?;
-        Ok(Closed { disk, found, records: Vec::new() })
+        Ok(ScannedLog { disk, found, records: Vec::new() })
     }
 
-    /// Opens the log in a folder, or begins one. What it returns is on the disk.
+    /// Opens the log on `disk`, or creates one. The returned records are durable.
     ///
     /// # Errors
-    /// If the log is damaged or older than it was, or the disk fails.
-    pub fn open(disk: D, settings: Settings) -> Result<Opened<D>, Error> {
+    /// If the log is corrupted or an older copy, or the disk fails.
+    pub fn open(disk: D, settings: Settings) -> Result<OpenedLog<D>, Error> {
         Self::read(disk)?.open(settings)
     }
 
-    /// An empty log.
-    fn begin(disk: D, settings: Settings) -> Result<Self, Error> {
-        let head =
-            Head { segment: 0, sectors: 0, batch: 0, chain: [0; 16], begins: Some(Begins::Empty) };
+    /// Creates an empty log.
+    fn create(disk: D, settings: Settings) -> Result<Self, Error> {
+        let head = SegmentHeader {
+            segment: 0,
+            sectors: 0,
+            batch: 0,
+            chain: [0; 16],
+            base: Some(BaseSegmentKind::Empty),
+        };
         let (records, sectors) = (Vec::new(), Vec::new());
         let mut wal = Self {
             disk,
@@ -169,18 +176,18 @@ impl<D: Disk> Wal<D> {
             records,
             sectors,
             checkpoint: None,
-            broken: false,
+            poisoned: false,
         };
-        wal.begin_segment(head, 0, &[])?;
+        wal.create_segment(head, 0, &[])?;
         Ok(wal)
     }
 
-    /// Puts a record into the next batch.
+    /// Adds a record to the next batch. It is not durable before `commit`.
     ///
     /// # Errors
-    /// If it is too long, or the disk failed before.
+    /// If the record does not fit into the pending batch, or an earlier write or sync failed.
     pub fn append(&mut self, record: &[u8]) -> Result<(), Error> {
-        self.refuse_broken()?;
+        self.check_not_poisoned()?;
         if record.len() + 4 > BATCH_MAX - self.records.len() {
             return Err(Error::TooLong { bytes: record.len() });
         }
@@ -189,123 +196,132 @@ impl<D: Disk> Wal<D> {
         Ok(())
     }
 
-    /// The number of batches that were ever committed: those that were replaced count too.
+    /// Returns the number of batches ever committed, including superseded ones.
     pub fn batches(&self) -> u64 {
         self.batch
     }
 
-    /// The number of bytes that wait for the next [`Wal::commit`].
-    pub fn waiting_bytes(&self) -> usize {
+    /// Returns the number of bytes buffered for the next [`Wal::commit`].
+    pub fn pending_bytes(&self) -> usize {
         self.records.len()
     }
 
-    /// The number of bytes that the segments that are needed have on the disk.
+    /// Returns the total size of the live segments in bytes.
     pub fn disk_bytes(&self) -> u64 {
         self.segments.iter().map(|head| head.sectors * SECTOR_BYTES as u64).sum()
     }
 
-    /// Writes the batch, and returns once it will survive a crash: all of it, or after a crash in
-    /// the middle, nothing.
+    /// Writes and syncs the pending batch. A crash during the call leaves all of the batch or none.
     ///
     /// # Errors
-    /// If there is no room, in which case it can be tried again; or if the disk fails.
+    /// If the disk is full, in which case the call can be retried; or if the disk fails.
     pub fn commit(&mut self) -> Result<(), Error> {
-        self.refuse_broken()?;
+        self.check_not_poisoned()?;
         if self.records.is_empty() {
             return Ok(());
         }
-        let needed = sectors_of(self.records.len());
+        let needed = sectors_needed(self.records.len());
         if self.head.sectors - self.sector < needed {
-            let next = Head {
+            let next = SegmentHeader {
                 segment: self.head.segment + 1,
                 sectors: 0,
                 batch: self.batch,
                 chain: self.chain,
-                begins: None,
+                base: None,
             };
-            self.begin_segment(next, needed, &[])?;
+            self.create_segment(next, needed, &[])?;
         }
         let name = segment::name(self.head.segment);
-        let place = SectorId { segment: self.head.segment, sector: self.sector };
+        let id = SectorId { segment: self.head.segment, sector: self.sector };
         self.sectors.clear();
-        let batch = Batch { number: self.batch, chain: self.chain, records: &[&self.records] };
+        let batch =
+            RecordBatch { number: self.batch, chain: self.chain, records: &[&self.records] };
         let sectors = &mut self.sectors;
-        batch.sectors(|at, kind, payload| sector::put(sectors, place.after(at), kind, payload));
+        batch.sectors(|at, kind, payload| sector::encode(sectors, id.after(at), kind, payload));
         let at = self.sector * SECTOR_BYTES as u64;
         let written = self.disk.write(&name, at, &self.sectors);
-        self.trusted(written.map_err(Error::disk("write", &name)))?;
+        self.poison_on_error(written.map_err(Error::disk("write", &name)))?;
         let synced = self.disk.sync(&name);
-        self.trusted(synced.map_err(Error::disk("sync", &name)))?;
+        self.poison_on_error(synced.map_err(Error::disk("sync", &name)))?;
         let records = std::mem::take(&mut self.records);
-        self.written(self.sector + needed, &[&records]);
+        self.advance(self.sector + needed, &[&records]);
         self.records = records;
         self.records.clear();
         assert!(self.sector <= self.head.sectors, "a batch ends within its segment");
         Ok(())
     }
 
-    /// Puts these records, each in parts, in the place of all that there are, and of those that
-    /// wait. It returns once they will survive a crash; after a crash in the middle, either they
-    /// are there or all that was before.
+    /// Atomically and durably replaces all records, including pending ones, with `records`, each
+    /// given as a list of parts. A crash during the call leaves either the new or the old log.
     ///
     /// # Errors
-    /// If there is no room, in which case nothing has changed; or if the disk fails.
-    pub fn begin_anew(&mut self, records: &[&[&[u8]]]) -> Result<(), Error> {
-        self.refuse_broken()?;
-        self.give_up_checkpoint()?;
-        framed(records, |parts| self.begin_with(parts))
+    /// If the records are too long or the disk is full, in which case the log's records are
+    /// unchanged; or if the disk fails.
+    pub fn reset(&mut self, records: &[&[&[u8]]]) -> Result<(), Error> {
+        self.check_not_poisoned()?;
+        self.abort_checkpoint()?;
+        with_length_prefixes(records, |parts| self.reset_framed(parts))
     }
 
-    /// Begins anew with records that have their lengths before them.
-    fn begin_with(&mut self, records: &[&[u8]]) -> Result<(), Error> {
+    /// Resets the log to `records`, which already have their length prefixes.
+    fn reset_framed(&mut self, records: &[&[u8]]) -> Result<(), Error> {
         let bytes = records.iter().map(|part| part.len()).sum();
-        let next = Head {
+        let next = SegmentHeader {
             segment: self.head.segment + 1,
             sectors: 0,
             batch: self.batch,
             chain: self.chain,
-            begins: Some(if records.is_empty() { Begins::Empty } else { Begins::Batch }),
+            base: Some(if records.is_empty() {
+                BaseSegmentKind::Empty
+            } else {
+                BaseSegmentKind::Batch
+            }),
         };
-        let needed = if records.is_empty() { 0 } else { sectors_of(bytes) };
-        self.begin_segment(next, needed, records)?;
+        let needed = if records.is_empty() { 0 } else { sectors_needed(bytes) };
+        self.create_segment(next, needed, records)?;
         self.records.clear();
         if needed > 0 {
-            self.written(1 + needed, records);
+            self.advance(1 + needed, records);
         }
         let last = self.segments.len() - 1;
-        let unneeded: Vec<Head> = self.segments.drain(..last).collect();
+        let unneeded: Vec<SegmentHeader> = self.segments.drain(..last).collect();
         self.remove(&unneeded)
     }
 
-    fn remove(&mut self, segments: &[Head]) -> Result<(), Error> {
+    fn remove(&mut self, segments: &[SegmentHeader]) -> Result<(), Error> {
         let names: Vec<String> = segments.iter().map(|old| segment::name(old.segment)).collect();
         let removed = self.disk.discard(&names);
-        self.trusted(removed.map_err(Error::disk("remove", "an old segment")))
+        self.poison_on_error(removed.map_err(Error::disk("remove", "an old segment")))
     }
 
-    /// The disk, and nothing of what waits.
+    /// Closes the log, dropping uncommitted records, and returns its disk.
     pub fn into_disk(self) -> D {
         self.disk
     }
 
-    /// Makes the next segment, of which a batch will need so much, with these records in it if it
-    /// begins anew. Its name comes last: a segment that has one is whole.
-    fn begin_segment(&mut self, head: Head, needed: u64, records: &[&[u8]]) -> Result<(), Error> {
+    /// Creates the next segment with space for `needed` sectors, and with `records` in it on a
+    /// reset. The rename comes last, so a segment with its final name is complete.
+    fn create_segment(
+        &mut self,
+        head: SegmentHeader,
+        needed: u64,
+        records: &[&[u8]],
+    ) -> Result<(), Error> {
         let usual = self.settings.segment_bytes.div_ceil(SECTOR_BYTES as u64);
-        let head = Head { sectors: usual.clamp(2, SECTORS_MAX).max(1 + needed), ..head };
+        let head = SegmentHeader { sectors: usual.clamp(2, SECTORS_MAX).max(1 + needed), ..head };
         let bytes = head.sectors * SECTOR_BYTES as u64;
         let mut created = self.disk.create(NEW, bytes);
-        // The log needs the room more than a checkpoint does.
-        if created.as_ref().is_err_and(is_full) && self.give_up_checkpoint()? {
+        // Commits take priority over a checkpoint when space runs out.
+        if created.as_ref().is_err_and(is_full) && self.abort_checkpoint()? {
             created = self.disk.create(NEW, bytes);
         }
         if let Err(source) = created {
             if is_full(&source) {
-                // It may be there in part; the next try replaces it.
+                // The file may exist in part; the next attempt replaces it.
                 let _ = self.disk.remove(NEW);
                 return Err(Error::Full { bytes, source });
             }
-            return self.trusted(Err(Error::disk("create", NEW)(source)));
+            return self.poison_on_error(Err(Error::disk("create", NEW)(source)));
         }
         let name = segment::name(head.segment);
         let written = self.write_new(head, records).map_err(Error::disk("write", NEW));
@@ -313,25 +329,24 @@ impl<D: Disk> Wal<D> {
         let made = written
             .and_then(|()| disk.sync(NEW).map_err(Error::disk("sync", NEW)))
             .and_then(|()| disk.rename(NEW, &name).map_err(Error::disk("rename", NEW)))
-            .and_then(|()| disk.sync_names().map_err(Error::disk("sync the folder of", &name)));
-        self.trusted(made)?;
+            .and_then(|()| disk.sync_directory().map_err(Error::disk("sync the folder of", &name)));
+        self.poison_on_error(made)?;
         (self.head, self.sector) = (head, 1);
         self.segments.push(head);
         Ok(())
     }
 
-    /// Writes the head of a segment and the batch that it begins with, if there is one, a part of
-    /// it at a time.
-    fn write_new(&mut self, head: Head, records: &[&[u8]]) -> io::Result<()> {
+    /// Writes the header of a new segment and its initial batch, if any, in chunks.
+    fn write_new(&mut self, head: SegmentHeader, records: &[&[u8]]) -> io::Result<()> {
         let (mut bytes, mut from) = (head.sector(), 0);
         let mut done = Ok(());
-        let part = self.settings.segment_bytes / PARTS;
-        let place = SectorId { segment: head.segment, sector: 1 };
-        let batch = Batch { number: head.batch, chain: head.chain, records };
+        let part = self.settings.segment_bytes / WRITE_CHUNKS;
+        let id = SectorId { segment: head.segment, sector: 1 };
+        let batch = RecordBatch { number: head.batch, chain: head.chain, records };
         let disk = &mut self.disk;
         if !records.is_empty() {
             batch.sectors(|at, kind, payload| {
-                sector::put(&mut bytes, place.after(at), kind, payload);
+                sector::encode(&mut bytes, id.after(at), kind, payload);
                 if bytes.len() as u64 >= part && done.is_ok() {
                     done = disk.write(NEW, from, &bytes);
                     from += bytes.len() as u64;
@@ -342,27 +357,27 @@ impl<D: Disk> Wal<D> {
         done.and_then(|()| disk.write(NEW, from, &bytes))
     }
 
-    /// The batch is on the disk.
-    fn written(&mut self, sector: u64, records: &[&[u8]]) {
-        self.chain = chained(&self.chain, records);
+    /// Advances the hash chain, the batch number and the write position past a durable batch.
+    fn advance(&mut self, sector: u64, records: &[&[u8]]) {
+        self.chain = extend_chain(&self.chain, records);
         self.batch += 1;
         self.sector = sector;
-        self.disk.note(self.batch);
+        self.disk.set_high_water_mark(self.batch);
     }
 
-    fn refuse_broken(&self) -> Result<(), Error> {
-        if self.broken { Err(Error::Broken) } else { Ok(()) }
+    fn check_not_poisoned(&self) -> Result<(), Error> {
+        if self.poisoned { Err(Error::Poisoned) } else { Ok(()) }
     }
 
-    /// After an error nothing is known of what is on the disk.
-    fn trusted<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
-        self.broken |= result.is_err();
+    /// Poisons the log if `result` is an error, because the disk's contents are then unknown.
+    fn poison_on_error<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
+        self.poisoned |= result.is_err();
         result
     }
 }
 
-/// Gives `write` the parts of some records, with the length of each record before it.
-fn framed(
+/// Calls `write` with the parts of all records, each record preceded by its length.
+fn with_length_prefixes(
     records: &[&[&[u8]]],
     write: impl FnOnce(&[&[u8]]) -> Result<(), Error>,
 ) -> Result<(), Error> {
@@ -377,26 +392,26 @@ fn framed(
     write(&parts.collect::<Vec<_>>())
 }
 
-/// True if there is no room.
+/// Returns whether the error means that the disk or the quota is full.
 fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
 }
 
-/// A batch: the records with their lengths, in any number of parts.
-struct Batch<'a> {
+/// A batch to encode: length-prefixed records, split into any number of slices.
+struct RecordBatch<'a> {
     number: u64,
-    /// The hash of those before.
-    chain: Chain,
+    /// The chained hash of all batches that precede this one in the log.
+    chain: ChainHash,
     records: &'a [&'a [u8]],
 }
 
-impl Batch<'_> {
-    /// Its sectors, one after the other: which it is, its kind with the number of the batch, and
-    /// its payload.
-    fn sectors(&self, mut put: impl FnMut(u64, (Kind, u64), &[u8])) {
+impl RecordBatch<'_> {
+    /// Calls `put` for each sector in order, with its index, its kind and batch number, and its
+    /// payload.
+    fn sectors(&self, mut put: impl FnMut(u64, (SectorKind, u64), &[u8])) {
         let bytes: usize = self.records.iter().map(|part| part.len()).sum();
-        let preface = preface(&self.chain, bytes);
-        let mut sectors = Sectors::new(sectors_of(bytes));
+        let preface = batch_header(&self.chain, bytes);
+        let mut sectors = SectorSplitter::new(sectors_needed(bytes));
         let mut put = |at, kind, payload: &[u8]| put(at, (kind, self.number), payload);
         for part in iter::once(&preface[..]).chain(self.records.iter().copied()) {
             sectors.push(part, &mut put);

@@ -1,11 +1,18 @@
-//! Differential tests of the history checker: generated histories against reference checkers.
+//! Differential testing of the history checker against brute-force reference checkers, on generated
+//! histories.
 //!
-//! A generator runs clients against a store that is right, has a known fault, or has one answer
-//! changed. A reference checker tries every order, straight from the definitions in
-//! docs/histories.md. It shares nothing with the checker or its verifiers, which get only the text.
+//! A generator runs clients against a store that is correct, has a known fault, or has one result
+//! corrupted. A reference checker tries every order, directly from the definitions in
+//! docs/histories.md. It shares no logic with the checker or its verifiers, which receive only the
+//! text of the history.
+//!
+//! ```
+//! let report = quorate_history_reference::compare(0..100);
+//! assert!(report.disagreements.is_empty());
+//! ```
 
+mod client_interleaving;
 mod objects;
-mod schedule;
 pub mod stores;
 mod transactions;
 
@@ -16,62 +23,67 @@ use std::ops::Range;
 use fastrand::Rng;
 use quorate_history::transactions::Transactions;
 use quorate_history::{
-    Answer, History, Initial, Limits, Object, Promise, Question, Verdict, recording,
+    ConsistencyModel, History, HistoryQuery, HistoryQueryResult, InitialValue, Limits, ObjectType,
+    Verdict, parse_events,
 };
 
-/// A history with a question, and the right answer.
-struct Case {
+/// A generated history, the consistency model to check, and the reference verdict.
+struct GeneratedHistoryCase {
     text: String,
-    object: Object,
-    initial: Initial,
-    promise: Promise,
-    /// True if the history keeps the promise.
+    object: ObjectType,
+    initial: InitialValue,
+    consistency: ConsistencyModel,
+    /// Whether the history satisfies the consistency model, according to the reference checker.
     holds: bool,
 }
 
-/// The verdicts on the histories of one model.
+/// The numbers of the checker's verdicts on the histories of one object type.
 #[derive(Clone, Copy, Default, Debug)]
-pub struct Row {
-    /// The number that hold.
+pub struct VerdictCounts {
+    /// The number of histories that the checker found to satisfy their consistency model.
     pub holds: u64,
-    /// The number that are violated.
+    /// The number of histories that the checker found to violate their consistency model.
     pub violated: u64,
-    /// The number of violations that the verifier has not confirmed.
+    /// The number of violations that the history checker reported but its independent verifier
+    /// could not confirm.
     pub unverified: u64,
-    /// The number without a verdict.
+    /// The number of histories on which the checker was inconclusive.
     pub inconclusive: u64,
 }
 
-/// The result of comparing some cases.
+/// The result of comparing the history checker with the brute-force reference checker on the
+/// histories generated from a range of seeds.
 #[derive(Default, Debug)]
-pub struct Tally {
-    /// The verdicts, by model.
-    pub rows: BTreeMap<&'static str, Row>,
-    /// The seeds with a wrong verdict, each with a sentence.
+pub struct DifferentialTestReport {
+    /// The history checker's verdict counts, by the name of the object type under test.
+    pub rows: BTreeMap<&'static str, VerdictCounts>,
+    /// The seeds of the generated histories on which the checker failed or disagreed with the
+    /// brute-force reference, each with a description.
     pub disagreements: Vec<(u64, String)>,
-    /// The seeds without a verdict.
-    pub open: Vec<u64>,
+    /// The seeds of the generated histories on which the checker was inconclusive.
+    pub inconclusive_seeds: Vec<u64>,
 }
 
-impl Tally {
-    /// Adds the results of other seeds.
+impl DifferentialTestReport {
+    /// Adds to this report the verdict counts, disagreements and inconclusive seeds from another
+    /// range of seeds.
     pub fn merge(&mut self, other: Self) {
         for (model, more) in other.rows {
             self.rows.entry(model).or_default().add(more);
         }
         self.disagreements.extend(other.disagreements);
-        self.open.extend(other.open);
+        self.inconclusive_seeds.extend(other.inconclusive_seeds);
     }
 
-    /// The verdicts on all models together.
-    pub fn total(&self) -> Row {
-        let mut total = Row::default();
+    /// Returns the verdict counts summed over all object types.
+    pub fn total(&self) -> VerdictCounts {
+        let mut total = VerdictCounts::default();
         self.rows.values().for_each(|row| total.add(*row));
         total
     }
 }
 
-impl Row {
+impl VerdictCounts {
     fn add(&mut self, other: Self) {
         self.holds += other.holds;
         self.violated += other.violated;
@@ -80,59 +92,66 @@ impl Row {
     }
 }
 
-impl Display for Tally {
+impl Display for DifferentialTestReport {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(out, "{:20}     holds  violated  not verified  inconclusive", "model")?;
         for (model, row) in self.rows.iter().chain([(&"all", &self.total())]) {
-            let Row { holds, violated, unverified, inconclusive } = row;
+            let VerdictCounts { holds, violated, unverified, inconclusive } = row;
             writeln!(out, "{model:20} {holds:9} {violated:9} {unverified:13} {inconclusive:13}")?;
         }
         write!(out, "{} wrong verdicts", self.disagreements.len())
     }
 }
 
-impl Case {
-    fn of(seed: u64) -> Self {
+impl GeneratedHistoryCase {
+    fn generate(seed: u64) -> Self {
         let random = &mut Rng::with_seed(seed);
-        if random.bool() { transactions::draw(random) } else { objects::draw(random) }
+        if random.bool() {
+            transactions::generate_case(random)
+        } else {
+            objects::generate_case(random)
+        }
     }
 
-    fn ask(&self) -> Result<Answer, String> {
-        let (initial, promise) = (self.initial.clone(), self.promise);
-        let question = Question { initial, promise, is_named: true, limits: Limits::NONE };
-        let has_lists = self.object == Object::Lists;
+    fn run_checker(&self) -> Result<HistoryQueryResult, String> {
+        let (initial, consistency) = (self.initial.clone(), self.consistency);
+        let query =
+            HistoryQuery { initial, consistency, is_object_given: true, limits: Limits::NONE };
+        let has_lists = self.object == ObjectType::Lists;
         let streamed = self
             .object
             .has_transactions()
             .then(|| Transactions::stream(self.text.as_bytes(), None, has_lists, usize::MAX));
-        // Half of the transactions take each of the two ways in which they can be read.
-        let answer = match streamed.filter(|_| self.text.len().is_multiple_of(2)) {
+        // Parse about half of the transaction histories as a stream, to cover both parsers.
+        let result = match streamed.filter(|_| self.text.len().is_multiple_of(2)) {
             Some(streamed) => {
-                question.ask_of_transactions(&streamed.map_err(|why| format!("{why:?}"))?.0)
+                query.check_transactions(&streamed.map_err(|why| format!("{why:?}"))?.0)
             }
-            None => recording(&self.text, None)
-                .and_then(|all| question.ask(&History::new(all, Some(self.object))?)),
+            None => parse_events(&self.text, None)
+                .and_then(|all| query.check(&History::new(all, Some(self.object))?)),
         };
-        answer.map_err(|bad| bad.to_string())
+        result.map_err(|error| error.to_string())
     }
 }
 
-/// Compares the checker with the reference on the cases of some seeds.
-pub fn compare(seeds: Range<u64>) -> Tally {
-    let mut tally = Tally::default();
+/// Generates one history per seed and compares the history checker's verdict with that of the
+/// brute-force reference checker.
+pub fn compare(seeds: Range<u64>) -> DifferentialTestReport {
+    let mut report = DifferentialTestReport::default();
     for seed in seeds {
-        let case = Case::of(seed);
-        let row = tally.rows.entry(case.object.word()).or_default();
-        let answer = std::panic::catch_unwind(|| case.ask()).unwrap_or(Err("a panic".into()));
-        let said =
-            answer.and_then(|answer| match (&answer.judgement.defect, &answer.judgement.verdict) {
+        let case = GeneratedHistoryCase::generate(seed);
+        let row = report.rows.entry(case.object.name()).or_default();
+        let result =
+            std::panic::catch_unwind(|| case.run_checker()).unwrap_or(Err("a panic".into()));
+        let verdict = result.and_then(|result| {
+            match (&result.check_result.defect, &result.check_result.verdict) {
                 (Some(defect), _) => Err(defect.clone()),
-                _ if answer.is_violated() => {
+                _ if result.is_violated() => {
                     row.violated += 1;
-                    row.unverified += u64::from(!answer.is_verified());
+                    row.unverified += u64::from(!result.is_verified());
                     Ok(Some(false))
                 }
-                (_, Verdict::Holds) if answer.doubt.is_none() => {
+                (_, Verdict::Holds) if result.inconclusive.is_none() => {
                     row.holds += 1;
                     Ok(Some(true))
                 }
@@ -140,72 +159,98 @@ pub fn compare(seeds: Range<u64>) -> Tally {
                     row.inconclusive += 1;
                     Ok(None)
                 }
-            });
-        let about = || format!("{}, {}", case.object.word(), case.promise.word());
-        match said {
-            Ok(None) => tally.open.push(seed),
-            Ok(Some(holds)) if holds == case.holds => {}
-            Ok(Some(holds)) => {
-                tally.disagreements.push((seed, format!("{}: holds is {holds}", about())))
             }
-            Err(why) => tally.disagreements.push((seed, format!("{}: {why}", about()))),
+        });
+        let about = || format!("{}, {}", case.object.name(), case.consistency.as_str());
+        match verdict {
+            Ok(None) => report.inconclusive_seeds.push(seed),
+            Ok(Some(holds)) if holds == case.holds => {}
+            Ok(Some(holds)) => report
+                .disagreements
+                .push((seed, format!("{}: the checker has holds = {holds}", about()))),
+            Err(why) => report.disagreements.push((seed, format!("{}: {why}", about()))),
         }
     }
-    tally
+    report
 }
 
-/// The history of a seed, its question, and both answers.
-pub fn show(seed: u64) -> String {
-    let case = Case::of(seed);
-    let Case { text, object, initial, promise, holds } = &case;
-    let (model, level, answer) = (object.word(), promise.word(), case.ask());
-    format!("{text}{model}, {level}, initial {initial:?}\nreference: holds is {holds}\n{answer:?}")
+/// Returns a text with the history generated from `seed`, its consistency model, and the verdicts
+/// of the history checker and the brute-force reference.
+pub fn describe_case(seed: u64) -> String {
+    let case = GeneratedHistoryCase::generate(seed);
+    let GeneratedHistoryCase { text, object, initial, consistency, holds } = &case;
+    let (model, level, result) = (object.name(), consistency.as_str(), case.run_checker());
+    format!("{text}{model}, {level}, initial {initial:?}\nreference: holds = {holds}\n{result:?}")
 }
 
 #[cfg(test)]
 mod tests {
-    use quorate_history::transactions::{Level, Verdict, judge};
+    use quorate_history::transactions::{IsolationLevel, Verdict, check};
 
-    use super::stores::{Load, Store};
+    use super::stores::{StoreConcurrencyControl, TransactionWorkload};
     use super::*;
 
     #[test]
     fn the_checker_agrees_with_the_reference() {
-        let tally = compare(0..40_000);
-        assert_eq!(tally.disagreements, []);
-        assert!(tally.total().inconclusive < 40, "{tally}");
-        assert!(tally.rows.values().all(|row| row.holds > 100 && row.violated > 100), "{tally}");
+        let report = compare(0..40_000);
+        assert_eq!(report.disagreements, []);
+        assert!(report.total().inconclusive < 40, "{report}");
+        assert!(report.rows.values().all(|row| row.holds > 100 && row.violated > 100), "{report}");
     }
 
-    /// These are too long for the reference. The solver has to learn and to jump back in them.
+    /// Checks that long histories from each simulated store satisfy its isolation level but not a
+    /// stronger one. They are too long for the reference checker, and make the solver learn clauses
+    /// and backjump.
     #[test]
-    fn long_histories_keep_the_level_of_their_store_and_no_stronger_one() {
+    fn long_histories_satisfy_their_stores_level_but_no_stronger_one() {
         let stores = [
-            (Store::Serial, Level::STRICT_SERIALIZABLE, None),
-            (Store::StaleReads, Level::SERIALIZABLE, Some(Level::STRICT_SERIALIZABLE)),
-            (Store::Snapshots, Level::STRONG_SNAPSHOT_ISOLATION, Some(Level::SERIALIZABLE)),
-            (Store::LostUpdates, Level::PREFIX, Some(Level::SNAPSHOT_ISOLATION)),
-            (Store::CommittedReads, Level::SESSION_READ_COMMITTED, Some(Level::READ_ATOMIC)),
+            (StoreConcurrencyControl::Serial, IsolationLevel::STRICT_SERIALIZABLE, None),
+            (
+                StoreConcurrencyControl::StaleReads,
+                IsolationLevel::SERIALIZABLE,
+                Some(IsolationLevel::STRICT_SERIALIZABLE),
+            ),
+            (
+                StoreConcurrencyControl::Snapshots,
+                IsolationLevel::STRONG_SNAPSHOT_ISOLATION,
+                Some(IsolationLevel::SERIALIZABLE),
+            ),
+            (
+                StoreConcurrencyControl::LostUpdates,
+                IsolationLevel::PREFIX,
+                Some(IsolationLevel::SNAPSHOT_ISOLATION),
+            ),
+            (
+                StoreConcurrencyControl::CommittedReads,
+                IsolationLevel::SESSION_READ_COMMITTED,
+                Some(IsolationLevel::READ_ATOMIC),
+            ),
         ];
-        for (seed, (store, kept, broken)) in (0..20).zip(stores.into_iter().cycle()) {
+        for (seed, (store, satisfied, violated)) in (0..20).zip(stores.into_iter().cycle()) {
             let has_lists = seed % 2 == 0;
             let mut text = Vec::new();
-            let load =
-                Load { store, has_lists, count: 1_500, clients: 8, keys: 5, writes_per_key: 40 };
-            load.write(seed, &mut text).expect("memory takes it");
+            let workload = TransactionWorkload {
+                store,
+                has_lists,
+                count: 1_500,
+                clients: 8,
+                keys: 5,
+                writes_per_key: 40,
+            };
+            workload.write(seed, &mut text).expect("memory takes it");
             let (all, _) = Transactions::stream(&text[..], None, has_lists, usize::MAX)
                 .expect("it is in order");
-            let verdict = |level| judge(&all, level, &Initial::Usual, Limits::NONE);
-            for level in Level::ALL.into_iter().filter(|level| kept.implies(*level)) {
+            let verdict = |level| check(&all, level, &InitialValue::Default, Limits::NONE);
+            for level in IsolationLevel::ALL.into_iter().filter(|level| satisfied.implies(*level)) {
                 let found = verdict(level);
                 assert!(
                     matches!(found, Verdict::Holds(_)),
                     "seed {seed}, {}: {found:?}",
-                    level.word()
+                    level.as_str()
                 );
             }
             assert!(
-                broken.is_none_or(|level| matches!(verdict(level), Verdict::Violated(_))),
+                violated.is_none_or(|level| matches!(verdict(level), Verdict::Violated(_))),
                 "seed {seed}"
             );
         }

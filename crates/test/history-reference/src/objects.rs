@@ -1,251 +1,266 @@
-//! Small histories of single operations. Each object is a function from a state and a request to an
-//! answer: the store runs it, and the reference tries it in every order.
+//! Generates small histories of single operations and decides them by brute force. Each object is a
+//! function from a state and an invocation to the possible results: the simulated store executes
+//! it, and the reference checker tries it in every order.
 
 use std::collections::HashSet;
 
 use fastrand::Rng;
-use quorate_history::{Consistency, Initial, Object, Promise, Value};
+use quorate_history::{ConsistencyModel, InitialValue, ObjectType, OperationConsistency, Value};
 
-use crate::Case;
-use crate::schedule::{Fate, Stage, Timing, text, turns};
+use crate::GeneratedHistoryCase;
+use crate::client_interleaving::{
+    OperationOutcome, OperationPhase, OperationTiming, interleaving, text,
+};
 
-/// The objects, with the names of their operations.
-const OBJECTS: [(Object, &[&str]); 16] = [
-    (Object::Register, &["read", "write"]),
-    (Object::Cas, &["read", "write", "cas"]),
-    (Object::Versioned, &["read", "write"]),
-    (Object::Kv, &["get", "put", "append", "cas"]),
-    (Object::Log, &["read", "append"]),
-    (Object::Lock, &["acquire", "release"]),
-    (Object::OwnedLock, &["acquire", "release"]),
-    (Object::ReentrantLock, &["acquire", "release"]),
-    (Object::FencedLock, &["acquire", "release"]),
-    (Object::Semaphore, &["acquire", "acquire", "release"]),
-    (Object::Queue, &["enqueue", "dequeue"]),
-    (Object::Bag, &["enqueue", "dequeue"]),
-    (Object::Stack, &["push", "pop"]),
-    (Object::Set, &["add", "add", "read", "remove", "contains"]),
-    (Object::Counter, &["add", "read"]),
-    (Object::FetchAndAdd, &["add", "read"]),
+/// The object types under test, with the names of their operations.
+const OBJECTS: [(ObjectType, &[&str]); 16] = [
+    (ObjectType::Register, &["read", "write"]),
+    (ObjectType::Cas, &["read", "write", "cas"]),
+    (ObjectType::Versioned, &["read", "write"]),
+    (ObjectType::Kv, &["get", "put", "append", "cas"]),
+    (ObjectType::Log, &["read", "append"]),
+    (ObjectType::Lock, &["acquire", "release"]),
+    (ObjectType::OwnedLock, &["acquire", "release"]),
+    (ObjectType::ReentrantLock, &["acquire", "release"]),
+    (ObjectType::FencedLock, &["acquire", "release"]),
+    (ObjectType::Semaphore, &["acquire", "acquire", "release"]),
+    (ObjectType::Queue, &["enqueue", "dequeue"]),
+    (ObjectType::Bag, &["enqueue", "dequeue"]),
+    (ObjectType::Stack, &["push", "pop"]),
+    (ObjectType::Set, &["add", "add", "read", "remove", "contains"]),
+    (ObjectType::Counter, &["add", "read"]),
+    (ObjectType::FetchAndAdd, &["add", "read"]),
 ];
 
-/// The permits of a semaphore.
+/// The initial number of permits of a semaphore.
 const PERMITS: usize = 3;
 
-/// Every object's state is a list of numbers, and one number more: a version, a sum or a token.
+/// The state of any object: a list of numbers, and one further number that holds a version, a sum,
+/// a fencing token or the number of permits acquired.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
-struct State(Vec<usize>, usize);
+struct ObjectState(Vec<usize>, usize);
 
 #[derive(Clone)]
 struct Operation {
-    timing: Timing,
+    timing: OperationTiming,
     name: &'static str,
-    /// The value, and for a compare-and-set the one that it expects. 0 is nil.
+    /// The argument of the operation, with 0 for nil. `old` is the expected value of a
+    /// compare-and-set.
     value: usize,
     old: usize,
-    answer: String,
+    result: String,
 }
 
 #[derive(Clone, Copy)]
-struct Model {
-    object: Object,
-    /// True if additions to a set are answered with true or false.
-    tells: bool,
-    /// The value of a register at first; 0 is nil.
-    first: usize,
+struct ObjectSequentialSpec {
+    object: ObjectType,
+    /// Whether additions to a set return true or false.
+    add_returns_bool: bool,
+    /// The initial value of a register, with 0 for nil.
+    initial_value: usize,
 }
 
-impl Model {
+impl ObjectSequentialSpec {
     fn text(self, values: &[usize]) -> String {
-        let words = || values.iter().filter(|value| **value > 0).map(usize::to_string);
+        let texts = || values.iter().filter(|value| **value > 0).map(usize::to_string);
         match self.object {
-            Object::Kv => format!("\"{}\"", words().collect::<String>()),
-            _ => words().next().unwrap_or("nil".into()),
+            ObjectType::Kv => format!("\"{}\"", texts().collect::<String>()),
+            _ => texts().next().unwrap_or("nil".into()),
         }
     }
 
     fn request(self, one: &Operation) -> String {
         match (self.object, one.name) {
-            (Object::Versioned, "write") => format!("[nil {}]", one.value),
+            (ObjectType::Versioned, "write") => format!("[nil {}]", one.value),
             (_, "cas") => format!("[{} {}]", self.text(&[one.old]), self.text(&[one.value])),
-            (Object::Semaphore, _) => one.value.to_string(),
+            (ObjectType::Semaphore, _) => one.value.to_string(),
             (_, "read" | "get" | "dequeue" | "pop" | "acquire" | "release") => "nil".into(),
             _ => self.text(&[one.value]),
         }
     }
 
-    /// Every answer that an operation can have in a state, with the state after it.
-    fn outcomes(self, state: &State, one: &Operation) -> Vec<(String, State)> {
-        let (State(mut list, mut number), value, done) =
+    /// Returns every result that an operation can have in `state`, each with the successor state.
+    fn outcomes(self, state: &ObjectState, one: &Operation) -> Vec<(String, ObjectState)> {
+        let (ObjectState(mut list, mut number), value, done) =
             (state.clone(), one.value, self.request(one));
         let (holder, has) = (one.timing.process, list.contains(&value));
-        let answer = match (self.object, one.name) {
-            (Object::Counter | Object::FetchAndAdd, name) => {
+        let result = match (self.object, one.name) {
+            (ObjectType::Counter | ObjectType::FetchAndAdd, name) => {
                 number += if name == "add" { value } else { 0 };
-                (if self.object == Object::Counter { number } else { state.1 }).to_string()
+                (if self.object == ObjectType::Counter { number } else { state.1 }).to_string()
             }
-            (Object::Versioned, name) => {
+            (ObjectType::Versioned, name) => {
                 if name == "write" {
                     (list, number) = (vec![value], number + 1);
                 }
                 format!("[{number} {}]", self.text(&list))
             }
-            (Object::Log | Object::Set, "read") => format!("{list:?}"),
+            (ObjectType::Log | ObjectType::Set, "read") => format!("{list:?}"),
             (_, "read" | "get") => self.text(&list),
             (_, "cas") if self.text(&list) != self.text(&[one.old]) => "false".into(),
             (_, "write" | "put" | "cas") => (list = vec![value], done).1,
             (_, "append" | "enqueue" | "push") => (list.push(value), done).1,
             (_, "dequeue" | "pop") if !list.is_empty() => {
-                let places = match self.object {
-                    Object::Queue => 0..1,
-                    Object::Stack => list.len() - 1..list.len(),
+                let candidates = match self.object {
+                    ObjectType::Queue => 0..1,
+                    ObjectType::Stack => list.len() - 1..list.len(),
                     _ => 0..list.len(),
                 };
-                return places
+                return candidates
                     .map(|at| {
-                        (list[at].to_string(), State([&list[..at], &list[at + 1..]].concat(), 0))
+                        (
+                            list[at].to_string(),
+                            ObjectState([&list[..at], &list[at + 1..]].concat(), 0),
+                        )
                     })
                     .collect();
             }
             (_, "dequeue" | "pop") => "nil".into(),
-            (Object::Set, name) => {
+            (ObjectType::Set, name) => {
                 list.retain(|other| *other != value || name == "contains");
                 list.extend((name == "add").then_some(value));
                 list.sort_unstable();
-                if name == "add" && !self.tells {
+                if name == "add" && !self.add_returns_bool {
                     done
                 } else {
                     (has != (name == "add")).to_string()
                 }
             }
-            // The list has the permits that were given back, and the number those that were taken.
-            (Object::Semaphore, "release") => (list.resize(list.len() + value, 0), done).1,
-            (Object::Semaphore, _) if number + value <= PERMITS + list.len() => {
+            // The length of the list counts the permits released, and the number counts those
+            // acquired.
+            (ObjectType::Semaphore, "release") => (list.resize(list.len() + value, 0), done).1,
+            (ObjectType::Semaphore, _) if number + value <= PERMITS + list.len() => {
                 (number += value, done).1
             }
-            (Object::Semaphore, _) => return Vec::new(),
-            (Object::Lock | Object::FencedLock, "release") if !list.is_empty() => {
+            (ObjectType::Semaphore, _) => return Vec::new(),
+            (ObjectType::Lock | ObjectType::FencedLock, "release") if !list.is_empty() => {
                 (list.clear(), done).1
             }
             (_, "release") if list.last() == Some(&holder) => (list.pop(), done).1,
-            (Object::FencedLock, "acquire")
-                if list.is_empty() && one.timing.fate == Fate::Answered =>
+            (ObjectType::FencedLock, "acquire")
+                if list.is_empty() && one.timing.outcome == OperationOutcome::Completed =>
             {
-                let token = |token: usize| (token.to_string(), State(vec![holder], token));
+                let token = |token: usize| (token.to_string(), ObjectState(vec![holder], token));
                 return (number + 1..number + 30).map(token).collect();
             }
-            (Object::ReentrantLock, "acquire") if list.last() == Some(&holder) => {
+            (ObjectType::ReentrantLock, "acquire") if list.last() == Some(&holder) => {
                 (list.push(holder), done).1
             }
             (_, "acquire") if list.is_empty() => (list.push(holder), done).1,
             _ => return Vec::new(),
         };
-        vec![(answer, State(list, number))]
+        vec![(result, ObjectState(list, number))]
     }
 }
 
-pub(crate) fn draw(random: &mut Rng) -> Case {
+pub(crate) fn generate_case(random: &mut Rng) -> GeneratedHistoryCase {
     let (object, mut names) = OBJECTS[random.usize(..OBJECTS.len())];
-    if object == Object::Set && random.bool() {
+    if object == ObjectType::Set && random.bool() {
         names = &names[..3];
     }
-    let model = Model { object, tells: random.bool(), first: 0 };
+    let model = ObjectSequentialSpec { object, add_returns_bool: random.bool(), initial_value: 0 };
     let consistency = match random.u32(..4) {
-        0 => Consistency::Sequential,
-        1 | 2 if object == Object::Register => Consistency::Causal,
-        _ => Consistency::Linearizable,
+        0 => OperationConsistency::Sequential,
+        1 | 2 if object == ObjectType::Register => OperationConsistency::Causal,
+        _ => OperationConsistency::Linearizable,
     };
     let mut all = run(random, model, names, consistency);
-    let answered: Vec<usize> =
-        (0..all.len()).filter(|at| all[*at].timing.fate == Fate::Answered).collect();
-    if let Some(at) = random.choice(&answered).filter(|_| random.bool()) {
-        // An answer that fits some other state.
-        let list = (0..random.usize(usize::from(object == Object::Versioned)..3))
+    let completed: Vec<usize> = (0..all.len())
+        .filter(|at| all[*at].timing.outcome == OperationOutcome::Completed)
+        .collect();
+    if let Some(at) = random.choice(&completed).filter(|_| random.bool()) {
+        // Corrupt one result by replacing it with one that is legal in a random other state.
+        let list = (0..random.usize(usize::from(object == ObjectType::Versioned)..3))
             .map(|_| random.usize(1..4))
             .collect();
-        let state = State(list, random.usize(..4));
+        let state = ObjectState(list, random.usize(..4));
         let other = random
             .choice(model.outcomes(&state, &all[*at]).into_iter().take(2).collect::<Vec<_>>());
-        all[*at].answer = other.map_or(all[*at].answer.clone(), |(answer, _)| answer);
+        all[*at].result = other.map_or(all[*at].result.clone(), |(result, _)| result);
     }
-    // These show nothing, or are read as Jepsen's, in which an answer repeats its request.
+    // Regenerate if the history is vacuous, or if all its additions return their arguments, which
+    // the checker takes for Jepsen's echoed values.
     let is_write = |one: &Operation| {
-        one.answer == model.request(one)
+        one.result == model.request(one)
             && !matches!(
                 one.name,
                 "cas" | "acquire" | "release" | "read" | "get" | "pop" | "dequeue"
             )
     };
     let additions = || {
-        answered.iter().map(|at| &all[*at]).filter(|one| one.name == "add" && object != Object::Set)
+        completed
+            .iter()
+            .map(|at| &all[*at])
+            .filter(|one| one.name == "add" && object != ObjectType::Set)
     };
-    if answered.iter().all(|at| is_write(&all[*at]))
+    if completed.iter().all(|at| is_write(&all[*at]))
         || additions().next().is_some() && additions().all(is_write)
     {
-        return draw(random);
+        return generate_case(random);
     }
     let events =
-        all.iter().map(|one| (one.timing, one.name, model.request(one), one.answer.clone()));
+        all.iter().map(|one| (one.timing, one.name, model.request(one), one.result.clone()));
     let text = text(events);
-    all.retain(|one| one.timing.fate != Fate::Failed);
+    all.retain(|one| one.timing.outcome != OperationOutcome::Failed);
     let precedes = |one: usize, other: usize| {
         let (one, other) = (all[one].timing, all[other].timing);
         one.precedes(other)
-            && (consistency == Consistency::Linearizable || one.process == other.process)
+            && (consistency == OperationConsistency::Linearizable || one.process == other.process)
     };
-    let is_unknown = matches!(object, Object::Register | Object::Cas)
-        && consistency != Consistency::Causal
+    let is_unknown = matches!(object, ObjectType::Register | ObjectType::Cas)
+        && consistency != OperationConsistency::Causal
         && random.u32(..4) == 0;
-    // No value is above 9, so 10 stands for all others.
-    let holds = (0..=if is_unknown { 10 } else { 0 }).any(|first| match consistency {
-        Consistency::Causal => is_causal(model, &all, &precedes),
-        _ => has_order(Model { first, ..model }, &all, &precedes),
+    // No generated value exceeds 9, so 10 represents all other initial values.
+    let holds = (0..=if is_unknown { 10 } else { 0 }).any(|initial_value| match consistency {
+        OperationConsistency::Causal => is_causal(model, &all, &precedes),
+        _ => has_legal_order(ObjectSequentialSpec { initial_value, ..model }, &all, &precedes),
     });
     let initial = match object {
-        _ if is_unknown => Initial::Unknown,
-        Object::Semaphore => Initial::Value(Value::Int(PERMITS as i64)),
-        _ => Initial::Value(Value::Nil),
+        _ if is_unknown => InitialValue::Unknown,
+        ObjectType::Semaphore => InitialValue::Value(Value::Int(PERMITS as i64)),
+        _ => InitialValue::Value(Value::Nil),
     };
-    Case { text, object, initial, promise: Promise::Operations(consistency), holds }
+    let consistency = ConsistencyModel::Operations(consistency);
+    GeneratedHistoryCase { text, object, initial, consistency, holds }
 }
 
-/// Runs clients against a store. A faulty one now and then runs a request on an older state, and
-/// keeps the result or forgets it.
+/// Runs clients against a simulated store. A faulty store sometimes executes an operation on a
+/// stale state, and then keeps or discards the new state.
 fn run(
     random: &mut Rng,
-    model: Model,
+    model: ObjectSequentialSpec,
     names: &[&'static str],
-    consistency: Consistency,
+    consistency: OperationConsistency,
 ) -> Vec<Operation> {
     let (clients, percent, is_faulty) =
         (random.usize(1..=4), [0, 15][random.usize(..2)], random.bool());
-    let is_unique = consistency == Consistency::Causal || random.bool();
+    let is_unique = consistency == OperationConsistency::Causal || random.bool();
     let mut processes: Vec<usize> = (0..clients).collect();
-    let (mut all, mut states): (Vec<Operation>, _) = (Vec::new(), vec![State::default()]);
-    for (place, turn) in turns(random.u64(..), clients, random.usize(2..=9)).enumerate() {
-        match turn.stage {
-            Stage::Invoke => {
-                let timing = Timing {
+    let (mut all, mut states): (Vec<Operation>, _) = (Vec::new(), vec![ObjectState::default()]);
+    for (position, turn) in interleaving(random.u64(..), clients, random.usize(2..=9)).enumerate() {
+        match turn.phase {
+            OperationPhase::Invoke => {
+                let timing = OperationTiming {
                     process: processes[turn.client],
-                    invoked: place,
+                    invoked: position,
                     ended: 0,
-                    fate: Fate::draw(random, percent),
+                    outcome: OperationOutcome::draw(random, percent),
                 };
                 let name = names[random.usize(..names.len())];
                 let is_new = is_unique
                     && !matches!(name, "remove" | "contains")
-                    && model.object != Object::Semaphore;
+                    && model.object != ObjectType::Semaphore;
                 let value = if is_new { turn.request + 1 } else { random.usize(1..4) };
                 all.push(Operation {
                     timing,
                     name,
                     value,
                     old: random.usize(..4),
-                    answer: String::new(),
+                    result: String::new(),
                 });
             }
-            Stage::Begin => {}
-            Stage::Effect => {
+            OperationPhase::Begin => {}
+            OperationPhase::Effect => {
                 let one = &mut all[turn.request];
                 let is_stale = is_faulty && random.u32(..3) == 0;
                 let state =
@@ -253,39 +268,51 @@ fn run(
                 match random
                     .choice(model.outcomes(state, one).into_iter().take(2).collect::<Vec<_>>())
                 {
-                    None => one.timing.fate = Fate::Failed,
-                    Some((answer, after)) => {
-                        one.answer = answer;
+                    None => one.timing.outcome = OperationOutcome::Failed,
+                    Some((result, after)) => {
+                        one.result = result;
                         states.extend(
-                            (one.timing.fate.takes_effect() && (!is_stale || random.bool()))
+                            (one.timing.outcome.takes_effect() && (!is_stale || random.bool()))
                                 .then_some(after),
                         );
                     }
                 }
             }
-            Stage::Answer => {
-                all[turn.request].timing.ended = place;
-                processes[turn.client] +=
-                    if all[turn.request].timing.fate.word() == "info" { clients } else { 0 };
+            OperationPhase::Complete => {
+                all[turn.request].timing.ended = position;
+                processes[turn.client] += if all[turn.request].timing.outcome.event_type() == "info"
+                {
+                    clients
+                } else {
+                    0
+                };
             }
         }
     }
     all
 }
 
-/// True if an order of the answered operations and any others explains all answers.
-fn has_order(model: Model, all: &[Operation], precedes: &dyn Fn(usize, usize) -> bool) -> bool {
-    let is_answered = |at: usize| all[at].timing.fate == Fate::Answered;
-    let first = State((model.first > 0).then_some(model.first).into_iter().collect(), 0);
-    let (mut next, mut seen) = (vec![(0_u32, first)], HashSet::new());
+/// Returns whether the completed operations, with any subset of the others, have a legal order that
+/// respects `precedes`.
+fn has_legal_order(
+    model: ObjectSequentialSpec,
+    all: &[Operation],
+    precedes: &dyn Fn(usize, usize) -> bool,
+) -> bool {
+    let is_completed = |at: usize| all[at].timing.outcome == OperationOutcome::Completed;
+    let initial_value = ObjectState(
+        (model.initial_value > 0).then_some(model.initial_value).into_iter().collect(),
+        0,
+    );
+    let (mut next, mut seen) = (vec![(0_u32, initial_value)], HashSet::new());
     while let Some((done, state)) = next.pop() {
         let left: Vec<usize> = (0..all.len()).filter(|at| done >> at & 1 == 0).collect();
-        if !left.iter().any(|at| is_answered(*at)) {
+        if !left.iter().any(|at| is_completed(*at)) {
             return true;
         }
         for &at in left.iter().filter(|at| !left.iter().any(|other| precedes(*other, **at))) {
-            for (answer, after) in model.outcomes(&state, &all[at]) {
-                if (!is_answered(at) || is_same(model, &answer, &all[at].answer))
+            for (result, after) in model.outcomes(&state, &all[at]) {
+                if (!is_completed(at) || same_result(model, &result, &all[at].result))
                     && seen.insert((done | 1 << at, after.clone()))
                 {
                     next.push((done | 1 << at, after));
@@ -296,36 +323,41 @@ fn has_order(model: Model, all: &[Operation], precedes: &dyn Fn(usize, usize) ->
     false
 }
 
-/// True if two answers are the same. The order in which a set is read does not count.
-fn is_same(model: Model, one: &str, other: &str) -> bool {
+/// Returns whether two results are equal, ignoring the order of the elements of a set.
+fn same_result(model: ObjectSequentialSpec, one: &str, other: &str) -> bool {
     let sorted = |text: &str| {
         let mut bytes = text.as_bytes().to_vec();
         bytes.sort_unstable();
         bytes
     };
-    one == other || model.object == Object::Set && sorted(one) == sorted(other)
+    one == other || model.object == ObjectType::Set && sorted(one) == sorted(other)
 }
 
-/// Causal memory (Ahamad and others, 1995), for unique values: for each process, an order of all
-/// operations keeps the causal order and explains the reads of that process.
-fn is_causal(model: Model, all: &[Operation], in_session: &dyn Fn(usize, usize) -> bool) -> bool {
-    let is_read = |one: &Operation| one.name == "read" && one.timing.fate == Fate::Answered;
+/// Decides causal memory (Ahamad et al., 1995) for unique values: for each process, some order of
+/// all operations must respect causality and make the reads of that process legal.
+fn is_causal(
+    model: ObjectSequentialSpec,
+    all: &[Operation],
+    in_session: &dyn Fn(usize, usize) -> bool,
+) -> bool {
+    let is_read =
+        |one: &Operation| one.name == "read" && one.timing.outcome == OperationOutcome::Completed;
     let reads_from = |write: usize, read: usize| {
         all[write].name == "write"
             && is_read(&all[read])
-            && all[read].answer == all[write].value.to_string()
+            && all[read].result == all[write].value.to_string()
     };
     let causes = |one: usize, other: usize| in_session(one, other) || reads_from(one, other);
     all.iter().filter(|one| is_read(one)).all(|reader| {
         let mut view = all.to_vec();
-        // The reads of the others stay in the view as causes, with any answer. They come before
-        // whatever they cause, and so take effect if anything that they cause does.
+        // The reads of other processes stay in the view with any result, to carry causality. They
+        // precede whatever they cause, so they take effect whenever it does.
         for one in view
             .iter_mut()
             .filter(|one| is_read(one) && one.timing.process != reader.timing.process)
         {
-            one.timing.fate = Fate::Unanswered { takes_effect: true };
+            one.timing.outcome = OperationOutcome::Indeterminate { takes_effect: true };
         }
-        has_order(model, &view, &causes)
+        has_legal_order(model, &view, &causes)
     })
 }

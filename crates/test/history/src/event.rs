@@ -1,28 +1,29 @@
-//! Events: what a file says of clients, before anybody knows what object they used.
+//! Invocation and completion events as parsed from a file, before the type of the object is known.
 
 use std::borrow::Cow;
 use std::fmt::{self, Display};
 
 use crate::value::Value;
 
-/// The type of an event.
+/// The type of a history event, as in Jepsen: an invocation or one of three kinds of completion.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Kind {
-    /// A client asked for it.
+pub enum EventType {
+    /// The invocation of an operation.
     Invoke,
-    /// It was answered.
+    /// A successful completion: the operation took effect.
     Ok,
-    /// It was refused, and certainly did not take effect.
+    /// A failed completion: the operation certainly did not take effect.
     Fail,
-    /// Nobody knows whether it took effect, or ever will.
+    /// An indeterminate completion: the operation may take effect at any later time, or never.
     Info,
 }
 
-/// The name of an operation. Those of the known objects take no memory of their own.
-pub type Name = Cow<'static, str>;
+/// The name of an operation, such as `read`. Common names are static strings and need no
+/// allocation.
+pub type OperationName = Cow<'static, str>;
 
-/// Gives a name that is a part of a text. Those that most histories have are not copied.
-pub(crate) fn named(text: &str) -> Name {
+/// Converts `text` to an operation name, without allocating if it is a common one.
+pub(crate) fn intern_name(text: &str) -> OperationName {
     macro_rules! usual {
         ($($word:literal)*) => {
             match text {
@@ -35,73 +36,76 @@ pub(crate) fn named(text: &str) -> Name {
         "acquire" "release" "add" "enqueue" "dequeue" "push" "pop" "remove" "increment" "delete")
 }
 
-/// An invocation or an answer. The order in which events are given is the time that counts.
+/// The invocation or completion of an operation. The order of events defines real-time precedence.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Event {
-    /// The client. Nil if none is named: then each answer follows its request.
+pub struct HistoryEvent {
+    /// The client process that the event belongs to. If it is nil, each completion must directly
+    /// follow its invocation.
     pub process: Value,
-    /// Whether it is an invocation or an answer, and which.
-    pub kind: Kind,
+    /// Whether the event is an invocation or an `ok`, `fail` or `info` completion.
+    pub kind: EventType,
     /// The name of the operation, without a colon: `read`. Transactions may have none.
-    pub name: Option<Name>,
-    /// The part of the state that it is about, if the file has a field of its own for it.
+    pub name: Option<OperationName>,
+    /// The key that the operation accesses, if the format has a separate field for it.
     pub key: Option<Value>,
-    /// What was asked for, or what was answered.
+    /// The argument of an invocation, or the result of a completion.
     pub value: Value,
-    /// The reason that stands beside a failure or an unknown outcome.
+    /// The error recorded with a failed or indeterminate completion.
     pub error: Option<Value>,
-    /// The line, from 1.
+    /// The 1-based line number of the event in the input.
     pub line: u32,
 }
 
-/// Everything that one or several files say.
+/// The events parsed from one or more history files, not yet paired into operations.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Recording {
-    /// The events of clients, in order.
-    pub events: Vec<Event>,
+pub struct ParsedEvents {
+    /// The client events, in real-time order.
+    pub events: Vec<HistoryEvent>,
     /// The number of events that are not about clients, such as those of Jepsen's nemesis.
-    pub others: u32,
-    /// What a reader should know of the text that is not plain from the events, a sentence each.
+    pub non_client_events: u32,
+    /// Warnings from the parser, such as ignored lines, one sentence each.
     pub notes: Vec<String>,
-    /// The first line between two events at which somebody has left lines out.
-    pub gap: Option<u32>,
-    /// True if the text has only sessions. The order of events of two processes is then made up.
+    /// The first line at which an ellipsis between two events marks omitted lines.
+    pub first_gap: Option<u32>,
+    /// Whether the input has sessions but no times, so that the order of events across processes is
+    /// arbitrary.
     pub is_untimed: bool,
-    /// The events in an order that keeps all sessions, if [`Recording::events`] does not. That is
-    /// so if several processes get an answer and ask again at one and the same time. This order is
-    /// for levels that ignore real time.
-    pub in_sessions: Option<Vec<Event>>,
+    /// The events in an order that preserves every session order, if [`ParsedEvents::events`] does
+    /// not. That happens if several processes each complete an operation and invoke the next at the
+    /// same timestamp. Consistency models that ignore real time use this order.
+    pub session_order: Option<Vec<HistoryEvent>>,
 }
 
-impl Recording {
-    /// Gives names to operations that the text has as numbers: the first name to 0, and so on.
+impl ParsedEvents {
+    /// Replaces numeric operation codes with names: code `i` becomes `names[i]`.
     pub fn name_operations(&mut self, names: &[String]) {
         for name in self.events.iter_mut().filter_map(|event| event.name.as_mut()) {
             if let Some(given) = name.parse::<usize>().ok().and_then(|number| names.get(number)) {
-                *name = named(given);
+                *name = intern_name(given);
             }
         }
     }
 }
 
-/// The reason why a text is not a history.
+/// An error in the input that prevents it from being read as a history, with its position.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct BadHistory {
-    /// The line, from 1.
+pub struct HistoryError {
+    /// The 1-based number of the input line at which the history cannot be read.
     pub line: u32,
-    /// The column in characters, from 1, where it is known.
+    /// The 1-based column of the error in its input line, in characters, if known.
     pub column: Option<u32>,
-    /// What is wrong there, and what would be right: a sentence without its full stop.
-    pub what: String,
+    /// A description of what is wrong with the history input and how to fix it, without a final
+    /// full stop.
+    pub message: String,
 }
 
-impl Display for BadHistory {
+impl Display for HistoryError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.column {
-            Some(column) => write!(out, "{}:{column}: {}", self.line, self.what),
-            None => write!(out, "{}: {}", self.line, self.what),
+            Some(column) => write!(out, "{}:{column}: {}", self.line, self.message),
+            None => write!(out, "{}: {}", self.line, self.message),
         }
     }
 }
 
-impl std::error::Error for BadHistory {}
+impl std::error::Error for HistoryError {}

@@ -1,64 +1,73 @@
-//! Histories of operations on an object that many use at once, and the judge who says whether they
-//! are linearizable.
+//! Checks histories of concurrent operations for linearizability (Herlihy and Wing, TOPLAS 1990),
+//! weaker consistency models and transactional isolation.
 //!
-//! A history is read from text (`read`), and judged key by key ([`judge()`]): where all values
-//! are unique, by their zones, in n log n; else by a search of an order that explains every answer,
-//! which can be bounded in time and memory. If there is none, the least set of operations that
-//! shows it is found, and drawn ([`draw`]). Whether it is at least sequentially consistent, or
-//! causal, is judged for all keys together ([`judge_at`]).
+//! A history is parsed from text and checked key by key ([`check_linearizability`]). If all written
+//! values are unique, the zone algorithm of Gibbons and Korach decides in O(n log n) time.
+//! Otherwise a search, which can be bounded in time and memory, looks for a linearization. If there
+//! is none, the violation is shrunk to a minimal set of operations, which [`draw_timeline`]
+//! renders. Sequential and causal consistency are checked for all keys together
+//! ([`check_consistency`]).
 //!
-//! Transactions on several keys have a judge of their own, for serializability and weaker levels:
-//! [`transactions`]. Workloads that promise invariants are in [`workloads`]. [`Question`] asks the
-//! right one. No history holds before a separate verifier has replayed the order that was found.
+//! [`transactions`] checks multi-key transactions for serializability and weaker isolation levels.
+//! [`workloads`] checks workloads that have invariants. [`HistoryQuery`] selects the checker that
+//! fits a history. A history passes only after an independent verifier has replayed the order that
+//! was found.
 //!
 //! ```
-//! use quorate_history::{History, Limits, Verdict, judge, recording};
+//! use quorate_history::{History, Limits, Verdict, check_linearizability, parse_events};
 //!
 //! let text = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read nil\n";
-//! let history = History::new(recording(text, None)?, None)?;
-//! let Verdict::Violated(witness) = judge(&history, Limits::NONE).verdict else { panic!() };
+//! let history = History::new(parse_events(text, None)?, None)?;
+//! let result = check_linearizability(&history, Limits::NONE);
+//! let Verdict::Violated(witness) = result.verdict else { panic!() };
 //! assert_eq!(witness.operations, [0, 1]);
-//! # Ok::<(), quorate_history::BadHistory>(())
+//! # Ok::<(), quorate_history::HistoryError>(())
 //! ```
 
 #![forbid(unsafe_code)]
 
-mod brief;
-mod draw;
+mod abbreviate;
+mod consistency;
+mod consistency_model;
 mod event;
-mod evidence;
 mod history;
-mod judge;
-mod keys;
-mod levels;
-mod lists;
+mod infer_object;
+mod linearizability;
 mod model;
 mod models;
-mod object;
-mod part;
-mod promise;
-mod question;
-mod read;
-mod reason;
-mod recognise;
+mod normalise;
+mod object_type;
+mod parse;
+mod query;
 mod search;
-mod spelling;
+mod subhistory;
+mod timeline;
+mod token_lists;
 pub mod transactions;
+mod vacuity_and_coverage;
 mod value;
+mod value_shapes;
 mod verify;
+mod violation_explanation;
 pub mod workloads;
 
-pub use brief::brief;
-pub use draw::draw;
-pub use event::{BadHistory, Event, Kind, Name, Recording};
-pub use evidence::Counts;
-pub use history::{Call, History, Operation, REFUSED_CAS};
-pub use judge::{Judgement, Order, Shows, Verdict, Witness, judge, judge_by, judge_from};
-pub use levels::{Assessment, Consistency, judge_at};
+pub use abbreviate::abbreviate;
+pub use consistency::{ExplainedCheckResult, OperationConsistency, check_consistency};
+pub use consistency_model::ConsistencyModel;
+pub use event::{EventType, HistoryError, HistoryEvent, OperationName, ParsedEvents};
+pub use history::{History, Operation, OperationCall, REFUSED_CAS};
+pub use linearizability::{
+    ConsistencyCheckResult, Verdict, ViolationWitness, WitnessMinimality, WitnessOrder, check_from,
+    check_linearizability, check_with_model,
+};
 pub use model::Model;
-pub use object::{Initial, Object};
-pub use promise::Promise;
-pub use question::{Answer, Doubt, Question};
-pub use read::{Format, Unstreamed, etcd_operations, memory_for, recording};
-pub use search::{Limits, Outcome, Span, Specification, Spent, Stuck, search};
+pub use object_type::{InitialValue, ObjectType};
+pub use parse::{HistoryFormat, StreamParseError, estimate_memory, etcd_operations, parse_events};
+pub use query::{HistoryQuery, HistoryQueryResult, InconclusiveReason};
+pub use search::{
+    Limits, LinearizationFailurePoint, LinearizationOutcome, RealTimeInterval,
+    SequentialSpecification, StopReason, search,
+};
+pub use timeline::draw_timeline;
+pub use vacuity_and_coverage::OperationCounts;
 pub use value::Value;

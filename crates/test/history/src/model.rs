@@ -1,4 +1,4 @@
-//! Models: objects as they behave when their operations come one after the other.
+//! The trait for user-defined models: sequential specifications of objects.
 
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -9,7 +9,8 @@ use crate::value::Value;
 /// The sequential specification of an object (Herlihy and Wing, TOPLAS 1990, section 2.2).
 ///
 /// ```
-/// use quorate_history::{Limits, Model, Operation, Value, Verdict, judge_by, recording};
+/// use quorate_history::{Limits, Model, Operation, Value, Verdict};
+/// use quorate_history::{check_with_model, parse_events};
 ///
 /// /// An account that is never overdrawn.
 /// struct Account;
@@ -17,7 +18,7 @@ use crate::value::Value;
 /// impl Model for Account {
 ///     type State = i64;
 ///
-///     fn start(&self) -> i64 {
+///     fn initial_state(&self) -> i64 {
 ///         0
 ///     }
 ///
@@ -26,53 +27,54 @@ use crate::value::Value;
 ///         match &*operation.call.name {
 ///             "deposit" => Some(balance + amount),
 ///             "withdraw" => (amount <= *balance).then(|| balance - amount),
-///             _ => operation.gave(&Value::Int(*balance)).then_some(*balance),
+///             _ => operation.may_have_returned(&Value::Int(*balance)).then_some(*balance),
 ///         }
 ///     }
 /// }
 ///
 /// let text = "0 :invoke :deposit 5\n0 :ok :deposit 5\n1 :invoke :withdraw 7\n1 :ok :withdraw 7\n";
-/// let judgement = judge_by(&Account, recording(text, None)?, Limits::NONE)?;
-/// assert!(matches!(judgement.verdict, Verdict::Violated(_)));
-/// # Ok::<(), quorate_history::BadHistory>(())
+/// let result = check_with_model(&Account, parse_events(text, None)?, Limits::NONE)?;
+/// assert!(matches!(result.verdict, Verdict::Violated(_)));
+/// # Ok::<(), quorate_history::HistoryError>(())
 /// ```
 pub trait Model {
-    /// A state of the object. Its `Debug` text is shown to people.
+    /// A state of the object. Its `Debug` text appears in reports by default.
     type State: Clone + Eq + Hash + Debug;
 
-    /// The first state.
-    fn start(&self) -> Self::State;
+    /// Returns the state of the object before any operation.
+    fn initial_state(&self) -> Self::State;
 
-    /// The state after an operation, if the object can give its answer here. An operation without
-    /// an answer has no output, and is asked about as well.
+    /// Returns the state after `operation`, or `None` if its recorded result is illegal in `state`.
+    /// Also called for indeterminate operations, which have no output.
     fn apply(&self, state: &Self::State, operation: &Operation) -> Option<Self::State>;
 
-    /// True if an operation changes nothing in any state. Such operations are not tried in every
-    /// order.
-    fn reads(&self, operation: &Operation) -> bool {
+    /// Returns whether `operation` leaves every state unchanged. The search does not try such
+    /// operations in every order.
+    fn is_read_only(&self, operation: &Operation) -> bool {
         let _ = operation;
         false
     }
 
-    /// False if the answer of `to` cannot depend on whether `open` took effect, whatever else
-    /// happened. It makes judging faster where many operations have no answer.
-    fn matters(&self, open: &Operation, to: &Operation) -> bool {
-        let _ = (open, to);
+    /// Returns false if the result of `other` can never depend on whether `indeterminate` took
+    /// effect. This speeds up histories with many indeterminate operations.
+    fn may_affect(&self, indeterminate: &Operation, other: &Operation) -> bool {
+        let _ = (indeterminate, other);
         true
     }
 
-    /// True if it makes a difference which process an operation belongs to.
-    fn tells_processes_apart(&self) -> bool {
+    /// Returns whether the effect of an operation can depend on the process that invoked it, as for
+    /// a lock with an owner.
+    fn depends_on_process(&self) -> bool {
         true
     }
 
-    /// The bytes that a state holds, for the limit on memory.
+    /// Returns the size of a state in bytes, which counts against the memory limit.
     fn bytes(&self, state: &Self::State) -> usize {
         size_of_val(state)
     }
 
-    /// A state, for people.
-    fn show(&self, state: &Self::State) -> String {
+    /// Formats a state of the object for the report of a violation.
+    fn format_state(&self, state: &Self::State) -> String {
         format!("{state:?}")
     }
 }
@@ -80,39 +82,39 @@ pub trait Model {
 impl<M: Model> Model for &M {
     type State = M::State;
 
-    fn start(&self) -> M::State {
-        (**self).start()
+    fn initial_state(&self) -> M::State {
+        (**self).initial_state()
     }
 
     fn apply(&self, state: &M::State, operation: &Operation) -> Option<M::State> {
         (**self).apply(state, operation)
     }
 
-    fn reads(&self, operation: &Operation) -> bool {
-        (**self).reads(operation)
+    fn is_read_only(&self, operation: &Operation) -> bool {
+        (**self).is_read_only(operation)
     }
 
-    fn matters(&self, open: &Operation, to: &Operation) -> bool {
-        (**self).matters(open, to)
+    fn may_affect(&self, indeterminate: &Operation, other: &Operation) -> bool {
+        (**self).may_affect(indeterminate, other)
     }
 
-    fn tells_processes_apart(&self) -> bool {
-        (**self).tells_processes_apart()
+    fn depends_on_process(&self) -> bool {
+        (**self).depends_on_process()
     }
 
     fn bytes(&self, state: &M::State) -> usize {
         (**self).bytes(state)
     }
 
-    fn show(&self, state: &M::State) -> String {
-        (**self).show(state)
+    fn format_state(&self, state: &M::State) -> String {
+        (**self).format_state(state)
     }
 }
 
 impl Operation {
-    /// True if this answer was given, or none is known.
+    /// Returns whether the operation returned `result`, or its result is unknown.
     #[must_use]
-    pub fn gave(&self, answer: &Value) -> bool {
-        self.call.output.as_ref().is_none_or(|output| output == answer)
+    pub fn may_have_returned(&self, result: &Value) -> bool {
+        self.call.output.as_ref().is_none_or(|output| output == result)
     }
 }

@@ -1,58 +1,61 @@
-//! Values of histories: what EDN (Extensible Data Notation, edn-format.org) and JSON can say.
+//! The values that occur in histories: the data model of EDN (Extensible Data Notation,
+//! edn-format.org), which also covers JSON.
 
 use std::borrow::Cow;
 use std::fmt::{self, Display};
 
-/// A value. Two values are equal if they are written the same but for white space, and for
-/// lists and vectors, which EDN takes for equal.
+/// An EDN or JSON value. Equality ignores white space, the order of the entries of sets and maps
+/// and, as in EDN, the difference between lists and vectors.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Value {
-    /// `nil`.
+    /// The EDN value `nil`, or JSON's `null`.
     Nil,
-    /// `true` or `false`.
+    /// An EDN or JSON Boolean value.
     Bool(bool),
-    /// An integer of 64 bits.
+    /// An EDN or JSON integer that fits in 64 bits.
     Int(i64),
-    /// Any other number, a character or a symbol, as it is written.
-    Word(String),
-    /// A string.
+    /// An EDN symbol, a character, or a number that is not a 64-bit integer, kept as its source
+    /// text.
+    Symbol(String),
+    /// An EDN or JSON string value.
     Text(String),
-    /// A keyword, without its colon.
+    /// An EDN keyword such as `:read`, stored without its colon.
     Keyword(Cow<'static, str>),
-    /// A list or a vector.
+    /// An EDN list or vector, or a JSON array.
     List(Vec<Value>),
-    /// A set, in order.
+    /// An EDN set, with its elements sorted.
     Set(Vec<Value>),
-    /// A map, in order of its keys.
+    /// An EDN map or a JSON object, with its entries sorted by key.
     Map(Vec<(Value, Value)>),
-    /// A tag and its element.
+    /// A tagged element, such as `#inst "..."`: the tag and the element.
     Tagged(String, Box<Value>),
 }
 
 impl Value {
-    /// The number, if it is an integer.
+    /// Returns the number if the value is an integer.
     #[must_use]
     pub fn as_int(&self) -> Option<i64> {
         if let Self::Int(number) = self { Some(*number) } else { None }
     }
 
-    /// The elements, if it is a list or a vector.
+    /// Returns the elements if the value is a list or a vector.
     #[must_use]
     pub fn as_list(&self) -> Option<&[Self]> {
         if let Self::List(parts) = self { Some(parts) } else { None }
     }
 
-    /// The letters of a keyword, a symbol or a string: EDN says `:read` where JSON says `"read"`.
+    /// Returns the text of a keyword, a symbol or a string, so that EDN's `:read` and JSON's
+    /// `"read"` are treated alike.
     #[must_use]
     pub fn as_name(&self) -> Option<&str> {
         match self {
             Self::Keyword(name) => Some(name),
-            Self::Text(name) | Self::Word(name) => Some(name),
+            Self::Text(name) | Self::Symbol(name) => Some(name),
             _ => None,
         }
     }
 
-    /// The value in a map whose key has this name.
+    /// Returns the value for the key `name`, if this value is a map that has it.
     #[must_use]
     pub fn field(&self, name: &str) -> Option<&Self> {
         let Self::Map(pairs) = self else { return None };
@@ -66,11 +69,11 @@ impl Display for Value {
             Self::Nil => out.write_str("nil"),
             Self::Bool(is) => write!(out, "{is}"),
             Self::Int(number) => write!(out, "{number}"),
-            Self::Word(word) => out.write_str(word),
+            Self::Symbol(word) => out.write_str(word),
             Self::Text(text) => write!(out, "{text:?}"),
             Self::Keyword(word) => write!(out, ":{word}"),
-            Self::List(parts) => row(out, "[", parts, "]"),
-            Self::Set(parts) => row(out, "#{", parts, "}"),
+            Self::List(parts) => write_sequence(out, "[", parts, "]"),
+            Self::Set(parts) => write_sequence(out, "#{", parts, "}"),
             Self::Map(pairs) => {
                 out.write_str("{")?;
                 for (at, (key, value)) in pairs.iter().enumerate() {
@@ -78,12 +81,17 @@ impl Display for Value {
                 }
                 out.write_str("}")
             }
-            Self::Tagged(tag, form) => write!(out, "#{tag} {form}"),
+            Self::Tagged(tag, element) => write!(out, "#{tag} {element}"),
         }
     }
 }
 
-fn row(out: &mut fmt::Formatter<'_>, open: &str, parts: &[Value], close: &str) -> fmt::Result {
+fn write_sequence(
+    out: &mut fmt::Formatter<'_>,
+    open: &str,
+    parts: &[Value],
+    close: &str,
+) -> fmt::Result {
     out.write_str(open)?;
     for (at, part) in parts.iter().enumerate() {
         write!(out, "{}{part}", if at > 0 { " " } else { "" })?;

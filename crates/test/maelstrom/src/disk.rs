@@ -1,4 +1,4 @@
-//! The disk of a node: a working directory of its own, which is new in each run.
+//! The simulated disk of a node: a private working directory, created anew for each run.
 
 use std::fs;
 use std::io;
@@ -7,12 +7,13 @@ use std::path::Path;
 
 use tempfile::TempDir;
 
-/// A temporary folder with a link to each entry of the current directory. So a node finds its
-/// program and libraries under their usual names, and the files that it creates there are its own.
-pub(crate) struct Disk(TempDir);
+/// A temporary directory with a symlink to each entry of the current directory. A node finds its
+/// program and libraries under their usual names, while the files that it creates are private.
+pub(crate) struct NodeDisk(TempDir);
 
-impl Disk {
-    /// Makes a disk on which no node has written.
+impl NodeDisk {
+    /// Creates a node's private working directory, which holds only a symlink to each entry of the
+    /// current directory.
     pub(crate) fn new() -> io::Result<Self> {
         let folder = TempDir::with_prefix("quorate-node-")?;
         for entry in fs::read_dir(std::env::current_dir()?)? {

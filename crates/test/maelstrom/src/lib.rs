@@ -1,24 +1,49 @@
-//! Runs the nodes of Maelstrom's exercises as they are, on a network that fails, and judges what
-//! their clients were answered.
+//! Runs unmodified nodes for the workloads of Maelstrom (Jepsen's workbench for distributed
+//! systems) on a simulated faulty network, and checks the client history.
 //!
-//! A [`Plan`] decides the requests, the delays and the faults. [`run()`] delivers one message at a
-//! time, and waits until its receiver has nothing left to do. So a plan repeats a run message by
-//! message, unless nodes do something by themselves; the [`Outcome`] says whether they did.
-//! [`shrink`] looks for the simplest plan that still fails.
+//! A [`RequestAndFaultPlan`] determines the requests, delays and faults. [`run()`] delivers one
+//! message at a time and waits until its receiver is idle. A plan therefore replays a run message
+//! by message, unless nodes act spontaneously, for example on timers; the [`RunOutcome`] reports
+//! whether they did. [`shrink`] searches for a minimal plan that still fails.
+//!
+//! ```
+//! use quorate_maelstrom::{RequestAndFaultPlan, PlanGenerationOptions, Workload};
+//!
+//! let plan = RequestAndFaultPlan::new(&PlanGenerationOptions {
+//!     workload: Workload::Broadcast,
+//!     consistency: Default::default(),
+//!     time: None,
+//!     nodes: 3,
+//!     clients: 1,
+//!     requests: 20,
+//!     seed: 1,
+//!     loss: 0.1,
+//!     duplication: 0.0,
+//!     partitions: 1,
+//!     crashes: 0,
+//!     wipes: 0,
+//!     pauses: 0,
+//! });
+//! // `run` executes this request_and_fault_plan against the program of a node.
+//! assert_eq!(plan.requests.len(), 20);
+//! ```
 
+mod diagram_events;
 mod disk;
-mod draw;
-mod moment;
-mod plan;
-mod process;
+mod node_process;
+mod random;
+mod request_and_fault_plan;
 mod run;
 mod services;
 mod shrink;
-mod threads;
+mod thread_activity;
 mod workload;
 
-pub use moment::{Happened, Moment};
-pub use plan::{Cut, Fate, Fates, Options, Outage, OutageKind, Plan, Request, Sent};
-pub use run::{Outcome, Program, RunError, run};
+pub use diagram_events::{NodeTraceEvent, NodeTraceEventKind};
+pub use request_and_fault_plan::{
+    MessageContentKey, MessageFault, MessageFaults, NodeOutage, OutageKind, Partition,
+    PlanGenerationOptions, PlannedRequest, RequestAndFaultPlan,
+};
+pub use run::{NodeLaunchCommand, RunError, RunOutcome, run};
 pub use shrink::shrink;
-pub use workload::{Verdict, Workload, Wrong};
+pub use workload::{Verdict, Workload, WorkloadViolation};

@@ -1,4 +1,5 @@
-//! One run: messages are delivered one at a time, in virtual time.
+//! Executes one run as a discrete-event simulation: messages are delivered one at a time, in
+//! virtual time.
 
 mod clients;
 mod nodes;
@@ -7,170 +8,190 @@ use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use quorate_history::Promise;
+use quorate_history::ConsistencyModel;
 use serde_json::Value as Json;
 
-use crate::disk::Disk;
-use crate::draw::Seed;
-use crate::moment::{Happened, Moment};
-use crate::plan::{Fates, Links, OutageKind, Plan, Request};
-use crate::process::Node;
-use crate::services::Services;
-use crate::workload::answer::{Answer, Asked};
-use crate::workload::{Positions, Verdict, Wrong, judge};
+use crate::diagram_events::{NodeTraceEvent, NodeTraceEventKind};
+use crate::disk::NodeDisk;
+use crate::node_process::NodeProcess;
+use crate::random::Seed;
+use crate::request_and_fault_plan::{
+    MessageDelayAndFaultModel, MessageFaults, OutageKind, PlannedRequest, RequestAndFaultPlan,
+};
+use crate::services::BuiltInServices;
+use crate::workload::outcome::{CompletedRequest, RequestOutcome};
+use crate::workload::{PolledOffsets, Verdict, WorkloadViolation, check_run};
 
-/// The time that a message takes from and to a client, in microseconds.
-const NEAR: u64 = 50;
-/// The time after which nodes that are not ready are asked again, in microseconds.
-const INTERVAL: u64 = 100_000;
-/// The time that nodes get to start, and to converge after the last fault, in microseconds.
-const SETTLING: u64 = 10_000_000;
-/// The largest number of messages on their way.
+/// The delay of a message between a client and its node, in microseconds. It also applies to a
+/// node's messages to itself, and to messages between nodes outside the workload phase.
+const CLIENT_DELAY: u64 = 50;
+/// The interval at which nodes that are not ready are retried, in microseconds.
+const RETRY_INTERVAL: u64 = 100_000;
+/// The time that nodes have to start, and to converge after the last fault, in microseconds.
+const CONVERGENCE_TIMEOUT: u64 = 10_000_000;
+/// The maximum length of the event queue, which holds mostly messages in flight.
 const QUEUE_MAX: usize = 200_000;
 
 /// The command that starts a node.
 #[derive(Clone, Debug)]
-pub struct Program {
-    /// The command with its arguments.
+pub struct NodeLaunchCommand {
+    /// The program to run for each node, followed by its arguments.
     pub command: Vec<String>,
-    /// The folder for what nodes print to standard error, if that is to be kept.
+    /// The directory in which to keep the nodes' standard error, if any.
     pub log: Option<PathBuf>,
 }
 
-/// The result of a run.
+/// The result of a simulated Maelstrom run: its verdict, client history, messages and events.
 #[derive(Clone, Debug)]
-pub struct Outcome {
-    /// The verdict on the answers.
+pub struct RunOutcome {
+    /// The verdict on whether the run's client history satisfies the workload's guarantees.
     pub verdict: Verdict,
-    /// The plan, with the faults that were drawn.
-    pub plan: Plan,
-    /// The history of the clients, one event a line, as `quorate judge` reads it.
+    /// The schedule of requests and faults that was run, with the message faults that occurred
+    /// listed explicitly.
+    pub plan: RequestAndFaultPlan,
+    /// The client history, one event per line, in the format that `quorate judge` reads.
     pub history: String,
-    /// The messages in the order in which they were delivered, one a line.
+    /// The JSON messages delivered to nodes during the run, in order, one per line.
     pub messages: String,
     /// The size of all messages between nodes, in bytes.
     pub bytes: u64,
-    /// The events at the nodes, in order.
-    pub moments: Vec<Moment>,
-    /// The number of requests that were answered.
+    /// The sends, receipts, crashes and other events at the nodes during the run, in order, for
+    /// space-time diagrams.
+    pub events: Vec<NodeTraceEvent>,
+    /// The number of the workload's client requests that the nodes served.
     pub answered: usize,
-    /// True if a node sent a message by itself: then the plan does not decide the run.
+    /// True if a node sent a message spontaneously or busy-waited, so that replaying the same
+    /// requests and faults may give a different run.
     pub used_timers: bool,
 }
 
-impl Outcome {
-    /// The reason why the answers are wrong, if they are.
+impl RunOutcome {
+    /// Returns the violation of the workload's guarantees that the run showed, if any.
     #[must_use]
-    pub fn wrong(&self) -> Option<&Wrong> {
-        if let Verdict::Violated(wrong) = &self.verdict { Some(wrong) } else { None }
+    pub fn violation(&self) -> Option<&WorkloadViolation> {
+        if let Verdict::Violated(violation) = &self.verdict { Some(violation) } else { None }
     }
 }
 
-/// Something that happens at a time.
-enum Item {
-    /// A message arrives at a node; with the moment in which another node sent it.
+/// An entry of the simulation's event queue.
+enum ScheduledEvent {
+    /// A message arrives at a node. If another node sent it, the last field is the index of the
+    /// send event.
     Deliver(usize, Json, Option<usize>),
-    Answer(usize, Json),
-    /// A request of a node arrives at a service.
-    Serve(usize, String, Json),
-    Ask(usize),
-    Expire(usize, u64),
+    Reply(usize, Json),
+    /// Scheduled event: a node's request arrives at a built-in Maelstrom service such as `lin-kv`.
+    /// Holds the node, the service name and the body.
+    ServiceRequest(usize, String, Json),
+    NextRequest(usize),
+    Timeout(usize, u64),
     Stop(usize, OutageKind),
-    /// A node starts again, if it has no other outage by then.
+    /// A node resumes or restarts, unless another outage still affects it.
     Start(usize),
 }
 
 #[derive(Default)]
 struct Client {
-    requests: VecDeque<Request>,
-    /// The request that waits for an answer: its message and its body.
-    open: Option<(u64, Json)>,
-    /// The number under which the client appears in the history: a new one after each request of
-    /// which nobody knows the outcome.
+    requests: VecDeque<PlannedRequest>,
+    /// The message ID and body of the request that awaits a reply.
+    pending: Option<(u64, Json)>,
+    /// The client's process ID in the history. As in Jepsen, it changes after each request with an
+    /// unknown outcome.
     process: usize,
-    /// The number of its last request.
+    /// The sequence number, in the generated workload, of the client's latest request.
     request: usize,
-    polled: Positions,
+    polled: PolledOffsets,
 }
 
-/// The part of a run. Faults happen only under load.
+/// The phase of a simulated run: initialisation, the client workload, or the final reads. Faults
+/// are injected only during `Load`.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Phase {
+enum SimulationPhase {
     Start,
     Load,
     End,
 }
 
-struct Run<'p> {
-    program: &'p Program,
-    plan: &'p Plan,
+struct MaelstromSimulation<'p> {
+    program: &'p NodeLaunchCommand,
+    plan: &'p RequestAndFaultPlan,
     seed: Seed,
-    links: Links,
-    /// The processes; none for a node that has crashed.
-    nodes: Vec<Option<Node>>,
-    disks: Vec<Option<Disk>>,
+    links: MessageDelayAndFaultModel,
+    /// The process of each node; `None` while it is crashed.
+    nodes: Vec<Option<NodeProcess>>,
+    disks: Vec<Option<NodeDisk>>,
     clients: Vec<Client>,
-    services: Services,
-    queue: BTreeMap<(u64, u64), Item>,
+    services: BuiltInServices,
+    queue: BTreeMap<(u64, u64), ScheduledEvent>,
     now: u64,
-    /// The real time at which `now` was set.
-    ticked: Instant,
-    /// The time at which the load began: times of the plan count from there.
+    /// The wall-clock time at which `now` was last set.
+    real_time_base: Instant,
+    /// The virtual time at which the client workload began. The times of scheduled requests and
+    /// faults are relative to it.
     origin: u64,
     count: u64,
-    phase: Phase,
-    asked: Vec<Asked>,
+    phase: SimulationPhase,
+    completed: Vec<CompletedRequest>,
     history: String,
     messages: String,
     bytes: u64,
-    moments: Vec<Moment>,
+    events: Vec<NodeTraceEvent>,
     used_timers: bool,
 }
 
-/// The reason why a run has no outcome.
+/// The reason why a run could not be completed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum RunError {
-    /// The plan is not valid.
+    /// The schedule of requests and faults is invalid. Holds the error message.
     #[error("{0}")]
     Plan(String),
-    /// A node cannot be started, ends, or prints what is no message.
+    /// A node failed to start, exited, did not answer its initialisation, hung, flooded the network
+    /// or printed an invalid message. Holds the error message.
     #[error("{0}")]
     Node(String),
 }
 
-/// Makes a run.
+/// Executes the client requests and faults of `plan` against nodes that run `program`, and checks
+/// the client history.
 ///
 /// # Errors
 ///
-/// If the plan is not valid, or a node does not follow Maelstrom's protocol.
-pub fn run(program: &Program, plan: &Plan) -> Result<Outcome, RunError> {
-    let promise = plan.validate().map_err(RunError::Plan)?;
-    execute(program, plan, promise).map_err(RunError::Node)
+/// Fails if the plan is invalid, or a node cannot be started or does not follow Maelstrom's
+/// protocol.
+pub fn run(
+    program: &NodeLaunchCommand,
+    plan: &RequestAndFaultPlan,
+) -> Result<RunOutcome, RunError> {
+    let consistency = plan.validate().map_err(RunError::Plan)?;
+    execute(program, plan, consistency).map_err(RunError::Node)
 }
 
-fn execute(program: &Program, plan: &Plan, promise: Promise) -> Result<Outcome, String> {
-    let mut run = Run::new(program, plan);
+fn execute(
+    program: &NodeLaunchCommand,
+    plan: &RequestAndFaultPlan,
+    consistency: ConsistencyModel,
+) -> Result<RunOutcome, String> {
+    let mut run = MaelstromSimulation::new(program, plan);
     (0..plan.nodes).try_for_each(|at| run.spawn(at))?;
-    run.greet()?;
+    run.initialise_nodes()?;
     run.await_service()?;
     run.load()?;
-    let answered = run.asked.iter().filter(|one| one.answer.is_served()).count();
-    let verdict = run.finish(promise)?;
-    run.moments.iter_mut().for_each(|moment| moment.at = moment.at.saturating_sub(run.origin));
-    Ok(Outcome {
+    let answered = run.completed.iter().filter(|one| one.outcome.is_served()).count();
+    let verdict = run.finish(consistency)?;
+    run.events.iter_mut().for_each(|event| event.at = event.at.saturating_sub(run.origin));
+    Ok(RunOutcome {
         verdict,
-        plan: Plan { fates: Fates::Given(run.links.faults), ..plan.clone() },
+        plan: RequestAndFaultPlan { fates: MessageFaults::Given(run.links.faults), ..plan.clone() },
         history: run.history,
         messages: run.messages,
         bytes: run.bytes,
-        moments: run.moments,
+        events: run.events,
         answered,
         used_timers: run.used_timers,
     })
 }
 
-impl<'p> Run<'p> {
-    fn new(program: &'p Program, plan: &'p Plan) -> Self {
+impl<'p> MaelstromSimulation<'p> {
+    fn new(program: &'p NodeLaunchCommand, plan: &'p RequestAndFaultPlan) -> Self {
         let client = |at: usize| Client {
             requests: plan.requests.iter().filter(|one| one.client == at).copied().collect(),
             process: at,
@@ -181,58 +202,60 @@ impl<'p> Run<'p> {
             program,
             plan,
             seed,
-            links: Links::new(plan),
+            links: MessageDelayAndFaultModel::new(plan),
             nodes: (0..plan.nodes).map(|_| None).collect(),
             disks: (0..plan.nodes).map(|_| None).collect(),
             clients: (0..plan.nodes * plan.clients).map(client).collect(),
-            services: Services::new(seed),
+            services: BuiltInServices::new(seed),
             queue: BTreeMap::new(),
             now: 0,
-            ticked: Instant::now(),
+            real_time_base: Instant::now(),
             origin: 0,
             count: 0,
-            phase: Phase::Start,
-            asked: Vec::new(),
+            phase: SimulationPhase::Start,
+            completed: Vec::new(),
             history: String::new(),
             messages: String::new(),
             bytes: 0,
-            moments: Vec::new(),
+            events: Vec::new(),
             used_timers: false,
         }
     }
 
-    fn push(&mut self, after: u64, item: Item) {
+    fn push(&mut self, after: u64, item: ScheduledEvent) {
         self.count += 1;
         self.queue.insert((self.now + after, self.count), item);
     }
 
-    fn happens(&mut self, node: usize, what: Happened) {
-        self.moments.push(Moment { at: self.now, node, what });
+    fn record_event(&mut self, node: usize, kind: NodeTraceEventKind) {
+        self.events.push(NodeTraceEvent { at: self.now, node, kind });
     }
 
-    /// The time since the load began, in microseconds.
+    /// Returns the virtual time since the client workload began, in microseconds.
     fn elapsed(&self) -> u64 {
         self.now - self.origin
     }
 
-    /// Runs the requests and the faults of the plan.
+    /// Runs the workload phase: sends all scheduled client requests and injects the scheduled
+    /// faults.
     fn load(&mut self) -> Result<(), String> {
-        (self.phase, self.origin) = (Phase::Load, self.now);
-        self.asked.clear();
+        (self.phase, self.origin) = (SimulationPhase::Load, self.now);
+        self.completed.clear();
         for outage in &self.plan.outages {
-            self.push(outage.from, Item::Stop(outage.node, outage.kind));
-            self.push(outage.until, Item::Start(outage.node));
+            self.push(outage.from, ScheduledEvent::Stop(outage.node, outage.kind));
+            self.push(outage.until, ScheduledEvent::Start(outage.node));
         }
-        (0..self.clients.len()).for_each(|client| self.push(0, Item::Ask(client)));
-        let is_busy = |client: &Client| client.open.is_some() || !client.requests.is_empty();
+        (0..self.clients.len())
+            .for_each(|client| self.push(0, ScheduledEvent::NextRequest(client)));
+        let is_busy = |client: &Client| client.pending.is_some() || !client.requests.is_empty();
         while self.clients.iter().any(is_busy) {
-            self.step(self.now + INTERVAL)?;
+            self.step(self.now + RETRY_INTERVAL)?;
         }
         let last = self.plan.outages.iter().map(|outage| outage.until).max().unwrap_or(0);
-        self.idle(last.saturating_sub(self.elapsed()) + INTERVAL)
+        self.idle(last.saturating_sub(self.elapsed()) + RETRY_INTERVAL)
     }
 
-    /// Lets so many microseconds pass.
+    /// Runs the simulation for `time` microseconds of virtual time.
     fn idle(&mut self, time: u64) -> Result<(), String> {
         let end = self.now + time;
         while self.now < end || self.queue.keys().next().is_some_and(|(due, _)| *due <= end) {
@@ -241,7 +264,8 @@ impl<'p> Run<'p> {
         Ok(())
     }
 
-    /// Lets time pass until the next event, but not beyond `limit`, and handles that event.
+    /// Advances time to the next event, but not beyond `limit`, and handles that event if it is
+    /// due.
     fn step(&mut self, limit: u64) -> Result<(), String> {
         if self.queue.len() > QUEUE_MAX {
             return Err("the nodes flood the network: 200,000 messages are on their way".into());
@@ -251,42 +275,49 @@ impl<'p> Run<'p> {
         let due = self.queue.first_entry().filter(|first| first.key().0 <= self.now);
         let Some(due) = due else { return Ok(()) };
         match due.remove() {
-            Item::Deliver(to, message, sent) => self.arrive(to, message, sent)?,
-            Item::Stop(at, kind) => self.stop(at, kind),
-            Item::Start(at) => self.restart(at)?,
-            Item::Answer(client, body) => self.hear(client, body),
-            Item::Serve(from, service, body) => self.serve(from, service, &body)?,
-            Item::Ask(client) => self.next(client),
-            Item::Expire(client, id) => {
-                if self.clients[client].open.as_ref().is_some_and(|(open, _)| *open == id) {
-                    self.close(client, Answer::Unknown);
+            ScheduledEvent::Deliver(to, message, sent) => self.arrive(to, message, sent)?,
+            ScheduledEvent::Stop(at, kind) => self.stop(at, kind),
+            ScheduledEvent::Start(at) => self.restart(at)?,
+            ScheduledEvent::Reply(client, body) => self.receive_reply(client, body),
+            ScheduledEvent::ServiceRequest(from, service, body) => {
+                self.serve(from, service, &body)?
+            }
+            ScheduledEvent::NextRequest(client) => self.next_request(client),
+            ScheduledEvent::Timeout(client, id) => {
+                if self.clients[client].pending.as_ref().is_some_and(|(pending, _)| *pending == id)
+                {
+                    self.complete_request(client, RequestOutcome::Unknown);
                 }
             }
         }
         Ok(())
     }
 
-    /// Moves the clock to a time. It jumps, unless a node has a timer: then it goes no faster than
-    /// the node's own clock, and stops when a node sends something. From then on the run cannot
-    /// be repeated anyway: the clock follows real time, and nodes work at the same time.
+    /// Advances the virtual clock to `to`. It jumps unless a node has a timer; then it runs no
+    /// faster than real time, and stops when a node sends a message. After such a message the run
+    /// is no longer reproducible, so the clock follows real time and nodes run concurrently.
     fn advance(&mut self, to: u64) -> Result<(), String> {
         let from = self.now;
         loop {
-            let mut spoke = false;
+            let mut has_sent = false;
             let has_timers = self.has_timers();
-            let real = from + self.ticked.elapsed().as_micros() as u64;
+            let real = from + self.real_time_base.elapsed().as_micros() as u64;
             self.now = match (has_timers, self.used_timers) {
                 (false, _) => to.max(self.now),
                 (true, false) => to.min(real),
                 (true, true) => real,
             };
-            self.nodes.iter_mut().flatten().filter(|_| real < to).for_each(Node::refresh);
+            self.nodes
+                .iter_mut()
+                .flatten()
+                .filter(|_| real < to)
+                .for_each(NodeProcess::refresh_timer);
             for at in 0..self.nodes.len() {
-                spoke |= self.route(at)?;
+                has_sent |= self.route(at)?;
             }
-            self.used_timers |= spoke;
-            if spoke || self.now >= to {
-                self.ticked = Instant::now();
+            self.used_timers |= has_sent;
+            if has_sent || self.now >= to {
+                self.real_time_base = Instant::now();
                 return Ok(());
             }
             std::thread::sleep(Duration::from_micros((to - self.now).min(2_000)));
@@ -297,24 +328,27 @@ impl<'p> Run<'p> {
         self.nodes.iter().flatten().any(|node| node.has_timer)
     }
 
-    /// Ends the faults, and judges. Where nodes only have to converge, they are read again as long
-    /// as their answers can still change.
-    fn finish(&mut self, promise: Promise) -> Result<Verdict, String> {
-        self.phase = Phase::End;
-        let (workload, count, end) = (self.plan.workload, self.asked.len(), self.now + SETTLING);
-        let (mut interval, written) = (INTERVAL, self.history.len());
+    /// Stops the faults and checks the history. For eventually consistent workloads, the final
+    /// reads are repeated while their results can still change.
+    fn finish(&mut self, consistency: ConsistencyModel) -> Result<Verdict, String> {
+        self.phase = SimulationPhase::End;
+        let (workload, count, end) =
+            (self.plan.workload, self.completed.len(), self.now + CONVERGENCE_TIMEOUT);
+        let (mut interval, written) = (RETRY_INTERVAL, self.history.len());
         loop {
-            let served = self.services.asked;
-            let is_moving = self.queue.values().any(|item| !matches!(item, Item::Expire(..)));
+            let served = self.services.requests;
+            let has_pending =
+                self.queue.values().any(|item| !matches!(item, ScheduledEvent::Timeout(..)));
             let had_timers = self.has_timers();
-            self.read_last()?;
-            let verdict = judge(workload, promise, &self.asked, (&self.history, self.plan.nodes));
-            let may_change = is_moving || had_timers || self.services.asked > served;
-            let is_final = self.asked.len() == count || !may_change || self.now >= end;
+            self.final_reads()?;
+            let verdict =
+                check_run(workload, consistency, &self.completed, (&self.history, self.plan.nodes));
+            let may_change = has_pending || had_timers || self.services.requests > served;
+            let is_final = self.completed.len() == count || !may_change || self.now >= end;
             if verdict == Verdict::Holds || is_final {
                 return Ok(verdict);
             }
-            self.asked.truncate(count);
+            self.completed.truncate(count);
             self.history.truncate(written);
             self.idle(interval.min(end - self.now))?;
             interval += interval / 4;

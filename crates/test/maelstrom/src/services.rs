@@ -1,64 +1,68 @@
-//! The services that Maelstrom offers to nodes: stores, and a source of timestamps. No fault
-//! reaches them.
+//! Maelstrom's built-in services: the stores `lin-kv`, `seq-kv` and `lww-kv`, and the timestamp
+//! oracle `lin-tso`. Faults do not affect them.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use crate::draw::Seed;
+use crate::random::Seed;
 
-/// A store with its past. Its version is the number of writes so far.
+/// A key-value store that keeps its history. Its version is the number of writes so far.
 #[derive(Default)]
-struct Store {
-    /// The values of each key, each with the version that it made.
+struct MultiVersionKvStore {
+    /// The values of each key, each with the store version that its write created.
     values: BTreeMap<String, Vec<(u64, Json)>>,
     version: u64,
     /// The latest version that each node has seen.
     seen: BTreeMap<usize, u64>,
 }
 
-/// All services of a run.
-pub(crate) struct Services {
+/// The state of Maelstrom's built-in services in one run: the key-value stores and the timestamp
+/// oracle.
+pub(crate) struct BuiltInServices {
     seed: Seed,
-    stores: BTreeMap<String, Store>,
+    stores: BTreeMap<String, MultiVersionKvStore>,
     clock: u64,
-    /// The number of requests so far.
-    pub(crate) asked: u64,
+    /// The number of requests that Maelstrom's built-in services have received so far.
+    pub(crate) requests: u64,
 }
 
-/// The number of versions by which a weak store is behind at most.
-const LAG: u64 = 3;
+/// The maximum number of versions by which a weakly consistent store lags.
+const STALENESS_MAX: u64 = 3;
 
-impl Services {
+impl BuiltInServices {
     pub(crate) fn new(seed: Seed) -> Self {
-        Self { seed, stores: BTreeMap::new(), clock: 0, asked: 0 }
+        Self { seed, stores: BTreeMap::new(), clock: 0, requests: 0 }
     }
 
-    /// The answer of a service; nothing if there is no service of this name.
-    pub(crate) fn answer(&mut self, service: &str, client: usize, body: &Json) -> Option<Json> {
-        self.asked += 1;
+    /// Returns a service's reply to a request, or `None` if no service has this name.
+    pub(crate) fn handle(&mut self, service: &str, client: usize, body: &Json) -> Option<Json> {
+        self.requests += 1;
         if service == "lin-tso" {
             self.clock += 1;
             return Some(json!({"type": "ts_ok", "ts": self.clock}));
         }
         let store = self.stores.entry(service.into()).or_default();
-        let stale = store.version.saturating_sub(self.seed.below(LAG + 1, ("late", self.asked)));
+        let stale = store
+            .version
+            .saturating_sub(self.seed.below(STALENESS_MAX + 1, ("late", self.requests)));
         let version = match service {
             "seq-kv" if body["type"] == "read" => stale.max(*store.seen.entry(client).or_default()),
             "lin-kv" | "seq-kv" => store.version,
             "lww-kv" => stale,
             _ => return None,
         };
-        Some(store.answer(client, body, version))
+        Some(store.handle(client, body, version))
     }
 }
 
-impl Store {
-    /// Answers a request that sees this version.
-    fn answer(&mut self, client: usize, body: &Json, version: u64) -> Json {
+impl MultiVersionKvStore {
+    /// Handles a request against the store's contents as of `version`.
+    fn handle(&mut self, client: usize, body: &Json, version: u64) -> Json {
         self.seen.insert(client, version);
         let values = self.values.entry(body["key"].to_string()).or_default();
-        let value = values.iter().rfind(|(made, _)| *made <= version).map(|(_, value)| value);
+        let value =
+            values.iter().rfind(|(written_at, _)| *written_at <= version).map(|(_, value)| value);
         let (written, answer) = match (body["type"].as_str().unwrap_or_default(), value) {
             ("read", Some(value)) => return json!({"type": "read_ok", "value": value}),
             ("write", _) => (&body["value"], "write_ok"),

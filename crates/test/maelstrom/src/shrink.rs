@@ -1,82 +1,93 @@
-//! The simplest plan that still fails: fewer faults, fewer requests.
+//! Shrinks the schedule of a failing Maelstrom run by delta debugging, to fewer faults and client
+//! requests.
 
 use std::time::{Duration, Instant};
 
-use crate::draw::Seed;
-use crate::plan::{Fates, Plan};
-use crate::run::{Outcome, Program, run};
-use crate::workload::Positions;
+use crate::random::Seed;
+use crate::request_and_fault_plan::{MessageFaults, RequestAndFaultPlan};
+use crate::run::{NodeLaunchCommand, RunOutcome, run};
+use crate::workload::PolledOffsets;
 
-/// Leaves out faults and requests as long as a run still fails. No run starts after this time.
+/// Removes faults and requests for as long as the run still fails, and returns the smallest failing
+/// run. No run starts after `time` has elapsed.
 #[must_use]
-pub fn shrink(program: &Program, failed: Outcome, time: Duration) -> Outcome {
-    let program = Program { log: None, ..program.clone() };
+pub fn shrink(program: &NodeLaunchCommand, failed: RunOutcome, time: Duration) -> RunOutcome {
+    let program = NodeLaunchCommand { log: None, ..program.clone() };
     let (passed, began) = (Vec::new(), Instant::now());
-    let mut search = Shrinker { program, best: failed, passed, is_hopeful: false, began, time };
-    search.follow_suspects();
+    let mut shrinker =
+        FailingRunShrinker { program, best: failed, passed, tries_subplans: false, began, time };
+    shrinker.keep_only_suspects();
     // Short runs are cheap, and most failures come early.
     let mut length = 8;
-    while 2 * length < search.best.plan.requests.len() {
-        let mut plan = search.best.plan.clone();
+    while 2 * length < shrinker.best.plan.requests.len() {
+        let mut plan = shrinker.best.plan.clone();
         plan.requests.truncate(length);
-        search.attempt(plan);
+        shrinker.attempt(plan);
         length *= 2;
     }
-    // All lists lose large parts first, so that a short budget is shared among them.
+    // Try large removals in every list first, so that a short budget is shared among the lists.
     let mut parts = 1;
-    while search.began.elapsed() < time {
-        let before = search.size();
-        search.reduce(parts, |plan| Some(&mut plan.requests));
-        search.reduce(parts, |plan| Some(&mut plan.outages));
-        search.reduce(parts, |plan| Some(&mut plan.cuts));
-        search.reduce(parts, |plan| match &mut plan.fates {
-            Fates::Given(fates) => Some(fates),
-            Fates::Drawn(..) => None,
+    while shrinker.began.elapsed() < time {
+        let before = shrinker.size();
+        shrinker.reduce(parts, |plan| Some(&mut plan.requests));
+        shrinker.reduce(parts, |plan| Some(&mut plan.outages));
+        shrinker.reduce(parts, |plan| Some(&mut plan.cuts));
+        shrinker.reduce(parts, |plan| match &mut plan.fates {
+            MessageFaults::Given(fates) => Some(fates),
+            MessageFaults::Drawn(..) => None,
         });
-        if search.size() == before {
-            if parts >= before && std::mem::replace(&mut search.is_hopeful, true) {
+        if shrinker.size() == before {
+            if parts >= before && std::mem::replace(&mut shrinker.tries_subplans, true) {
                 break;
             }
             parts = before.min(2 * parts);
         }
     }
-    search.best
+    shrinker.best
 }
 
-struct Shrinker {
-    program: Program,
-    best: Outcome,
-    /// The plans that were tried and did not fail.
-    passed: Vec<Plan>,
-    /// True if parts of these plans are tried too. They seldom fail, so that comes last.
-    is_hopeful: bool,
+struct FailingRunShrinker {
+    program: NodeLaunchCommand,
+    best: RunOutcome,
+    /// The schedules of requests and faults that the shrinker has tried and that showed no
+    /// violation or ended in an error.
+    passed: Vec<RequestAndFaultPlan>,
+    /// True once the shrinker also tries subsets of schedules that showed no violation. These
+    /// seldom fail, so they come last.
+    tries_subplans: bool,
     began: Instant,
     time: Duration,
 }
 
-impl Shrinker {
+impl FailingRunShrinker {
     fn size(&self) -> usize {
         self.best.plan.faults() + self.best.plan.requests.len()
     }
 
-    /// Tries only the requests that show the failure, or else those of their key up to the last.
-    fn follow_suspects(&mut self) {
-        let suspects = self.best.wrong().map(|wrong| wrong.suspects.clone()).unwrap_or_default();
+    /// Tries to shrink the failing run to only the requests involved in the violation or, failing
+    /// that, to all requests on their key up to the last of them.
+    fn keep_only_suspects(&mut self) {
+        let suspects =
+            self.best.violation().map(|violation| violation.suspects.clone()).unwrap_or_default();
         let Some(last) = suspects.iter().copied().max() else { return };
         let mut plan = self.best.plan.clone();
         let (workload, seed) = (plan.workload, Seed(plan.seed));
-        let key = |number| workload.request(seed, number, &Positions::new())["key"].take();
-        let mut least = plan.clone();
-        least.requests.retain(|one| suspects.contains(&one.number));
+        let key = |number| workload.request(seed, number, &PolledOffsets::new())["key"].take();
+        let mut minimal = plan.clone();
+        minimal.requests.retain(|one| suspects.contains(&one.number));
         plan.requests.retain(|one| one.number <= last && key(one.number) == key(last));
-        if !self.attempt(least) {
+        if !self.attempt(minimal) {
             self.attempt(plan);
         }
     }
 
-    /// Cuts a list of the plan into parts, and leaves out each that the failure does not need, the
-    /// last one first (Zeller and Hildebrandt, TSE 2002).
-    fn reduce<T>(&mut self, parts: usize, list: fn(&mut Plan) -> Option<&mut Vec<T>>) {
+    /// Splits one list of requests or faults of the failing run into `parts` chunks and removes
+    /// each that the failure does not need, last first (Zeller and Hildebrandt, TSE 2002).
+    fn reduce<T>(
+        &mut self,
+        parts: usize,
+        list: fn(&mut RequestAndFaultPlan) -> Option<&mut Vec<T>>,
+    ) {
         let length = list(&mut self.best.plan).map_or(0, |list| list.len());
         let size = length.div_ceil(parts).max(1);
         for from in (0..length).step_by(size).rev() {
@@ -87,17 +98,19 @@ impl Shrinker {
         }
     }
 
-    /// Keeps the run of a plan if it fails; true if it does.
-    fn attempt(&mut self, plan: Plan) -> bool {
-        let is_known = match self.is_hopeful {
-            false => self.passed.iter().any(|passed| plan.is_part_of(passed)),
-            // Timers may give another run, so a second try is of use.
+    /// Runs the requests and faults of `plan`, and keeps the run as the smallest counterexample so
+    /// far if it shows a violation. Returns whether it did. The plan is skipped if time is up, if
+    /// it has no requests, or if earlier attempts suggest that it would pass.
+    fn attempt(&mut self, plan: RequestAndFaultPlan) -> bool {
+        let is_known = match self.tries_subplans {
+            false => self.passed.iter().any(|passed| plan.is_subplan_of(passed)),
+            // With timers the same plan may behave differently, so a second try is worthwhile.
             true => !self.best.used_timers && self.passed.contains(&plan),
         };
         if self.began.elapsed() >= self.time || plan.requests.is_empty() || is_known {
             return false;
         }
-        let failed = run(&self.program, &plan).ok().filter(|outcome| outcome.wrong().is_some());
+        let failed = run(&self.program, &plan).ok().filter(|outcome| outcome.violation().is_some());
         let Some(failed) = failed else {
             self.passed.push(plan);
             return false;

@@ -1,60 +1,62 @@
-//! The requests of clients, and the answers that are right.
+//! Maelstrom's workloads: generates the clients' requests and checks the replies.
 
-pub(crate) mod answer;
 mod kafka;
+pub(crate) mod outcome;
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use quorate_history::workloads::{self, Objection};
+use quorate_history::workloads::{self, InvariantFailure};
 use quorate_history::{
-    BadHistory, Doubt, History, Initial, Limits, Object, Operation, Promise, Question, draw,
-    recording,
+    ConsistencyModel, History, HistoryError, HistoryQuery, InconclusiveReason, InitialValue,
+    Limits, ObjectType, Operation, draw_timeline, parse_events,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use self::answer::{Answer, Asked, NO_KEY, OTHER_VALUE};
-pub use self::answer::{Verdict, Wrong};
-pub(crate) use self::kafka::{Positions, advance};
-use crate::draw::Seed;
+pub(crate) use self::kafka::{PolledOffsets, advance_offsets};
+use self::outcome::{CompletedRequest, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, RequestOutcome};
+pub use self::outcome::{Verdict, WorkloadViolation};
+use crate::random::Seed;
 
-/// A test of the form of a value.
-type Shape = fn(&Json) -> bool;
+/// A check of the type of a JSON value.
+type JsonTypePredicate = fn(&Json) -> bool;
 
-/// True for a list. Go writes an empty one as `null`.
+/// Returns whether a JSON value is an array or `null`, which is how Go encodes an empty list.
 fn is_list(value: &Json) -> bool {
     value.is_array() || value.is_null()
 }
 
-/// A workload of Maelstrom: the requests of clients to the nodes.
+/// A Maelstrom workload: the requests that clients send, and the replies that are correct.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Workload {
-    /// A node answers with what it was told.
+    /// Each node echoes its request back.
     Echo,
-    /// No two answers are the same.
+    /// Nodes generate IDs, which must be globally unique.
     UniqueIds,
-    /// A value that one node is told reaches all.
+    /// A message broadcast at one node must reach all nodes.
     Broadcast,
-    /// Elements that are added reach all nodes.
+    /// A grow-only set, whose elements must reach all nodes.
     GSet,
-    /// A counter that grows.
+    /// An eventually consistent grow-only counter.
     GCounter,
-    /// A counter that grows and shrinks.
+    /// An eventually consistent counter with increments and decrements.
     PnCounter,
-    /// Logs to which messages are appended, and from which clients poll.
+    /// Maelstrom's `kafka` workload: clients append messages to per-key logs and poll them by
+    /// offset.
     Kafka,
-    /// A linearizable store with compare-and-set.
+    /// Maelstrom's `lin-kv` workload: a linearizable key-value store with read, write and
+    /// compare-and-set.
     LinKv,
-    /// Transactions that append to lists.
+    /// Maelstrom's `txn-list-append` workload: transactions that read lists and append to them.
     TxnListAppend,
-    /// Transactions that read and write registers.
+    /// Maelstrom's `txn-rw-register` workload: transactions that read and write registers.
     TxnRwRegister,
 }
 
 impl Workload {
-    /// All of them, with their names.
+    /// All workloads, with their Maelstrom names.
     pub const ALL: [(&str, Self); 10] = [
         ("echo", Self::Echo),
         ("unique-ids", Self::UniqueIds),
@@ -68,42 +70,44 @@ impl Workload {
         ("txn-rw-register", Self::TxnRwRegister),
     ];
 
-    /// The object that its history is judged as.
-    fn object(self) -> Object {
+    /// Returns the data type against which the workload's history is checked.
+    fn object(self) -> ObjectType {
         match self {
-            Self::Echo => Object::Echo,
-            Self::UniqueIds => Object::UniqueIds,
-            Self::Broadcast => Object::Broadcast,
-            Self::GSet => Object::GSet,
-            Self::GCounter | Self::PnCounter => Object::PnCounter,
-            Self::Kafka => Object::Kafka,
-            Self::LinKv => Object::Cas,
-            Self::TxnListAppend => Object::Lists,
-            Self::TxnRwRegister => Object::Registers,
+            Self::Echo => ObjectType::Echo,
+            Self::UniqueIds => ObjectType::UniqueIds,
+            Self::Broadcast => ObjectType::Broadcast,
+            Self::GSet => ObjectType::GSet,
+            Self::GCounter | Self::PnCounter => ObjectType::PnCounter,
+            Self::Kafka => ObjectType::Kafka,
+            Self::LinKv => ObjectType::Cas,
+            Self::TxnListAppend => ObjectType::Lists,
+            Self::TxnRwRegister => ObjectType::Registers,
         }
     }
 
-    /// True if clients read what is there after all faults are over.
-    pub(crate) fn reads_last(self) -> bool {
+    /// Returns whether clients send a final `read` request after all faults have ended. Kafka's
+    /// final polls do not count.
+    pub(crate) fn has_final_read(self) -> bool {
         matches!(self, Self::Broadcast | Self::GSet | Self::GCounter | Self::PnCounter)
     }
 
-    /// The request for each node after all faults are over, if there is one. A poll is repeated
-    /// from the positions that it has reached.
-    pub(crate) fn last_request(self, polled: &Positions) -> Option<Json> {
+    /// Returns the request that each node gets after all faults have ended, if any. A Kafka poll
+    /// continues from the offsets in `polled`.
+    pub(crate) fn final_request(self, polled: &PolledOffsets) -> Option<Json> {
         match self {
             Self::Kafka => Some(kafka::poll(polled)),
-            _ => self.reads_last().then(|| json!({"type": "read"})),
+            _ => self.has_final_read().then(|| json!({"type": "read"})),
         }
     }
 
-    /// The field that the answer to a request of this type must have, and a test of its value.
-    fn field(self, request: &str) -> Option<(&'static str, Shape)> {
+    /// Returns the field that the reply to this type of request must have, with a check of its
+    /// value.
+    fn reply_field(self, request: &str) -> Option<(&'static str, JsonTypePredicate)> {
         Some(match (self, request) {
             (_, "generate") => ("id", |id| !id.is_null()),
             (_, "txn") => ("txn", Json::is_array),
             (_, "send") => ("offset", Json::is_i64),
-            (_, "poll") => ("msgs", kafka::is_polled),
+            (_, "poll") => ("msgs", kafka::is_poll_result),
             (Self::Broadcast, "read") => ("messages", is_list),
             (Self::GSet, "read") => ("value", is_list),
             (Self::GCounter | Self::PnCounter, "read") => ("value", Json::is_i64),
@@ -111,13 +115,13 @@ impl Workload {
         })
     }
 
-    /// The body of a request of a client that has polled up to these positions.
-    pub(crate) fn request(self, seed: Seed, number: usize, polled: &Positions) -> Json {
+    /// Generates the body of request `number`. `polled` holds the client's Kafka offsets.
+    pub(crate) fn request(self, seed: Seed, number: usize, polled: &PolledOffsets) -> Json {
         let half = seed.chance(0.5, ("what", number));
         match self {
             Self::Echo => json!({"type": "echo", "echo": format!("Please echo {number}")}),
             Self::UniqueIds => json!({"type": "generate"}),
-            _ if self.reads_last() && !half => json!({"type": "read"}),
+            _ if self.has_final_read() && !half => json!({"type": "read"}),
             Self::Broadcast => json!({"type": "broadcast", "message": number}),
             Self::GSet => json!({"type": "add", "element": number}),
             Self::GCounter => json!({"type": "add", "delta": seed.below(5, ("delta", number))}),
@@ -132,7 +136,8 @@ impl Workload {
                     (key, 0) => json!({"type": "read", "key": key}),
                     (key, 1) => json!({"type": "write", "key": key, "value": number}),
                     (key, _) => {
-                        // The value of the last write of this key, so that many succeed.
+                        // Expect the value of the key's last write, so that many compare-and-sets
+                        // succeed.
                         let from = (0..number).rfind(|at| draw(*at) == (key, 1)).unwrap_or(0);
                         json!({"type": "cas", "key": key, "from": from, "to": number})
                     }
@@ -154,23 +159,25 @@ impl Workload {
     }
 }
 
-/// Judges all answers of a run of so many nodes: their form, and then their history.
-pub(crate) fn judge(
+/// Checks a run: first the format of every reply, then the consistency of the history.
+pub(crate) fn check_run(
     workload: Workload,
-    promise: Promise,
-    all: &[Asked],
+    model: ConsistencyModel,
+    all: &[CompletedRequest],
     (history, nodes): (&str, usize),
 ) -> Verdict {
-    if let Some(wrong) = all.iter().find_map(|one| malformed(workload, one)) {
-        return Verdict::Violated(wrong);
+    if let Some(violation) = all.iter().find_map(|one| malformed(workload, one)) {
+        return Verdict::Violated(violation);
     }
-    if !all.iter().any(|one| !one.is_last && one.answer.is_served()) {
+    if !all.iter().any(|one| !one.is_final && one.outcome.is_served()) {
         return Verdict::Inconclusive("no request succeeded, so nothing was tested".into());
     }
-    let verdict = consistency(workload, promise, history, nodes).unwrap_or_else(|bad| {
-        Verdict::Violated(Wrong::new(format!("the answers make no history: {bad}")))
+    let verdict = check_consistency(workload, model, history, nodes).unwrap_or_else(|bad| {
+        Verdict::Violated(WorkloadViolation::new(format!(
+            "the replies do not form a valid history: {bad}"
+        )))
     });
-    match all.iter().find(|one| one.is_last && one.reply().is_none()) {
+    match all.iter().find(|one| one.is_final && one.reply().is_none()) {
         Some(silent) if !matches!(verdict, Verdict::Violated(_)) => {
             Verdict::Inconclusive(format!("n{} served no read after the last fault", silent.node))
         }
@@ -179,76 +186,88 @@ pub(crate) fn judge(
     }
 }
 
-/// A sentence on a type of request that was made often and never served.
-fn unserved(all: &[Asked]) -> Option<String> {
-    const OFTEN: usize = 10;
+/// Returns a message that explains an inconclusive run if some type of request was sent at least
+/// ten times and never succeeded.
+fn unserved(all: &[CompletedRequest]) -> Option<String> {
+    const MIN_ATTEMPTS: usize = 10;
     let types: BTreeSet<&str> = all.iter().filter_map(|one| one.body["type"].as_str()).collect();
     types.into_iter().find_map(|name| {
         let of_type = || all.iter().filter(move |one| one.body["type"] == name);
         let is_unserved =
-            of_type().count() >= OFTEN && !of_type().any(|one| one.answer.is_served());
+            of_type().count() >= MIN_ATTEMPTS && !of_type().any(|one| one.outcome.is_served());
         is_unserved.then(|| format!("no `{name}` succeeded, so that was not tested"))
     })
 }
 
-/// Checks that an answer has the type and the field that belong to its request.
-fn malformed(workload: Workload, one: &Asked) -> Option<Wrong> {
+/// Returns a violation if a reply lacks the type or field that its request requires.
+fn malformed(workload: Workload, one: &CompletedRequest) -> Option<WorkloadViolation> {
     let (reply, request) = (one.reply()?, one.body["type"].as_str()?);
-    let lack = if reply["type"] == format!("{request}_ok") {
-        let (field, fits) = workload.field(request)?;
+    let problem = if reply["type"] == format!("{request}_ok") {
+        let (field, fits) = workload.reply_field(request)?;
         (!reply.get(field).is_some_and(fits)).then(|| format!("it needs a valid `{field}`"))?
     } else {
         format!("the type must be `{request}_ok` or `error`")
     };
-    Some(Wrong::new(format!("n{} answers `{request}` with {reply}: {lack}", one.node)))
+    Some(WorkloadViolation::new(format!(
+        "n{} answers `{request}` with {reply}: {problem}",
+        one.node
+    )))
 }
 
-fn consistency(
+/// Checks the history of a workload that has an invariant instead of a consistency model.
+fn check_invariant(history: &History, text: &str, nodes: usize) -> Verdict {
+    let node = |one: &Operation| format!("n{}", one.process.as_int().unwrap_or(0) as usize % nodes);
+    match workloads::check(history, &InitialValue::Default, &node) {
+        Ok(()) => Verdict::Holds,
+        Err(InvariantFailure::Undecided(reason)) => Verdict::Inconclusive(reason),
+        Err(InvariantFailure::Violated(message, indices)) => {
+            let suspects =
+                request_numbers(text, indices.iter().map(|at| history.operations[*at].line));
+            Verdict::Violated(WorkloadViolation { suspects, ..WorkloadViolation::new(message) })
+        }
+    }
+}
+
+fn check_consistency(
     workload: Workload,
-    promise: Promise,
+    model: ConsistencyModel,
     text: &str,
     nodes: usize,
-) -> Result<Verdict, BadHistory> {
-    let history = History::new(recording(text, None)?, Some(workload.object()))?;
+) -> Result<Verdict, HistoryError> {
+    let history = History::new(parse_events(text, None)?, Some(workload.object()))?;
     if history.object.invariant().is_some() {
-        let node =
-            |one: &Operation| format!("n{}", one.process.as_int().unwrap_or(0) as usize % nodes);
-        return Ok(match workloads::check(&history, &Initial::Usual, &node) {
-            Ok(()) => Verdict::Holds,
-            Err(Objection::Undecided(why)) => Verdict::Inconclusive(why),
-            Err(Objection::Violated(says, places)) => {
-                let suspects = requests(text, places.iter().map(|at| history.operations[*at].line));
-                Verdict::Violated(Wrong { suspects, ..Wrong::new(says) })
-            }
-        });
+        return Ok(check_invariant(&history, text, nodes));
     }
-    let question = Question {
-        // Maelstrom accepts registers that begin at 0.
+    let question = HistoryQuery {
+        // Maelstrom accepts registers whose initial value is 0.
         initial: if workload == Workload::TxnRwRegister {
-            Initial::Unknown
+            InitialValue::Unknown
         } else {
-            Initial::Usual
+            InitialValue::Default
         },
-        promise,
-        is_named: true,
+        consistency: model,
+        is_object_given: true,
         limits: Limits {
             deadline: Some(Instant::now() + Duration::from_secs(60)),
             bytes: 1 << 31,
             ..Limits::NONE
         },
     };
-    let answer = question.ask(&history)?;
-    if let Some(defect) = &answer.judgement.defect {
+    let answer = question.check(&history)?;
+    if let Some(defect) = &answer.check_result.defect {
         return Ok(Verdict::Inconclusive(format!("Quorate has a defect: {defect}")));
     }
-    match answer.doubt {
+    match answer.inconclusive {
         None => {}
-        Some(Doubt::NoEvidence(why) | Doubt::Undecided(why)) => {
-            return Ok(Verdict::Inconclusive(why));
+        Some(InconclusiveReason::Vacuous(reason) | InconclusiveReason::Undecided(reason)) => {
+            return Ok(Verdict::Inconclusive(reason));
         }
-        // The object is known here, and it is empty at first.
+        // The data type is known and starts empty, so any other doubt means a read of an unwritten
+        // value.
         Some(_) => {
-            return Ok(Verdict::Violated(Wrong::new("a value was read that nobody wrote".into())));
+            return Ok(Verdict::Violated(WorkloadViolation::new(
+                "a value was read that nobody wrote".into(),
+            )));
         }
     }
     if let Some((anomaly, transactions)) = &answer.anomaly {
@@ -256,54 +275,58 @@ fn consistency(
             let steps: Vec<String> = one.steps.iter().map(ToString::to_string).collect();
             format!("  line {}: process {}, {}\n", one.line, one.process, steps.join("; "))
         });
-        let suspects = requests(text, transactions.iter().map(|one| one.line));
-        let (says, drawn) = (anomaly.to_string(), lines.collect());
-        return Ok(Verdict::Violated(Wrong { says, drawn, suspects }));
+        let suspects = request_numbers(text, transactions.iter().map(|one| one.line));
+        let (message, diagram) = (anomaly.to_string(), lines.collect());
+        return Ok(Verdict::Violated(WorkloadViolation { message, diagram, suspects }));
     }
-    let witness = match &answer.judgement.verdict {
+    let witness = match &answer.check_result.verdict {
         quorate_history::Verdict::Violated(witness) => witness,
         quorate_history::Verdict::Holds => return Ok(Verdict::Holds),
         _ => {
             return Ok(Verdict::Inconclusive("the history is too hard; use fewer requests".into()));
         }
     };
-    // The sentence names the first answer that nothing explains, so that is drawn too.
-    let shown: BTreeSet<&usize> = witness.operations.iter().chain(&witness.broke).collect();
+    // The message names the first reply that cannot be explained, so the diagram includes it too.
+    let shown: BTreeSet<&usize> = witness.operations.iter().chain(&witness.first_failure).collect();
     let shown: Vec<_> = shown.into_iter().filter_map(|at| history.operations.get(*at)).collect();
-    let mut says = answer.reason.clone().unwrap_or_else(|| witness.reason(&history));
-    // The advice is for those who write histories. Here the node has said that it failed.
-    if let Some(advice) = says.find("is marked as failed") {
-        says.replace_range(advice.., "was answered with an error that says it had no effect");
+    let mut message = answer.reason.clone().unwrap_or_else(|| witness.reason(&history));
+    // That advice is for authors of histories. Here the node itself reported the failure.
+    if let Some(advice) = message.find("is marked as failed") {
+        message.replace_range(advice.., "was answered with an error that says it had no effect");
     }
-    let suspects = requests(text, shown.iter().map(|one| one.line));
-    Ok(Verdict::Violated(Wrong { says, drawn: draw(&shown), suspects }))
+    let suspects = request_numbers(text, shown.iter().map(|one| one.line));
+    Ok(Verdict::Violated(WorkloadViolation { message, diagram: draw_timeline(&shown), suspects }))
 }
 
-/// The numbers of the requests in these lines of a history.
-fn requests(history: &str, lines: impl Iterator<Item = u32>) -> Vec<usize> {
+/// Returns the sequence numbers of the client requests whose events are on the given lines of the
+/// JSON history.
+fn request_numbers(history: &str, lines: impl Iterator<Item = u32>) -> Vec<usize> {
     let lines: BTreeSet<u32> = lines.collect();
     let events = (1..).zip(history.lines()).filter(|(line, _)| lines.contains(line));
     let events = events.filter_map(|(_, event)| serde_json::from_str::<Json>(event).ok());
     events.filter_map(|event| Some(event["number"].as_u64()? as usize)).collect()
 }
 
-/// The event of a request in a history, as Maelstrom writes it: without an answer the invocation.
-pub(crate) fn event(workload: Workload, body: &Json, answer: Option<&Answer>) -> Json {
+/// Returns the Jepsen history event for a request: its completion if `answer` is given, otherwise
+/// its invocation.
+pub(crate) fn event(workload: Workload, body: &Json, answer: Option<&RequestOutcome>) -> Json {
     let request = body["type"].as_str().unwrap_or_default();
     let (kind, reply) = match answer {
         None => ("invoke", None),
-        Some(Answer::Ok(reply)) => ("ok", Some(reply)),
-        // These errors say what the key held, so they are answers that can be wrong.
-        Some(Answer::Failed(NO_KEY)) if workload == Workload::LinKv && request != "write" => {
+        Some(RequestOutcome::Ok(reply)) => ("ok", Some(reply)),
+        // These errors reveal the key's state, so they count as results that can be wrong.
+        Some(RequestOutcome::Failed(KEY_DOES_NOT_EXIST))
+            if workload == Workload::LinKv && request != "write" =>
+        {
             ("ok", None)
         }
-        Some(Answer::Failed(OTHER_VALUE)) if request == "cas" => ("ok", None),
-        Some(Answer::Failed(_)) => ("fail", None),
-        Some(Answer::Unknown) => ("info", None),
+        Some(RequestOutcome::Failed(PRECONDITION_FAILED)) if request == "cas" => ("ok", None),
+        Some(RequestOutcome::Failed(_)) => ("fail", None),
+        Some(RequestOutcome::Unknown) => ("info", None),
     };
     let field = |name: &str| reply.unwrap_or(body)[name].clone();
     let (name, value) = match (request, answer) {
-        ("cas", Some(Answer::Failed(_))) if kind == "ok" => (request, false.into()),
+        ("cas", Some(RequestOutcome::Failed(_))) if kind == "ok" => (request, false.into()),
         ("cas", _) => (request, json!([body["from"], body["to"]])),
         ("write", _) => (request, body["value"].clone()),
         ("read", _) => {

@@ -1,4 +1,5 @@
-//! The program `quorate-test`: judges what other people's systems did.
+//! The program `quorate-test`, which checks third-party systems: their histories, Raft logs and
+//! Maelstrom nodes.
 
 #[cfg(unix)]
 mod drive;
@@ -8,8 +9,8 @@ mod raft_log;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use quorate_cli::help::{Docs, Examples, complete};
-use quorate_cli::program::TEST;
+use quorate_cli::executables::TEST;
+use quorate_cli::help::{CommandExamples, DocsCommand, with_examples};
 
 /// Test your own distributed system: its histories, its Raft log, or its Maelstrom nodes
 #[derive(Parser, Debug)]
@@ -21,31 +22,32 @@ struct Cli {
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Judge the histories or traces of a real system
+    /// Check the histories or traces of a real system
     ///
-    /// Histories: do they have the consistency that clients were promised? Traces of Quorate's
-    /// protocols: does the code allow every step, and do the requirements hold? The program quorate
-    /// answers that, and takes only --format and --quiet.
+    /// A history is checked against a consistency model, by default linearizability. A trace of one
+    /// of Quorate's protocols is checked against the protocol's code and requirements; that is done
+    /// by the program quorate, which takes only --format and --quiet.
     Judge(judge::args::JudgeArgs),
     /// Check the log of an implementation of Raft against its rules
     ///
-    /// The log is read once, also while it is written. It has the events that etcd-io/raft or CCF
-    /// write, or those that docs/implementers.md describes for any implementation.
-    Trace(raft_log::args::TraceArgs),
-    /// Run the nodes of a Maelstrom exercise on a network that fails, and judge them
+    /// The log is read in one pass, and may still be growing. It holds the trace events that
+    /// etcd-io/raft or CCF write, or those that docs/implementers.md specifies for any
+    /// implementation.
+    Trace(raft_log::args::RaftTraceCheckArgs),
+    /// Run Maelstrom nodes on a faulty network and check their history
     ///
-    /// A node is a program that reads and writes one JSON message a line. Messages are delivered
-    /// one at a time, so that a seed gives the same run again if the nodes have no timers.
+    /// A node is a program that reads and writes one JSON message per line. Messages are delivered
+    /// one at a time, so a seed reproduces a run exactly if the nodes use no timers.
     #[cfg(unix)]
     Drive(drive::args::DriveArgs),
     /// Repeat a run that `drive` has saved
     #[cfg(unix)]
     Replay(drive::args::ReplayArgs),
     #[command(flatten)]
-    Docs(Docs),
+    Docs(DocsCommand),
 }
 
-const EXAMPLES: &[Examples] = &[
+const EXAMPLES: &[CommandExamples] = &[
     (
         "judge",
         [
@@ -80,7 +82,7 @@ const EXAMPLES: &[Examples] = &[
 ];
 
 /// The options that `drive -h` shows.
-const COMMON: &[&str] = &[
+const SHORT_HELP_OPTIONS: &[&str] = &[
     "command",
     "workload",
     "nodes",
@@ -97,7 +99,7 @@ const COMMON: &[&str] = &[
 ];
 
 fn program() -> clap::Command {
-    complete(Cli::command(), EXAMPLES, |_, option| COMMON.contains(&option))
+    with_examples(Cli::command(), EXAMPLES, |_, option| SHORT_HELP_OPTIONS.contains(&option))
 }
 
 fn main() -> ExitCode {
@@ -127,7 +129,7 @@ mod tests {
             assert_eq!(command.get_about().map(ToString::to_string).as_deref(), Some(*about));
         }
         let others = program.get_subcommands().map(clap::Command::get_name);
-        let others: Vec<&str> = others.filter(|name| !TEST.has(name)).collect();
+        let others: Vec<&str> = others.filter(|name| !TEST.has_command(name)).collect();
         assert_eq!(others, ["replay", "completions", "man"]);
     }
 }

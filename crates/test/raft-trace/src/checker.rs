@@ -1,114 +1,124 @@
-//! The order in which events are looked at: no message is received before it is sent.
+//! Orders events causally before they are checked, so that no message is received before it is
+//! sent.
 
 use std::collections::VecDeque;
 
-use crate::event::{Body, Event, Message, Node, Nodes, Role, What};
-use crate::known::facts::Facts;
-use crate::names::Names;
-use crate::violation::{Checked, Rule, Violation, broken, said};
+use crate::event::{Message, MessageBody, NodeBitSet, NodeId, RaftEvent, RaftEventKind, Role};
+use crate::knowledge::reconstructed_state::ReconstructedClusterState;
+use crate::node_names::NodeNames;
+use crate::violation::{CheckResult, RaftRule, Violation, describe_message, violation};
 
-/// The number of events that are held back at most. If there are more, a message is taken as sent
-/// although the log does not show that.
-const MOST_HELD: usize = 1 << 16;
+/// The maximum number of receive and later events that are buffered until the sends they depend on
+/// appear in the trace. Beyond it, a message is assumed to have been sent.
+const HELD_MAX: usize = 1 << 16;
 
-/// Judges the events of a run, one after the other.
+/// An online checker of the events of one Raft run.
 ///
-/// Each node's events have to come in their order. Events of different nodes may come in any: an
-/// event that receives what was not sent yet is held back, with all later ones of its node.
+/// Each node's events must arrive in order, but those of different nodes may interleave
+/// arbitrarily. An event that receives a message not yet sent is buffered, with all later events of
+/// its node.
 #[derive(Clone, Debug, Default)]
 pub struct Checker {
-    facts: Facts,
-    queues: Vec<VecDeque<Event>>,
-    /// The nodes that wait, and for whom, in the order in which they began to.
-    waiting: Vec<(Node, Node)>,
+    facts: ReconstructedClusterState,
+    queues: Vec<VecDeque<RaftEvent>>,
+    /// Each blocked node with the sender that it waits for, in the order in which they blocked.
+    waiting: Vec<(NodeId, NodeId)>,
     held: usize,
-    /// The nodes that have sent messages, but no event in the log.
-    absent: Nodes,
+    /// The nodes that had logged no event when the checker gave up waiting for one of their
+    /// messages. Later messages from them are assumed to have been sent.
+    absent: NodeBitSet,
     events: u64,
-    /// The number of received messages that the log does not show as sent.
+    /// The number of received messages that were assumed to have been sent after waiting in vain.
+    /// Of those from a node in `absent`, later ones are not counted.
     unsent: u64,
 }
 
-/// The parts of a run that a log shows, and those that it does not.
+/// Statistics of a Raft trace that violates no rule, including what it does not show.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Summary {
-    /// The number of events.
+pub struct TraceSummary {
+    /// The total number of events in the checked Raft trace.
     pub events: u64,
-    /// The nodes that have events.
+    /// The names of the nodes that logged events in the Raft trace.
     pub nodes: Vec<String>,
-    /// The nodes that others name, but that have none.
+    /// The names of the nodes that others mention in the Raft trace but that logged no events.
     pub absent: Vec<String>,
-    /// The nodes of which the log does not show the beginning.
+    /// The nodes whose trace starts in the middle of the run.
     pub late: Vec<String>,
-    /// The latest term.
+    /// The highest Raft term in which any node is at the end of the trace.
     pub term: u64,
-    /// The number of entries that were committed.
+    /// The number of Raft log entries that were committed by the end of the trace.
     pub committed: u64,
-    /// The number of received messages that the log does not show as sent.
+    /// The number of received messages that the checker assumed to have been sent after waiting for
+    /// them in vain. Once a sender is found to have no events, its later messages are not counted.
     pub unsent: u64,
-    /// The number of votes, elections and commits that were judged.
+    /// The number of votes, elections and commits that were checked.
     pub decisions: u64,
-    /// True if there were decisions of a majority whose voters the log does not name.
+    /// True if some quorum could not be checked because the trace does not list the voters.
     pub lacks_voters: bool,
-    /// True if the log shows votes only where they are received.
+    /// True if the trace logs a vote only at the candidate that receives it, not at the voter, as
+    /// CCF does.
     pub hides_votes: bool,
 }
 
 impl Checker {
-    /// The names of the nodes.
-    pub fn names(&self) -> &Names {
+    /// Returns the table of node names.
+    pub fn names(&self) -> &NodeNames {
         &self.facts.names
     }
 
-    /// The names of the nodes, for a reader that adds to them.
-    pub fn names_mut(&mut self) -> &mut Names {
+    /// Returns the table of node names, for a parser to extend.
+    pub fn names_mut(&mut self) -> &mut NodeNames {
         &mut self.facts.names
     }
 
-    /// The number of events that were read.
+    /// Returns the number of trace events that the checker has been given.
     pub fn events(&self) -> u64 {
         self.events
     }
 
-    /// The number of events that a node has waiting for what others sent.
-    pub fn held(&self, node: Node) -> usize {
-        self.queues.get(node.at()).map_or(0, VecDeque::len)
+    /// Returns the number of events of `node` that are buffered until a sender catches up.
+    pub fn held(&self, node: NodeId) -> usize {
+        self.queues.get(node.index()).map_or(0, VecDeque::len)
     }
 
-    /// Takes the next event.
+    /// Checks the next event, or buffers it until the message that it receives has been sent.
     ///
     /// # Errors
     ///
     /// The first violation.
-    pub fn push(&mut self, event: Event) -> Result<(), Box<Violation>> {
+    pub fn push(&mut self, event: RaftEvent) -> Result<(), Box<Violation>> {
         self.events += 1;
         let node = event.node;
-        if self.queues.len() <= node.at() {
-            self.queues.resize_with(node.at() + 1, VecDeque::new);
+        if self.queues.len() <= node.index() {
+            self.queues.resize_with(node.index() + 1, VecDeque::new);
         }
         if self.facts.member(node).latest.is_none() {
             self.facts.begin(&event)?;
         }
-        if self.queues[node.at()].is_empty() && self.awaited(&event).is_none() {
-            self.facts.take(&event)?;
-            return if self.waiting.is_empty() { self.tidy() } else { self.release() };
+        if self.queues[node.index()].is_empty() && self.awaited_sender(&event).is_none() {
+            self.facts.check_event(&event)?;
+            return if self.waiting.is_empty() {
+                self.prune_terms()
+            } else {
+                self.check_unblocked()
+            };
         }
-        self.queues[node.at()].push_back(event);
+        self.queues[node.index()].push_back(event);
         self.held += 1;
         if self.held(node) == 1 {
             self.wait(node)?;
         }
-        if self.held > MOST_HELD { self.assume() } else { Ok(()) }
+        if self.held > HELD_MAX { self.assume_sent() } else { Ok(()) }
     }
 
-    /// Ends the log.
+    /// Checks the remaining buffered events at the end of the trace, and returns its summary.
     ///
     /// # Errors
     ///
     /// The first violation among the events that were held back.
-    pub fn finish(&mut self) -> Result<Summary, Box<Violation>> {
+    pub fn finish(&mut self) -> Result<TraceSummary, Box<Violation>> {
         while !self.waiting.is_empty() {
-            self.assume()?;
+            self.assume_sent()?;
         }
         let names = &self.facts.names;
         let which = |has: &dyn Fn(usize) -> bool| -> Vec<String> {
@@ -117,7 +127,7 @@ impl Checker {
         };
         let members = &self.facts.members;
         let is_there = |at: usize| members.get(at).is_some_and(|one| one.latest.is_some());
-        Ok(Summary {
+        Ok(TraceSummary {
             events: self.events,
             nodes: which(&is_there),
             absent: which(&|at| !is_there(at)),
@@ -131,119 +141,136 @@ impl Checker {
         })
     }
 
-    /// The node without whose next events this one cannot be explained.
-    fn awaited(&self, event: &Event) -> Option<Node> {
-        let What::Receive(message) = event.what else { return None };
-        let is_hidden = event.state.hides_votes() && matches!(message.body, Body::Vote { .. });
-        let is_known =
-            is_hidden || self.absent & message.from.alone() != 0 || self.facts.was_sent(&message);
+    /// Returns the sender that `event` must wait for, if it receives a message not yet sent.
+    fn awaited_sender(&self, event: &RaftEvent) -> Option<NodeId> {
+        let RaftEventKind::Receive(message) = event.kind else { return None };
+        let is_hidden =
+            event.state.hides_votes() && matches!(message.body, MessageBody::Vote { .. });
+        let is_known = is_hidden
+            || self.absent & message.from.singleton() != 0
+            || self.facts.was_sent(&message);
         (!is_known).then_some(message.from)
     }
 
-    /// Takes all events that no longer have to wait.
-    fn release(&mut self) -> Checked {
+    /// Checks all buffered trace events whose received messages are now known to have been sent.
+    fn check_unblocked(&mut self) -> CheckResult {
         let mut at = 0;
         while let Some((node, _)) = self.waiting.get(at).copied() {
             if self.advance(node)? {
-                // Others may have waited for this one.
+                // This may have unblocked earlier nodes.
                 at = 0;
             } else {
                 at += 1;
             }
         }
-        self.tidy()
+        self.prune_terms()
     }
 
-    /// Takes the events of a node until one has to wait; says whether there was one to take.
-    fn advance(&mut self, node: Node) -> Result<bool, Box<Violation>> {
+    /// Checks the buffered trace events of `node` until one receives a message that has not yet
+    /// been sent. Returns whether any was checked.
+    fn advance(&mut self, node: NodeId) -> Result<bool, Box<Violation>> {
         let mut has_advanced = false;
-        while let Some(event) = self.queues[node.at()].front().copied() {
-            if self.awaited(&event).is_some() {
+        while let Some(event) = self.queues[node.index()].front().copied() {
+            if self.awaited_sender(&event).is_some() {
                 if has_advanced {
                     self.wait(node)?;
                 }
                 return Ok(has_advanced);
             }
-            self.queues[node.at()].pop_front();
+            self.queues[node.index()].pop_front();
             self.held -= 1;
             has_advanced = true;
-            self.facts.take(&event)?;
+            self.facts.check_event(&event)?;
         }
         self.waiting.retain(|(waiting, _)| *waiting != node);
         Ok(has_advanced)
     }
 
-    /// Notes for whom a node waits. If that one waits for it in turn, no order explains both.
-    fn wait(&mut self, node: Node) -> Checked {
-        let Some(event) = self.queues[node.at()].front().copied() else { return Ok(()) };
-        let Some(awaited) = self.awaited(&event) else { return Ok(()) };
-        if is_beyond(&event) {
+    /// Records which sender `node` waits for. A cycle of waiting nodes is a violation, since no
+    /// order explains it.
+    fn wait(&mut self, node: NodeId) -> CheckResult {
+        let Some(event) = self.queues[node.index()].front().copied() else { return Ok(()) };
+        let Some(awaited_sender) = self.awaited_sender(&event) else { return Ok(()) };
+        if acknowledges_beyond_log(&event) {
             return self.never_sent(&event);
         }
         self.waiting.retain(|(waiting, _)| *waiting != node);
-        self.waiting.push((node, awaited));
-        let mut circle = node.alone();
-        let mut next = awaited;
+        self.waiting.push((node, awaited_sender));
+        let mut cycle = node.singleton();
+        let mut next = awaited_sender;
         while next != node {
-            // Whoever waited may have what it needs by now.
-            let front = self.queues.get(next.at()).and_then(VecDeque::front);
-            let after = front.and_then(|event| self.awaited(event));
-            circle |= next.alone();
+            // A node that was blocked may have been unblocked since.
+            let front = self.queues.get(next.index()).and_then(VecDeque::front);
+            let after = front.and_then(|event| self.awaited_sender(event));
+            cycle |= next.singleton();
             match after {
-                Some(after) if after == node || circle & after.alone() == 0 => next = after,
+                Some(after) if after == node || cycle & after.singleton() == 0 => next = after,
                 _ => return Ok(()),
             }
         }
-        let first = self.waiting.iter().find(|(waiting, _)| circle & waiting.alone() != 0);
-        let first = first.and_then(|(waiting, _)| self.queues[waiting.at()].front()).copied();
+        let first = self.waiting.iter().find(|(waiting, _)| cycle & waiting.singleton() != 0);
+        let first = first.and_then(|(waiting, _)| self.queues[waiting.index()].front()).copied();
         self.never_sent(&first.unwrap_or(event))
     }
 
-    fn never_sent(&self, event: &Event) -> Checked {
-        let What::Receive(message) = event.what else { return Ok(()) };
+    fn never_sent(&self, event: &RaftEvent) -> CheckResult {
+        let RaftEventKind::Receive(message) = event.kind else { return Ok(()) };
         let Message { from, .. } = message;
-        let says = format!(
+        let description = format!(
             "{} receives what {} had not sent: {}",
-            self.facts.called(event.node),
-            self.facts.called(from),
-            said(&message, &self.facts.names)
+            self.facts.node_label(event.node),
+            self.facts.node_label(from),
+            describe_message(&message, &self.facts.names)
         );
-        let latest = self.facts.members.get(from.at()).and_then(|member| member.latest);
-        broken(Rule::Sent, event, says, [latest])
+        let latest = self.facts.members.get(from.index()).and_then(|member| member.latest);
+        violation(RaftRule::Sent, event, description, [latest])
     }
 
-    /// Takes the event that has waited longest, as if what it receives had been sent.
-    fn assume(&mut self) -> Checked {
-        let Some((node, awaited)) = self.waiting.first().copied() else { return Ok(()) };
-        if self.facts.members.get(awaited.at()).is_none_or(|member| member.latest.is_none()) {
-            self.absent |= awaited.alone();
+    /// Checks the receive event that has waited longest for its send to appear in the trace,
+    /// assuming that the message was sent.
+    fn assume_sent(&mut self) -> CheckResult {
+        let Some((node, awaited_sender)) = self.waiting.first().copied() else { return Ok(()) };
+        if self
+            .facts
+            .members
+            .get(awaited_sender.index())
+            .is_none_or(|member| member.latest.is_none())
+        {
+            self.absent |= awaited_sender.singleton();
         }
-        if let Some(event) = self.queues[node.at()].pop_front() {
+        if let Some(event) = self.queues[node.index()].pop_front() {
             self.held -= 1;
             self.unsent += 1;
             self.facts.is_ahead = true;
-            self.facts.take(&event)?;
+            self.facts.check_event(&event)?;
             self.facts.is_ahead = false;
         }
-        if self.queues[node.at()].is_empty() {
+        if self.queues[node.index()].is_empty() {
             self.waiting.retain(|(waiting, _)| *waiting != node);
         } else {
             self.wait(node)?;
         }
-        self.release()
+        self.check_unblocked()
     }
 
-    /// Forgets terms in which nobody is any more.
-    fn tidy(&mut self) -> Checked {
+    /// Discards the checker's records of old Raft terms that are no longer the current term of any
+    /// node.
+    fn prune_terms(&mut self) -> CheckResult {
         let members = &self.facts.members;
         self.facts.terms.forget(|term| members.iter().any(|member| member.state.term == term));
         Ok(())
     }
 }
 
-/// True if a leader hears that somebody stored more of its log than there is.
-fn is_beyond(event: &Event) -> bool {
-    let What::Receive(Message { term, body: Body::Stored { upto }, .. }) = event.what else {
+/// Returns whether a leader receives an acknowledgement of its current term for an index beyond the
+/// end of its log.
+fn acknowledges_beyond_log(event: &RaftEvent) -> bool {
+    let RaftEventKind::Receive(Message {
+        term,
+        body: MessageBody::AppendAccepted { match_index: upto },
+        ..
+    }) = event.kind
+    else {
         return false;
     };
     event.state.role == Role::Leader && event.state.term == term && upto > event.state.last

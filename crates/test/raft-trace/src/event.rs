@@ -1,66 +1,69 @@
-//! An event of a log, in the form that the rules read.
+//! The implementation-independent form of Raft events that the rules check.
 
-/// A node, by its place in [`Names`](crate::Names).
+/// A node, identified by its index in [`NodeNames`](crate::NodeNames).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Node(pub u8);
+pub struct NodeId(pub u8);
 
-impl Node {
-    /// The set that has only this node.
-    pub(crate) fn alone(self) -> Nodes {
+impl NodeId {
+    /// Returns the set that contains only this node.
+    pub(crate) fn singleton(self) -> NodeBitSet {
         1 << self.0
     }
 
-    pub(crate) fn at(self) -> usize {
+    pub(crate) fn index(self) -> usize {
         usize::from(self.0)
     }
 }
 
-/// A set of nodes: one bit for each.
-pub type Nodes = u128;
+/// A set of nodes as a bit mask.
+pub type NodeBitSet = u128;
 
-/// The place of an event in what was read.
+/// The file and line at which an event was read.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub struct Line {
-    /// The file, by its place among all files; 0 for the first.
+pub struct TraceLocation {
+    /// The index of the file among the run's files, from 0.
     pub file: u16,
-    /// The line of this file; 1 for the first.
+    /// The line number, from 1.
     pub number: u64,
 }
 
-/// The part that a node plays in a term.
+/// A node's Raft role in a term.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Role {
-    /// A follower, or a node that asks whether it could win an election.
+    /// A follower, or a pre-candidate in a PreVote round.
     #[default]
     Follower,
-    /// A candidate.
+    /// The Raft role of a node that is requesting votes to become leader.
     Candidate,
-    /// A leader.
+    /// The Raft role of the node that won the term's election.
     Leader,
 }
 
-/// The state that a node writes of itself.
+/// The Raft state that a node logs with each event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct State {
-    /// Its term; 0 before the first.
+pub struct RaftState {
+    /// The current term; 0 before the first.
     pub term: u64,
-    /// The candidate for which it voted in this term.
-    pub vote: Option<Node>,
-    /// The index of the last entry that it knows to be committed; 0 if there is none.
+    /// The candidate voted for in the current term. It is `None` if the node has not voted, and
+    /// always in CCF, which does not log it.
+    pub vote: Option<NodeId>,
+    /// The commit index; 0 if nothing is committed.
     pub commit: u64,
-    /// The index of the last entry of its log; 0 if it is empty.
+    /// The index of the last log entry; 0 if the log is empty.
     pub last: u64,
-    /// In CCF, the index of its last signature: later entries count for nothing in elections.
+    /// In CCF, the index of the last signature entry; otherwise `None`. Elections ignore later
+    /// entries.
     pub signed: Option<u64>,
-    /// Its part.
+    /// The node's Raft role: follower, candidate or leader.
     pub role: Role,
-    /// The members that may vote. While members change there may be two such sets, and both have
-    /// to agree; the second is empty otherwise. If both are empty, the members are not known.
-    pub voters: [Nodes; 2],
+    /// The voters. During joint consensus there are two sets, each of which must have a majority;
+    /// otherwise the second is empty. Both are empty if the configuration is unknown.
+    pub voters: [NodeBitSet; 2],
 }
 
-impl State {
-    /// True if the log shows a vote only where it is received, as that of CCF does.
+impl RaftState {
+    /// Returns whether this node's trace logs a vote only at the candidate that receives it, not at
+    /// the voter, as CCF's does.
     pub(crate) fn hides_votes(&self) -> bool {
         self.signed.is_some()
     }
@@ -69,92 +72,95 @@ impl State {
 /// A message between two nodes, or from a node to itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Message {
-    /// The sender.
-    pub from: Node,
-    /// The receiver.
-    pub to: Node,
+    /// The node that sent the Raft message.
+    pub from: NodeId,
+    /// The node to which the Raft message is addressed.
+    pub to: NodeId,
     /// The sender's term.
     pub term: u64,
-    /// The content.
-    pub body: Body,
+    /// The message's type and arguments.
+    pub body: MessageBody,
 }
 
-/// The content of a message.
+/// The type and arguments of a Raft message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Body {
+pub enum MessageBody {
     /// A candidate asks for a vote.
     RequestVote {
-        /// The index of the last entry of its log.
+        /// The index of the candidate's last log entry.
         last: u64,
-        /// The term of that entry.
+        /// The term of the candidate's last log entry.
         last_term: u64,
     },
-    /// The answer to that.
+    /// The response to `RequestVote`.
     Vote {
-        /// True if the receiver has the vote.
+        /// True if the vote is granted.
         granted: bool,
     },
-    /// A leader sends entries, or none.
+    /// An AppendEntries request, possibly without entries.
     Append {
-        /// The index of the entry before the first that is sent.
-        before: u64,
-        /// The term of that entry.
-        before_term: u64,
-        /// The number of entries.
+        /// The log index of the entry that precedes the new ones in an AppendEntries request
+        /// (`prevLogIndex`).
+        prev_index: u64,
+        /// The term of the log entry that precedes the new ones in an AppendEntries request
+        /// (`prevLogTerm`).
+        prev_term: u64,
+        /// The number of log entries in the AppendEntries request.
         entries: u64,
         /// The leader's commit index.
         commit: u64,
     },
-    /// A leader sends no entries and says nothing of the log.
+    /// A heartbeat without entries or a log consistency check, as in etcd.
     Heartbeat {
-        /// The index up to which the receiver may commit.
+        /// The commit index in a leader's heartbeat, up to which the follower may commit.
         commit: u64,
     },
-    /// A leader sends its state instead of entries.
+    /// An InstallSnapshot request.
     Snapshot {
-        /// The index of the last entry that the state covers.
+        /// The index of the last entry that the snapshot covers.
         last: u64,
     },
-    /// The answer to entries and to a snapshot.
-    Stored {
-        /// The index up to which the logs of both are the same, and stored.
-        upto: u64,
+    /// A successful response to AppendEntries or InstallSnapshot.
+    AppendAccepted {
+        /// The index up to which the follower's durable log matches the leader's.
+        match_index: u64,
     },
-    /// The answer to entries that do not fit.
-    Rejected,
-    /// The answer to a heartbeat.
-    Alive,
+    /// A rejection of an AppendEntries request.
+    AppendRejected,
+    /// The response to a heartbeat.
+    HeartbeatResponse,
 }
 
-impl Body {
-    /// True if only a leader sends it.
-    pub(crate) fn is_leaders(self) -> bool {
+impl MessageBody {
+    /// Returns whether only a leader may send this message.
+    pub(crate) fn is_from_leader(self) -> bool {
         matches!(self, Self::Append { .. } | Self::Heartbeat { .. } | Self::Snapshot { .. })
     }
 }
 
-/// The event.
+/// The kind of a Raft event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum What {
-    /// The node starts, with the state that it had stored.
+pub enum RaftEventKind {
+    /// The node starts or restarts from its stable storage.
     Start,
-    /// Something has changed in it, or nothing.
+    /// The node logs its state after an internal step, which may have changed nothing.
     Step,
-    /// It has a message to send. What it says is stored before the message leaves.
+    /// The node queues a message, which leaves only after the state that it reflects is durable.
     Send(Message),
-    /// It receives a message, and has not handled it yet.
+    /// The node receives a message, and has not handled it yet.
     Receive(Message),
 }
 
-/// An event of a log.
+/// One event of a Raft trace.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Event {
-    /// The line.
-    pub line: Line,
-    /// The node that wrote it.
-    pub node: Node,
-    /// The event.
-    pub what: What,
-    /// The node's state at this moment.
-    pub state: State,
+pub struct RaftEvent {
+    /// The location of the event in the trace.
+    pub line: TraceLocation,
+    /// The node that logged the event.
+    pub node: NodeId,
+    /// Whether the event is a start, an internal step, a send or a receipt, with its Raft message
+    /// if it has one.
+    pub kind: RaftEventKind,
+    /// The Raft state that the node logged with this event.
+    pub state: RaftState,
 }

@@ -1,51 +1,53 @@
-//! A violation: the first event that no run of Raft has.
+//! Violations of Raft's rules, and descriptions of events for reporting them.
 
-use crate::event::{Body, Event, Message, Node, Role, What};
-use crate::names::Names;
+use crate::event::{Message, MessageBody, NodeId, RaftEvent, RaftEventKind, Role};
+use crate::node_names::NodeNames;
 
-/// A rule or requirement that an event can break, by its name in the catalogue: the rules of the
-/// protocol `raft`, and the requirements of a replicated log.
+/// A rule that an event of a Raft trace can violate: a rule of Quorate's own `raft` protocol, or a
+/// safety property of a replicated log.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Rule {
-    /// Terms only grow, and are stored.
+pub enum RaftRule {
+    /// A node's term never decreases, even across a crash.
     Term,
-    /// An election begins a new term, with a vote for oneself.
-    Stand,
-    /// One vote in a term, stored before it is given.
+    /// A candidate starts a new term and votes for itself.
+    Campaign,
+    /// A node votes at most once per term, and persists the vote before sending it.
     Vote,
-    /// No vote for a candidate whose log is less up to date.
+    /// A node never votes for a candidate whose log is less up to date.
     UpToDate,
     /// A leader has the votes of a majority.
     Lead,
-    /// A leader only appends to its log, and sends what is in it.
+    /// A leader only appends to its log, and sends only entries that it has.
     Append,
-    /// A follower removes entries only where they differ from the leader's.
+    /// A follower appends only the leader's entries, and removes only those that conflict with
+    /// them.
     Store,
-    /// A follower refuses entries that do not continue its log.
+    /// A follower rejects entries that fail the log consistency check.
     Refuse,
     /// A leader commits an entry of its term that a majority has stored.
     Commit,
-    /// A follower commits what the leader has committed.
-    Heard,
-    /// A message was sent before it is received.
+    /// A follower commits only what a leader has told it is committed.
+    FollowerCommit,
+    /// Every received message was sent before.
     Sent,
-    /// One leader in a term.
+    /// Each term has at most one leader.
     ElectionSafety,
-    /// A leader has all that was committed before.
+    /// A leader has every entry committed in earlier terms.
     LeaderCompleteness,
-    /// The commit index grows, and is in the log.
+    /// The commit index never decreases, and never exceeds the log.
     MonotoneCommit,
-    /// Acknowledged votes and entries stay.
+    /// Acknowledged entries survive a crash. A lost vote or term is reported under `Vote` or
+    /// `Term`.
     Durability,
     /// Nodes commit the same entries.
     LogAgreement,
 }
 
-impl Rule {
-    /// All of them.
+impl RaftRule {
+    /// All rules of Raft against which a trace is checked.
     pub const ALL: [Self; 16] = [
         Self::Term,
-        Self::Stand,
+        Self::Campaign,
         Self::Vote,
         Self::UpToDate,
         Self::Lead,
@@ -53,7 +55,7 @@ impl Rule {
         Self::Store,
         Self::Refuse,
         Self::Commit,
-        Self::Heard,
+        Self::FollowerCommit,
         Self::Sent,
         Self::ElectionSafety,
         Self::LeaderCompleteness,
@@ -62,12 +64,12 @@ impl Rule {
         Self::LogAgreement,
     ];
 
-    /// The name in the catalogue, which has the sentence. `no-creation` is the property of links
-    /// that all protocols rely on.
+    /// Returns the name under which Quorate's protocol catalogue states this Raft rule in full.
+    /// `no-creation` is the property of links that all protocols rely on.
     pub fn name(self) -> &'static str {
         match self {
             Self::Term => "5.1 term",
-            Self::Stand => "5.2 stand",
+            Self::Campaign => "5.2 stand",
             Self::Vote => "5.2 vote",
             Self::UpToDate => "5.4.1 log",
             Self::Lead => "5.2 lead",
@@ -75,7 +77,7 @@ impl Rule {
             Self::Store => "5.3 store",
             Self::Refuse => "5.3 refuse",
             Self::Commit => "5.4.2 commit",
-            Self::Heard => "5.3 heard",
+            Self::FollowerCommit => "5.3 heard",
             Self::Sent => "no-creation",
             Self::ElectionSafety => "election-safety",
             Self::LeaderCompleteness => "leader-completeness",
@@ -86,61 +88,67 @@ impl Rule {
     }
 }
 
-/// An event that no run of Raft has.
+/// An event that violates a rule of Raft, with its explanation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Violation {
-    /// The rule that it breaks.
-    pub rule: Rule,
-    /// The event.
-    pub event: Event,
-    /// The violation in one sentence.
-    pub says: String,
-    /// The events that led to it, in the order in which they were read.
-    pub causes: Vec<Event>,
+    /// The rule of Raft that the trace violates.
+    pub rule: RaftRule,
+    /// The trace event that violates the rule of Raft.
+    pub event: RaftEvent,
+    /// A one-sentence description of how the event violates the rule of Raft.
+    pub description: String,
+    /// The other trace events that led to the violation, sorted by file and line.
+    pub causes: Vec<RaftEvent>,
 }
 
-/// Nothing, or a violation.
-pub(crate) type Checked = Result<(), Box<Violation>>;
+/// The result of checking a trace event against a rule of Raft: success, or the violation found.
+pub(crate) type CheckResult = Result<(), Box<Violation>>;
 
-/// A violation with those of its causes that are known.
-pub(crate) fn broken(
-    rule: Rule,
-    event: &Event,
-    says: String,
-    causes: impl IntoIterator<Item = Option<Event>>,
-) -> Checked {
-    let mut causes: Vec<Event> = causes.into_iter().flatten().collect();
+/// Returns a violation of `rule` by `event`, with the known `causes` sorted by file and line.
+pub(crate) fn violation(
+    rule: RaftRule,
+    event: &RaftEvent,
+    description: String,
+    causes: impl IntoIterator<Item = Option<RaftEvent>>,
+) -> CheckResult {
+    let mut causes: Vec<RaftEvent> = causes.into_iter().flatten().collect();
     causes.retain(|cause| cause.line != event.line);
     causes.sort_by_key(|cause| cause.line);
     causes.dedup_by_key(|cause| cause.line);
-    Err(Box::new(Violation { rule, event: *event, says, causes }))
+    Err(Box::new(Violation { rule, event: *event, description, causes }))
 }
 
-/// The event, in a few words that follow the name of the node.
-pub fn describe(event: &Event, names: &Names) -> String {
+/// Describes an event as a phrase that follows the node's name.
+pub fn describe(event: &RaftEvent, names: &NodeNames) -> String {
     let state = &event.state;
-    match event.what {
-        What::Start => format!(
+    match event.kind {
+        RaftEventKind::Start => format!(
             "starts in term {}, with {}",
             state.term,
             counted(state.last, "entry", "entries")
         ),
-        What::Send(message) => sent(&message, names),
-        What::Receive(message) if message.from == message.to => match message.body {
-            Body::Stored { upto } => format!("has stored its log up to {upto}"),
-            _ => format!("has stored its {}", said(&message, names)),
+        RaftEventKind::Send(message) => describe_send(&message, names),
+        RaftEventKind::Receive(message) if message.from == message.to => match message.body {
+            MessageBody::AppendAccepted { match_index: upto } => {
+                format!("has stored its log up to {upto}")
+            }
+            _ => format!("has stored its {}", describe_message(&message, names)),
         },
-        What::Receive(message) => {
-            format!("receives from {}: {}", names.name(message.from), said(&message, names))
+        RaftEventKind::Receive(message) => {
+            format!(
+                "receives from {}: {}",
+                names.name(message.from),
+                describe_message(&message, names)
+            )
         }
-        What::Step => {
-            let part = match state.role {
+        RaftEventKind::Step => {
+            let role = match state.role {
                 Role::Leader => "leads",
                 Role::Candidate => "is a candidate",
                 Role::Follower => "follows",
             };
             format!(
-                "{part} in term {}, has {}, has committed {}",
+                "{role} in term {}, has {}, has committed {}",
                 state.term,
                 counted(state.last, "entry", "entries"),
                 state.commit
@@ -149,44 +157,50 @@ pub fn describe(event: &Event, names: &Names) -> String {
     }
 }
 
-fn sent(message: &Message, names: &Names) -> String {
+fn describe_send(message: &Message, names: &NodeNames) -> String {
     if message.from == message.to {
         return match message.body {
-            Body::Stored { upto } => format!("stores its log up to {upto}"),
-            _ => format!("stores its {}", said(message, names)),
+            MessageBody::AppendAccepted { match_index: upto } => {
+                format!("stores its log up to {upto}")
+            }
+            _ => format!("stores its {}", describe_message(message, names)),
         };
     }
-    format!("sends to {}: {}", names.name(message.to), said(message, names))
+    format!("sends to {}: {}", names.name(message.to), describe_message(message, names))
 }
 
-/// The content of a message, in a few words.
-pub fn said(message: &Message, names: &Names) -> String {
+/// Describes a Raft message in a few words, for violation reports.
+pub fn describe_message(message: &Message, names: &NodeNames) -> String {
     let term = message.term;
     match message.body {
-        Body::RequestVote { last, last_term } => {
+        MessageBody::RequestVote { last, last_term } => {
             format!("vote for me in term {term}; my last entry is {last} of term {last_term}")
         }
-        Body::Vote { granted: true } => {
+        MessageBody::Vote { granted: true } => {
             format!("vote for {} in term {term}", names.name(message.to))
         }
-        Body::Vote { granted: false } => format!("no vote in term {term}"),
-        Body::Append { before, entries: 0, commit, .. } => {
+        MessageBody::Vote { granted: false } => format!("no vote in term {term}"),
+        MessageBody::Append { prev_index: before, entries: 0, commit, .. } => {
             format!("no entries after {before} in term {term}, committed {commit}")
         }
-        Body::Append { before, entries, commit, .. } => {
-            let range = range(before + 1, before.saturating_add(entries));
-            format!("{range} in term {term}, committed {commit}")
+        MessageBody::Append { prev_index: before, entries, commit, .. } => {
+            let entry_range = entry_range(before + 1, before.saturating_add(entries));
+            format!("{entry_range} in term {term}, committed {commit}")
         }
-        Body::Heartbeat { commit } => format!("heartbeat of term {term}, committed {commit}"),
-        Body::Snapshot { last } => format!("snapshot up to {last} in term {term}"),
-        Body::Stored { upto } => format!("stored up to {upto} in term {term}"),
-        Body::Rejected => format!("entries rejected in term {term}"),
-        Body::Alive => format!("heartbeat answered in term {term}"),
+        MessageBody::Heartbeat { commit } => {
+            format!("heartbeat of term {term}, committed {commit}")
+        }
+        MessageBody::Snapshot { last } => format!("snapshot up to {last} in term {term}"),
+        MessageBody::AppendAccepted { match_index: upto } => {
+            format!("stored up to {upto} in term {term}")
+        }
+        MessageBody::AppendRejected => format!("entries rejected in term {term}"),
+        MessageBody::HeartbeatResponse => format!("heartbeat answered in term {term}"),
     }
 }
 
-/// `entry 4` or `entries 4 to 6`.
-pub(crate) fn range(first: u64, last: u64) -> String {
+/// Formats a range of indices as `entry 4` or `entries 4 to 6`.
+pub(crate) fn entry_range(first: u64, last: u64) -> String {
     if last <= first { format!("entry {first}") } else { format!("entries {first} to {last}") }
 }
 
@@ -198,8 +212,8 @@ fn counted(count: u64, one: &str, many: &str) -> String {
     }
 }
 
-/// `node 3`; a name that is not a number stands as it is.
-pub(crate) fn called(names: &Names, node: Node) -> String {
+/// Formats a name that starts with a digit as `node 3`, and any other name unchanged.
+pub(crate) fn node_label(names: &NodeNames, node: NodeId) -> String {
     let name = names.name(node);
     if name.starts_with(|first: char| first.is_ascii_digit()) {
         format!("node {name}")

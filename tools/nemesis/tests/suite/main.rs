@@ -1,9 +1,9 @@
-//! The program, as far as it goes without namespaces.
+//! Tests of the fault injection tool's command line that need no network namespaces.
 
 use std::process::{Command, Output};
 
-fn program(words: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_quorate-nemesis")).args(words).output().expect("it starts")
+fn program(args: &[&str]) -> Output {
+    Command::new(env!("CARGO_BIN_EXE_quorate-nemesis")).args(args).output().expect("it starts")
 }
 
 #[test]
@@ -25,7 +25,7 @@ fn an_unknown_scenario_is_refused() {
 }
 
 #[test]
-fn a_topology_of_five_is_not_made_of_three() {
+fn five_node_scenario_rejects_three_nodes() {
     let refused = program(&["--skip-if-impossible", "--nodes", "3", "partition-s4"]);
     let text = String::from_utf8_lossy(&refused.stderr).into_owned();
     assert_eq!(refused.status.code(), Some(2), "{text}");

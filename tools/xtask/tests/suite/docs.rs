@@ -1,9 +1,9 @@
-//! What the documents say of the tree is so.
+//! Checks that the documentation matches the source tree.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The longest that the map of the code may be.
+/// The maximum length of `ARCHITECTURE.md`, in lines.
 const ARCHITECTURE_LINES_MAX: usize = 300;
 
 fn root() -> PathBuf {
@@ -14,7 +14,7 @@ fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// The names in a folder, in order.
+/// Returns the sorted names of a directory's entries.
 fn names(folder: &str) -> Vec<String> {
     let entries = fs::read_dir(root().join(folder)).expect("the folder can be read");
     let mut names: Vec<String> = entries
@@ -24,13 +24,13 @@ fn names(folder: &str) -> Vec<String> {
     names
 }
 
-/// The folders of the workspace's crates, but for the examples.
+/// Returns the directories of the workspace's crates, except the examples.
 fn crates() -> Vec<String> {
     let parents = ["crates/model", "crates/test", "crates/store", "tools"].into_iter();
     parents.flat_map(|at| names(at).into_iter().map(move |name| format!("{at}/{name}"))).collect()
 }
 
-/// The paths that a document names: what stands between back-quotes and begins like one.
+/// Returns the repository paths that a document mentions in backticks.
 fn paths(text: &str) -> impl Iterator<Item = &str> {
     let quoted = text.split('`').skip(1).step_by(2).filter_map(|words| words.split(' ').next());
     quoted.filter(|word| {
@@ -65,20 +65,20 @@ fn paths_are_found_between_back_quotes() {
 }
 
 #[test]
-fn decisions_are_numbered_without_gaps_and_say_what_was_refused() {
+fn decision_records_are_numbered_and_complete() {
     for (at, name) in names("docs/decisions").iter().enumerate() {
         let number = format!("{:04}", at + 1);
         assert!(name.starts_with(&format!("{number}-")) && name.ends_with(".md"), "{name}");
         let text = read(&format!("docs/decisions/{name}"));
         assert!(text.starts_with(&format!("# {number}. ")), "{name}: title");
-        for section in ["## Context", "## Choice", "## Refused"] {
+        for section in ["## Context", "## Decision", "## Rejected alternatives"] {
             assert!(text.contains(section), "{name}: {section}");
         }
     }
 }
 
 #[test]
-fn the_code_of_the_guide_stands_in_an_example() {
+fn guide_code_appears_in_an_example() {
     let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let example = |name| read(&format!("examples/{name}/src/main.rs"));
     let names = ["roll-call", "election", "mutex", "vote"];
@@ -90,9 +90,9 @@ fn the_code_of_the_guide_stands_in_an_example() {
     }
 }
 
-/// A library whose harness is not built must have no tests in it: nobody would run them.
+/// A library with `test = false` must contain no tests, because they would never run.
 #[test]
-fn no_test_is_where_none_is_run() {
+fn libraries_without_a_test_harness_have_no_tests() {
     for name in crates() {
         if !read(&format!("{name}/Cargo.toml")).contains("[lib]\ntest = false") {
             continue;
@@ -112,9 +112,10 @@ fn no_test_is_where_none_is_run() {
     }
 }
 
-/// A block of code that names a file after its language is a part of it, with blanks for tabs.
+/// Checks that each code block in docs/testers.md that names a file after its language is an
+/// excerpt of that file, with tabs expanded.
 #[test]
-fn what_the_page_for_testers_quotes_stands_in_its_file() {
+fn tester_guide_quotes_match_their_files() {
     let page = read("docs/testers.md");
     let blocks = page.split("\n```").skip(1).step_by(2);
     let quotes = blocks.filter_map(|block| {

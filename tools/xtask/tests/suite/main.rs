@@ -1,4 +1,4 @@
-//! What holds of the project as a whole.
+//! Checks of the project as a whole: its documentation and its dependency graph.
 
+mod dependencies;
 mod docs;
-mod edges;

@@ -1,48 +1,49 @@
-//! The searches that are measured, and the same runs one at a time.
+//! The benchmarked searches, and a naive baseline that executes the same runs one at a time.
 
-use quorate_checker::{Budget, Progress, Question, Work, search};
+use quorate_checker::{RoundsQuestion, RoundsSearchStats, SearchBudget, SearchProgress, search};
 use quorate_kernel::{Domain, Faults, Group, Problem, Process, ProcessSet, Rounds, Setup, Value};
-use quorate_protocols::Catalogued;
+use quorate_protocols::CataloguedRoundProtocol;
 use quorate_protocols::consensus::flood_set::FloodSet;
 use quorate_protocols::consensus::phase_king::PhaseKing;
 use quorate_protocols::consensus::phase_king_3f::PhaseKing3f;
-use quorate_protocols::generals::om::Om;
-use quorate_protocols::generals::sm::Sm;
-use quorate_semantics::{Arena, Fault, Model, Script, judge, run};
+use quorate_protocols::generals::om::OralMessages;
+use quorate_protocols::generals::sm::SignedMessages;
+use quorate_semantics::{FaultModel, FaultScript, RoundFault, RoundSetup, check_requirements, run};
 
-/// Every input vector for two values; one input where only the special process proposes.
-fn inputs<R: Catalogued>(group: Group) -> Vec<Vec<Option<Value>>> {
+/// Returns the possible binary inputs of each process. If the protocol has one sender, only process
+/// 0 has an input.
+fn inputs<R: CataloguedRoundProtocol>(group: Group) -> Vec<Vec<Option<Value>>> {
     let both = || vec![Some(Value(0)), Some(Value(1))];
     let options = |p: Process| if R::describe().one_input && p.0 > 0 { vec![None] } else { both() };
     group.processes().map(options).collect()
 }
 
-fn configured<R: Catalogued>(group: Group) -> R::Config {
+fn configured<R: CataloguedRoundProtocol>(group: Group) -> R::Config {
     let setup = Setup::of(group, Domain::BINARY);
     R::configure(&setup).expect("the group fits the protocol")
 }
 
-/// Searches every run, on one thread, for what the protocol promises.
-fn searched<R: Catalogued>(group: Group) -> Work {
+/// Checks the protocol's promised requirements exhaustively on one thread.
+fn search_all<R: CataloguedRoundProtocol>(group: Group) -> RoundsSearchStats {
     let config = configured::<R>(group);
-    let question = Question {
-        arena: Arena::<R>::new(group, &config),
-        model: Model::of(group, R::describe().faults),
+    let question = RoundsQuestion {
+        arena: RoundSetup::<R>::new(group, &config),
+        model: FaultModel::of(group, R::describe().faults),
         inputs: inputs::<R>(group),
         faulty: None,
-        requirements: promised::<R>(),
+        requirements: promised_requirements::<R>(),
         symmetry: true,
-        budget: Budget::default(),
+        budget: SearchBudget::default(),
     };
-    let answer = search(&question, 1, &Progress::default());
+    let answer = search(&question, 1, &SearchProgress::default());
     assert!(answer.stopped.is_none() && answer.findings.is_empty());
     answer.work
 }
 
 type Requirements<R> = Vec<quorate_kernel::Requirement<<R as Rounds>::Problem>>;
 
-/// What the protocol promises for the faults that it is built for.
-fn promised<R: Catalogued>() -> Requirements<R> {
+/// Returns the requirements that the protocol promises under its own fault model.
+fn promised_requirements<R: CataloguedRoundProtocol>() -> Requirements<R> {
     let claims = R::describe().claims;
     let claimed = |name: &str| {
         claims
@@ -52,49 +53,56 @@ fn promised<R: Catalogued>() -> Requirements<R> {
     <R::Problem as Problem>::requirements().iter().filter(|r| claimed(r.name)).cloned().collect()
 }
 
-/// The search of every run of a protocol.
-pub(crate) fn exhaustive(protocol: &str, n: u16, f: u16) -> Work {
+/// Runs the exhaustive search of the named protocol and returns its statistics.
+pub(crate) fn exhaustive(protocol: &str, n: u16, f: u16) -> RoundsSearchStats {
     let group = Group { n, f };
     match protocol {
-        "flood-set" => searched::<FloodSet>(group),
-        "phase-king" => searched::<PhaseKing>(group),
-        "phase-king-3f" => searched::<PhaseKing3f>(group),
-        "om" => searched::<Om>(group),
-        "sm" => searched::<Sm>(group),
+        "flood-set" => search_all::<FloodSet>(group),
+        "phase-king" => search_all::<PhaseKing>(group),
+        "phase-king-3f" => search_all::<PhaseKing3f>(group),
+        "om" => search_all::<OralMessages>(group),
+        "sm" => search_all::<SignedMessages>(group),
         other => panic!("{other} is not measured"),
     }
 }
 
-/// Makes every run with crashes of flood-set from its first round to its last, and judges it;
-/// returns how many there are.
-pub(crate) fn one_by_one(n: u16, f: u16) -> u64 {
+/// Executes and checks every crash run of FloodSet from start to end, and returns the number of
+/// runs.
+pub(crate) fn enumerate_runs(n: u16, f: u16) -> u64 {
     let group = Group { n, f };
     let config = configured::<FloodSet>(group);
-    let arena = Arena::<FloodSet>::new(group, &config);
-    let model = Model::of(group, Faults::Crash);
-    let requirements = promised::<FloodSet>();
+    let arena = RoundSetup::<FloodSet>::new(group, &config);
+    let model = FaultModel::of(group, Faults::Crash);
+    let requirements = promised_requirements::<FloodSet>();
     let mut runs = 0;
-    schedules(group, (1, arena.last), 0, &mut Script::default(), &mut |script| {
-        for vector in 0..1u32 << n {
-            let input = |p: Process| Some(Value((vector >> p.0 & 1) as u16));
-            let inputs: Vec<Option<Value>> = group.processes().map(input).collect();
-            let finished = run(arena, &model, &inputs, ProcessSet::new(), script, None);
-            let finished = finished.expect("these crashes are granted");
-            let judged = judge(&requirements, &finished.ledger, &finished.end);
-            assert!(judged.iter().all(|judgement| judgement.breach.is_none()));
-            runs += 1;
-        }
-    });
+    for_each_crash_schedule(
+        group,
+        (1, arena.last),
+        0,
+        &mut FaultScript::default(),
+        &mut |script| {
+            for vector in 0..1u32 << n {
+                let input = |p: Process| Some(Value((vector >> p.0 & 1) as u16));
+                let inputs: Vec<Option<Value>> = group.processes().map(input).collect();
+                let finished = run(arena, &model, &inputs, ProcessSet::new(), script, None);
+                let finished = finished.expect("these crashes are granted");
+                let results =
+                    check_requirements(&requirements, &finished.observations, &finished.end);
+                assert!(results.iter().all(|result| result.violation.is_none()));
+                runs += 1;
+            }
+        },
+    );
     runs
 }
 
-/// Calls `each` with every way in which at most f processes crash from `round` to `last`.
-fn schedules<M>(
+/// Calls `each` with every schedule in which at most f processes crash in rounds `round` to `last`.
+fn for_each_crash_schedule<M>(
     group: Group,
     (round, last): (u16, u16),
     crashed: u32,
-    script: &mut Script<M>,
-    each: &mut dyn FnMut(&mut Script<M>),
+    script: &mut FaultScript<M>,
+    each: &mut dyn FnMut(&mut FaultScript<M>),
 ) {
     if round > last {
         return each(script);
@@ -106,18 +114,18 @@ fn schedules<M>(
             continue;
         }
         let (who, receivers) = (members(crashing), members(all & !after));
-        // One bit for each message of a crashing process to one that lives on.
-        for fate in 0..1u64 << (who.len() * receivers.len()) {
-            let kept = script.faults.len();
+        // One bit for each message from a crashing process to a surviving one.
+        for delivered in 0..1u64 << (who.len() * receivers.len()) {
+            let len_before = script.faults.len();
             for (at, process) in who.iter().enumerate() {
-                let row = fate >> (at * receivers.len());
+                let row = delivered >> (at * receivers.len());
                 let arrives = |(to, _): &(usize, &Process)| row >> to & 1 == 1;
                 let reached = receivers.iter().enumerate().filter(arrives).map(|(_, p)| *p);
-                let fault = Fault::Crash { process: *process, reached: reached.collect() };
+                let fault = RoundFault::Crash { process: *process, reached: reached.collect() };
                 script.faults.push((round, fault));
             }
-            schedules(group, (round + 1, last), after, script, each);
-            script.faults.truncate(kept);
+            for_each_crash_schedule(group, (round + 1, last), after, script, each);
+            script.faults.truncate(len_before);
         }
     }
 }

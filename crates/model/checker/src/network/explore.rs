@@ -1,136 +1,165 @@
-//! Searches of a protocol with its types. They are made without them, so that the engine is
-//! compiled once.
+//! Entry points of the network checker for a statically typed protocol. They erase its types, so
+//! that the search engine is compiled only once.
 
-use quorate_kernel::any::{AnyConfig, AnyDatum, AnyProtocol};
+use quorate_kernel::any::{AnyConfig, AnyData, AnyProtocol};
 use quorate_kernel::{InputOf, Protocol, Requirement};
 
-use super::liveness::endless::look_for_ever;
-use super::protocol::Interner;
-use super::protocol::logged::Logged;
-use super::question::findings::Findings;
-use super::question::scope::{Beginning, Inquiry};
-use super::search::checkpoint::{Keep, Saved, read_saved};
-use super::search::search;
-use crate::network::model::hosts::Hosts;
-use crate::network::model::source::Model;
-use crate::question::{Progress, Stop};
+use super::breadth_first_search::checkpoint::{Checkpoint, CheckpointFile, read_checkpoint};
+use super::breadth_first_search::search;
+use super::liveness::infinite_runs::check_liveness;
+use super::protocol::ProtocolInterner;
+use super::protocol::logged_interner::LoggedInterner;
+use super::question::findings::SearchFindings;
+use super::question::scope::{InitialConfig, NetworkQuestion};
+use crate::inputs_and_results::{SearchProgress, StopReason};
+use crate::network::model::search_cluster::DistributedSearchEndpoint;
+use crate::network::model::transition_system::TransitionSystem;
 
-/// Searches every state within the bounds, on `threads` threads.
+/// Model-checks a message-passing protocol by searching every state within the given bounds, on
+/// `threads` threads.
 pub fn explore<P: Protocol>(
-    inquiry: &Inquiry<'_, P>,
+    question: &NetworkQuestion<'_, P>,
     threads: usize,
-    progress: &Progress,
-) -> Findings {
-    explore_kept(inquiry, threads, progress, None, None)
+    progress: &SearchProgress,
+) -> SearchFindings {
+    explore_with_checkpoint(question, threads, progress, None, None)
 }
 
-/// Searches every state within the bounds, breadth first, on `threads` threads: from where another
-/// search was stopped, if it was `saved`. If this one is stopped it is kept.
+/// Searches every state within the bounds, breadth first, on `threads` threads. Resumes from
+/// `checkpoint` if given, and writes to `checkpoint_file` if interrupted.
 ///
-/// On one thread a search that goes on finds what it would have found without a stop, run for run;
-/// on several the counts and verdicts are the same.
-pub fn explore_kept<P: Protocol>(
-    inquiry: &Inquiry<'_, P>,
+/// On one thread, a resumed search finds exactly the same runs as an uninterrupted one. On several
+/// threads, the counts and verdicts are the same.
+pub fn explore_with_checkpoint<P: Protocol>(
+    question: &NetworkQuestion<'_, P>,
     threads: usize,
-    progress: &Progress,
-    keep: Option<&Keep>,
-    saved: Option<Saved>,
-) -> Findings {
-    without_types(inquiry, |inquiry| {
-        search_breadth_first(inquiry, (None, threads), progress, keep, saved)
+    progress: &SearchProgress,
+    checkpoint_file: Option<&CheckpointFile>,
+    checkpoint: Option<Checkpoint>,
+) -> SearchFindings {
+    with_erased_types(question, |question| {
+        search_breadth_first(question, (None, threads), progress, checkpoint_file, checkpoint)
     })
 }
 
-/// Searches as [`explore_kept`] does, together with other hosts that are asked the same. All find
-/// the same. Each has a checkpoint of its own, which is also written from time to time.
-pub fn explore_on<P: Protocol>(
-    inquiry: &Inquiry<'_, P>,
-    (hosts, threads): (&Hosts, usize),
-    progress: &Progress,
-    keep: Option<&Keep>,
-    saved: Option<Saved>,
-) -> Findings {
-    without_types(inquiry, |inquiry| {
-        search_breadth_first(inquiry, (Some(hosts), threads), progress, keep, saved)
+/// Runs [`explore_with_checkpoint`] as one host of a distributed state-space search. All hosts must
+/// get the same `question`, and all return the same findings. Each host also writes its own
+/// checkpoint periodically.
+pub fn explore_distributed<P: Protocol>(
+    question: &NetworkQuestion<'_, P>,
+    (hosts, threads): (&DistributedSearchEndpoint, usize),
+    progress: &SearchProgress,
+    checkpoint_file: Option<&CheckpointFile>,
+    checkpoint: Option<Checkpoint>,
+) -> SearchFindings {
+    with_erased_types(question, |question| {
+        search_breadth_first(
+            question,
+            (Some(hosts), threads),
+            progress,
+            checkpoint_file,
+            checkpoint,
+        )
     })
 }
 
-/// Asks the same without the types.
-fn without_types<P: Protocol, T>(
-    inquiry: &Inquiry<'_, P>,
-    ask: impl FnOnce(&Inquiry<'_, AnyProtocol>) -> T,
+/// Calls `run` with a copy of the model-checking problem in which the protocol's types are erased.
+fn with_erased_types<P: Protocol, T>(
+    question: &NetworkQuestion<'_, P>,
+    run: impl FnOnce(&NetworkQuestion<'_, AnyProtocol>) -> T,
 ) -> T {
-    let config = AnyConfig::of::<P>(inquiry.config.clone());
-    let begin = |beginning: &Beginning<InputOf<P>>| Beginning {
-        traitors: beginning.traitors.clone(),
-        doomed: beginning.doomed.clone(),
-        origin: beginning.origin,
-        requests: beginning
+    let config = AnyConfig::of::<P>(question.config.clone());
+    let begin = |initial_config: &InitialConfig<InputOf<P>>| InitialConfig {
+        traitors: initial_config.traitors.clone(),
+        crash_stop: initial_config.crash_stop.clone(),
+        origin: initial_config.origin,
+        requests: initial_config
             .requests
             .iter()
             .map(|(first, all)| {
-                let asked =
-                    all.iter().map(|(number, input)| (*number, AnyDatum::new(input.clone())));
-                (*first, asked.collect())
+                let erased =
+                    all.iter().map(|(number, input)| (*number, AnyData::new(input.clone())));
+                (*first, erased.collect())
             })
             .collect(),
     };
-    ask(&Inquiry {
-        group: inquiry.group,
+    run(&NetworkQuestion {
+        group: question.group,
         config: &config,
-        scope: inquiry.scope.clone(),
-        beginnings: inquiry.beginnings.iter().map(begin).collect(),
-        requirements: inquiry.requirements.iter().cloned().map(Requirement::of).collect(),
-        budget: inquiry.budget,
-        wide: inquiry.wide,
+        scope: question.scope.clone(),
+        initial_configs: question.initial_configs.iter().map(begin).collect(),
+        requirements: question.requirements.iter().cloned().map(Requirement::of).collect(),
+        budget: question.budget,
+        wide_fingerprints: question.wide_fingerprints,
     })
 }
 
-/// Searches breadth first. See [`explore_kept`](super::explore_kept).
+/// Runs the breadth-first search, restarting it if a reduction proves unsound, and then searches
+/// for fair cycles. See [`explore_with_checkpoint`](super::explore_with_checkpoint).
 pub(crate) fn search_breadth_first(
-    inquiry: &Inquiry<'_, AnyProtocol>,
-    (hosts, threads): (Option<&Hosts>, usize),
-    progress: &Progress,
-    keep: Option<&Keep>,
-    mut saved: Option<Saved>,
-) -> Findings {
-    let mut tables = Logged::new(Interner::new(inquiry), keep.is_some());
+    question: &NetworkQuestion<'_, AnyProtocol>,
+    (hosts, threads): (Option<&DistributedSearchEndpoint>, usize),
+    progress: &SearchProgress,
+    checkpoint_file: Option<&CheckpointFile>,
+    mut checkpoint: Option<Checkpoint>,
+) -> SearchFindings {
+    let mut tables =
+        LoggedInterner::new(ProtocolInterner::new(question), checkpoint_file.is_some());
     tables.hosts = hosts;
-    match resume(&mut tables, &mut saved) {
-        None => return Findings { stopped: Some(Stop::Lost), ..Findings::default() },
-        Some(false) => return Findings { refused: true, ..Findings::default() },
+    match resume(&mut tables, &mut checkpoint) {
+        None => {
+            return SearchFindings {
+                stopped: Some(StopReason::HostLost),
+                ..SearchFindings::default()
+            };
+        }
+        Some(false) => {
+            return SearchFindings { checkpoint_rejected: true, ..SearchFindings::default() };
+        }
         Some(true) => {}
     }
     loop {
-        if saved.is_none() && !tables.begin() {
+        if checkpoint.is_none() && !tables.begin() {
             continue;
         }
-        let roots = tables.begun.clone();
-        let (mut found, back) = search(inquiry, tables, threads, progress, (keep, saved.take()));
-        tables = back;
-        if found.stopped == Some(Stop::Lost) || !tables.roles.has_lapsed() {
-            look_for_ever(tables.roles, &roots, &mut found, progress);
+        let roots = tables.initial_states.clone();
+        let (mut found, returned) =
+            search(question, tables, threads, progress, (checkpoint_file, checkpoint.take()));
+        tables = returned;
+        if found.stopped == Some(StopReason::HostLost) || !tables.interner.needs_restart() {
+            check_liveness(tables.interner, &roots, &mut found, progress);
             return found;
         }
     }
 }
 
-/// Fills the tables from a checkpoint, if there is one. False if it does not fit this program, or
-/// the checkpoints of the other hosts; `None` if a host is lost.
-fn resume(tables: &mut Logged<'_, AnyProtocol>, saved: &mut Option<Saved>) -> Option<bool> {
-    let generation =
-        |saved: &Option<Saved>| saved.as_ref().map_or(0, |one| one.generation).to_be_bytes();
-    let latest = tables.gather(generation(saved).into())?.into_iter().max()?;
-    if latest != generation(saved) {
-        // This host ended after it wrote its part of the latest one, and before it renamed that.
-        *saved = saved.take().and_then(|Saved { source, .. }| {
-            let next = read_saved(&source.pending()).ok()?;
+/// Restores the interner from a checkpoint, if there is one. Returns false if the checkpoint does
+/// not match this program or the other hosts' checkpoints, and `None` if a host is lost.
+fn resume(
+    tables: &mut LoggedInterner<'_, AnyProtocol>,
+    checkpoint: &mut Option<Checkpoint>,
+) -> Option<bool> {
+    let generation = |checkpoint: &Option<Checkpoint>| {
+        checkpoint.as_ref().map_or(0, |one| one.generation).to_be_bytes()
+    };
+    let latest = tables.all_gather(generation(checkpoint).into())?.into_iter().max()?;
+    if latest != generation(checkpoint) {
+        // This host exited after writing its part of the latest checkpoint but before renaming it.
+        *checkpoint = checkpoint.take().and_then(|Checkpoint { source, .. }| {
+            let next = read_checkpoint(&source.pending()).ok()?;
             std::fs::rename(source.pending().path, source.path).ok().map(|()| next)
         });
     }
     let hosts = tables.hosts.take();
-    let fits = latest == generation(saved)
-        && saved.as_ref().is_none_or(|saved| tables.replay(&saved.asked) && tables.knows(saved));
+    let is_compatible = latest == generation(checkpoint)
+        && checkpoint.as_ref().is_none_or(|checkpoint| {
+            tables.replay(&checkpoint.call_log) && tables.has_all_ids(checkpoint)
+        });
     tables.hosts = hosts;
-    Some(tables.gather(vec![fits.into()])?.iter().all(|fits| fits == &[1]))
+    Some(
+        tables
+            .all_gather(vec![is_compatible.into()])?
+            .iter()
+            .all(|is_compatible| is_compatible == &[1]),
+    )
 }

@@ -1,38 +1,47 @@
-//! The exhaustive search of runs on a network: every order of deliveries, crashes, restarts, lost
-//! and repeated messages, timers, flipped bits and lies, within stated bounds.
+//! An explicit-state model checker for message-passing protocols. It explores every interleaving of
+//! deliveries, timeouts, crashes, restarts, message loss and duplication, bit flips and Byzantine
+//! lies within stated bounds.
 
-mod ask;
-mod cover;
-#[cfg(test)]
-mod digraphs;
+mod breadth_first_search;
 mod explore;
-mod limits;
+mod global_state_encoding;
+mod graph_search_limits;
+mod instance_search;
 mod liveness;
 mod model;
-mod plan;
+#[cfg(test)]
+mod orbit_count_tests;
 mod probabilities;
 mod protocol;
 mod question;
-mod search;
-mod state;
+mod replay_plan;
 mod successors;
+mod test_generation;
 
-pub use self::cover::{Cover, Goal, Stimulus, TestStep};
-pub use self::explore::{explore, explore_kept, explore_on};
-pub use self::liveness::valence::Undecided;
-pub use self::model::hosts::Hosts;
-pub use self::probabilities::fractions::{By, Exact};
-pub use self::probabilities::odds::{Odds, weigh};
-pub use self::question::cut_off::CutOff;
-pub use self::question::fairness::Fairness;
-pub use self::question::findings::Forever;
-pub use self::question::findings::Kept;
-pub use self::question::findings::Met;
-pub use self::question::findings::{Broken, Explored, Findings};
-pub use self::question::run::{Done, Move, STEP_TICKS, Shown, What};
-pub use self::question::scope::{
-    Agenda, Beginning, Inquiry, LOSSES_MAX, PACE_MAX, PACED_MAX, Scope,
+pub use self::breadth_first_search::checkpoint::{
+    Checkpoint, CheckpointError, CheckpointFile, read_checkpoint,
 };
-pub use self::question::symmetry::Symmetry;
-pub use self::search::checkpoint::{Keep, Refusal, Saved, read_saved};
-pub use ask::{Orders, TIMERS, Told, Wavering, all_inputs, ask, export, odds, waver};
+pub use self::explore::{explore, explore_distributed, explore_with_checkpoint};
+pub use self::liveness::bivalence::BivalentRun;
+pub use self::model::search_cluster::DistributedSearchEndpoint;
+pub use self::probabilities::decision_probability::{DecisionProbabilities, compute_probabilities};
+pub use self::probabilities::fractions::{ExactProbability, RoundDecisionProbability};
+pub use self::question::bounds_hit::BoundsHit;
+pub use self::question::fairness::Fairness;
+pub use self::question::findings::CheckpointWriteResult;
+pub use self::question::findings::FaultCoverage;
+pub use self::question::findings::LivenessStats;
+pub use self::question::findings::{Counterexample, ExplorationStats, SearchFindings};
+pub use self::question::run::{MessagePassingRun, RunEvent, RunStep, STEP_TICKS, StepEffects};
+pub use self::question::scope::{
+    InitialConfig, LOSSES_MAX, NetworkQuestion, RequestQueue, SearchScope, TIMER_RATIO_GROUP_MAX,
+    TIMER_RATIO_MAX,
+};
+pub use self::question::symmetry::SymmetryClasses;
+pub use self::test_generation::{
+    CoverageCriterion, GeneratedTestStep, TestStimulus, TestSuiteStats,
+};
+pub use instance_search::{
+    DEFAULT_TIMEOUTS, NetworkSearchOptions, NetworkSearchResult, ReplayableBivalentRun, all_inputs,
+    decision_probabilities, export_test_runs, find_bivalent_plan, search_instance,
+};

@@ -1,23 +1,24 @@
-//! The local states and events of one protocol, and what its handlers make of them.
+//! Interns the local states and events of one protocol, and runs its handlers to compute their
+//! transitions.
 
-mod answers;
-mod circles;
-pub(crate) mod conclude;
-mod copies;
-mod coverage;
+mod adversary_knowledge;
+mod cycle_detector;
 mod equivariance;
-mod falls;
-mod fifo;
-pub(crate) mod logged;
-pub(crate) mod mirrors;
-mod observer;
-mod parts;
-mod past;
-pub(crate) mod rounds;
-mod spies;
-mod steps;
-pub(crate) mod trail;
-mod undecided;
+mod fault_transitions;
+mod fifo_delivery_matching;
+pub(crate) mod final_report;
+mod handler_execution;
+mod initial_config_classes;
+pub(crate) mod logged_interner;
+mod obsolete_messages;
+mod probabilistic_termination;
+mod requirement_monitoring;
+pub(crate) mod round_shift;
+pub(crate) mod run_reconstruction;
+mod search_coverage;
+pub(crate) mod symmetry_tables;
+mod transition_system_impl;
+mod twins;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -25,74 +26,78 @@ use std::sync::Arc;
 
 use indexmap::IndexSet;
 use quorate_kernel::engine::Step;
-use quorate_kernel::{InputOf, LedgerOf, Margin, OutputOf, Process, Protocol, RecordOf};
+use quorate_kernel::{Annotations, InputOf, ObservationsOf, OutputOf, Process, Protocol, RecordOf};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
-use self::circles::Circles;
-use self::mirrors::Mirrors;
-use self::parts::Parts;
-use self::past::Past;
-use self::undecided::either;
-use super::model::compound::Locals;
-use super::model::seats::{SeatInfo, Standing};
-use super::model::transition::{EventInfo, Mishap, Transition};
-use super::question::scope::{Agenda, Inquiry};
-use crate::flips::Flips;
+use self::cycle_detector::LocalCycleDetector;
+use self::initial_config_classes::InitialConfigClasses;
+use self::obsolete_messages::ObsoleteMessages;
+use self::probabilistic_termination::add_probabilities;
+use self::symmetry_tables::SymmetryTables;
+use super::model::local_state_info::{LocalStateInfo, ProcessStatus};
+use super::model::partial_order_moves::MacroStepCache;
+use super::model::transition::{EventEndpoints, LocalTransition, ProcessFault};
+use super::question::scope::{NetworkQuestion, RequestQueue};
+use crate::bit_flips::BitFlipEffectCache;
 
-/// Values by number, from 0.
-type Numbered<T> = IndexSet<T, FxBuildHasher>;
+/// An interner whose ids start at 0.
+type InternTable<T> = IndexSet<T, FxBuildHasher>;
 
-/// The place of one process, whatever its state.
+/// The complete local state of one process, whether it is up, crashed or Byzantine.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct LocalState<P: Protocol> {
     pub(crate) process: Process,
-    /// The first beginning in which the process plays the same part.
-    pub(crate) beginning: u16,
-    pub(crate) body: Body<P>,
+    /// The index of the first initial configuration that this process cannot distinguish from the
+    /// actual one.
+    pub(crate) initial_config: u16,
+    pub(crate) state: ProcessState<P>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Body<P: Protocol> {
-    Up(Up<P>),
-    Down(Kept<P>),
-    /// It never comes back.
-    Gone,
+pub(crate) enum ProcessState<P: Protocol> {
+    Up(RunningProcessState<P>),
+    Down(DurableState<P>),
+    /// The process has crashed permanently.
+    Halted,
     Traitor,
-    /// A traitor where messages are signed, with all that it was sent.
-    Spy(BTreeSet<P::Message>),
+    /// A Byzantine process in a protocol with signatures, with all messages that it has received.
+    Eavesdropper(BTreeSet<P::Message>),
 }
 
-/// A process that is up.
+/// The state of a running process.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Up<P: Protocol> {
+pub(crate) struct RunningProcessState<P: Protocol> {
     pub(crate) state: P,
     pub(crate) timers: BTreeSet<P::Timer>,
-    /// True if it has not crashed, so that what is asked at the start comes first.
-    pub(crate) fresh: bool,
-    pub(crate) kept: Kept<P>,
+    /// True if the process has never crashed, so that its initial requests precede its other
+    /// events.
+    pub(crate) never_crashed: bool,
+    pub(crate) durable: DurableState<P>,
 }
 
-/// What survives a crash.
+/// The part of a local state that survives a crash.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Kept<P: Protocol> {
+pub(crate) struct DurableState<P: Protocol> {
     pub(crate) stable: P::Stable,
-    /// The records, where disks can forget or flip.
+    /// The individual records on the process's disk, tracked only if disks can lose records or
+    /// suffer bit flips.
     pub(crate) disk: Vec<RecordOf<P>>,
-    /// How much was asked of it, and done.
-    pub(crate) asked: u16,
-    /// True if a record has an error that will be detected when the process boots.
+    /// The number of requests that the process has handled.
+    pub(crate) requests_done: u16,
+    /// True if a record on the disk is corrupted in a way that the process will detect when it
+    /// boots.
     pub(crate) damaged: bool,
 }
 
-/// What can happen to a process.
+/// An event at one process: a delivery, client request, timeout, crash, restart or bit flip.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Event<P: Protocol> {
+pub(crate) enum ProcessEvent<P: Protocol> {
     Message {
         from: Process,
         to: Process,
         message: P::Message,
     },
-    /// The next thing asked.
+    /// The process receives its next client request.
     Request {
         who: Process,
     },
@@ -102,7 +107,7 @@ pub(crate) enum Event<P: Protocol> {
     },
     Crash {
         who: Process,
-        for_good: bool,
+        permanent: bool,
     },
     Restart {
         who: Process,
@@ -110,135 +115,152 @@ pub(crate) enum Event<P: Protocol> {
     Flip {
         who: Process,
     },
-    Cut {
+    Interrupted {
         event: u32,
-        for_good: bool,
+        permanent: bool,
     },
-    Garbled {
+    Corrupted {
         event: u32,
     },
 }
 
-impl<P: Protocol> Event<P> {
-    /// True if it can happen without end: what is counted cannot.
+impl<P: Protocol> ProcessEvent<P> {
+    /// Returns true if the event is a delivery or timeout, which can recur forever. Other events
+    /// are bounded by counters.
     fn is_unbounded(&self) -> bool {
         matches!(self, Self::Message { .. } | Self::Timer { .. })
     }
 
-    fn info(&self, events: &Numbered<Self>) -> EventInfo {
-        let at = |who: &Process| EventInfo { from: who.0, to: who.0 };
+    fn info(&self, events: &InternTable<Self>) -> EventEndpoints {
+        let at = |who: &Process| EventEndpoints { from: who.0, to: who.0 };
         match self {
-            Self::Message { from, to, .. } => EventInfo { from: from.0, to: to.0 },
+            Self::Message { from, to, .. } => EventEndpoints { from: from.0, to: to.0 },
             Self::Request { who }
             | Self::Timer { who, .. }
             | Self::Crash { who, .. }
             | Self::Restart { who }
             | Self::Flip { who } => at(who),
-            Self::Cut { event, .. } | Self::Garbled { event } => {
+            Self::Interrupted { event, .. } | Self::Corrupted { event } => {
                 events[*event as usize].info(events)
             }
         }
     }
 }
 
-/// Something that is entered into the ledger.
+/// An input, output, fault or state change that is recorded in a run's history, on which the
+/// requirements are checked.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Entry<P: Protocol> {
+pub(crate) enum ObservableEvent<P: Protocol> {
     Input(InputOf<P>),
     Output(OutputOf<P>),
     Crashed,
     Restarted,
-    /// What a step has changed, where properties of states are judged.
+    /// The state change of a step, recorded only if state properties are checked.
     Step(Box<Step<P>>),
 }
 
-/// The tables of one search.
-pub(crate) struct Interner<'q, P: Protocol> {
-    pub(crate) inquiry: &'q Inquiry<'q, P>,
-    pub(crate) seats: Numbered<LocalState<P>>,
-    pub(crate) infos: Vec<Arc<SeatInfo>>,
-    pub(crate) events: Numbered<Event<P>>,
-    pub(crate) event_infos: Vec<EventInfo>,
-    /// What is entered at once, in order; nothing first.
-    pub(crate) entries: Numbered<Vec<Entry<P>>>,
-    /// Ledgers, each with the logical time of the latest step whose time it has kept.
-    pub(crate) ledgers: Numbered<(LedgerOf<P>, u64)>,
-    /// True if a step had more outcomes, or a traitor more lies, than are enumerated.
+/// The interned local states, events and run histories of one search, shared by all workers. It
+/// runs the protocol's handlers to compute transitions.
+pub(crate) struct ProtocolInterner<'q, P: Protocol> {
+    pub(crate) question: &'q NetworkQuestion<'q, P>,
+    pub(crate) local_states: InternTable<LocalState<P>>,
+    pub(crate) infos: Vec<Arc<LocalStateInfo>>,
+    pub(crate) events: InternTable<ProcessEvent<P>>,
+    pub(crate) event_infos: Vec<EventEndpoints>,
+    /// The interned lists of observable events (inputs, outputs and faults) that one step records.
+    /// Id 0 is the empty list.
+    pub(crate) entries: InternTable<Vec<ObservableEvent<P>>>,
+    /// The interned run histories (recorded inputs, outputs and faults), each with the logical time
+    /// of the latest step that it has timestamped.
+    pub(crate) observation_table: InternTable<(ObservationsOf<P>, u64)>,
+    /// True if a step had more outcomes, or a Byzantine process more possible messages, than the
+    /// checker enumerates.
     pub(crate) is_truncated: Cell<bool>,
-    pub(crate) margin: Margin,
-    /// The effects of flipped bits on data.
-    pub(crate) flips: Flips,
-    /// True if disks are kept record by record.
-    pub(crate) keeps: bool,
-    /// True if runs can go on for ever.
-    pub(crate) circles: Circles,
-    /// The requirements that ask for something that must come in the end.
-    pub(crate) owed: u64,
-    /// True if lots or coins decide where steps lead.
-    pub(crate) lots: bool,
-    /// The names that may be exchanged.
-    pub(crate) mirrors: Mirrors,
-    /// The messages that are past.
-    pub(crate) past: Past,
-    /// The beginnings that are the same for a process.
-    pub(crate) parts: Parts,
-    /// What processes can do with what is on its way to them, as far as workers found out.
-    pub(crate) locals: Locals,
-    /// About how many bytes these take.
-    pub(crate) locals_bytes: u64,
+    pub(crate) annotations: Annotations,
+    /// A cache of the effects of bit-flip patterns on encoded messages, states and records.
+    pub(crate) flips: BitFlipEffectCache,
+    /// True if disks are modelled record by record.
+    pub(crate) tracks_records: bool,
+    /// Detects whether infinite runs are possible.
+    pub(crate) cycle_detector: LocalCycleDetector,
+    /// The bit set of requirements whose result was seen to depend on whether the run is complete.
+    pub(crate) liveness_requirements: u64,
+    /// True if some delivery or timeout has more than one transition, because of random choices or
+    /// coin tosses.
+    pub(crate) is_randomised: bool,
+    /// The symmetry generators in use, and the images of interned values under them.
+    pub(crate) symmetry_tables: SymmetryTables,
+    /// The cached results and soundness checks for dropping messages that can no longer affect
+    /// their receiver.
+    pub(crate) obsolete: ObsoleteMessages,
+    /// The classes of initial configurations that each process cannot distinguish.
+    pub(crate) config_classes: InitialConfigClasses,
+    /// The moves under partial-order reduction that workers have computed so far.
+    pub(crate) moves_cache: MacroStepCache,
+    /// The approximate size in bytes of the cached moves of the partial-order reduction.
+    pub(crate) moves_cache_bytes: u64,
 }
 
-impl<'q, P: Protocol> Interner<'q, P> {
-    pub(crate) fn new(inquiry: &'q Inquiry<'q, P>) -> Self {
-        let mut entries = Numbered::default();
+impl<'q, P: Protocol> ProtocolInterner<'q, P> {
+    pub(crate) fn new(question: &'q NetworkQuestion<'q, P>) -> Self {
+        let mut entries = InternTable::default();
         entries.insert(Vec::new());
         Self {
-            inquiry,
-            seats: Numbered::default(),
+            question,
+            local_states: InternTable::default(),
             infos: Vec::new(),
-            events: Numbered::default(),
+            events: InternTable::default(),
             event_infos: Vec::new(),
             entries,
-            ledgers: Numbered::default(),
+            observation_table: InternTable::default(),
             is_truncated: Cell::new(false),
-            margin: Margin::new(false).flawed(inquiry.scope.flaw),
-            flips: Flips::default(),
-            keeps: inquiry.scope.forgetful || inquiry.scope.flips > 0,
-            circles: Circles::default(),
-            owed: 0,
-            lots: false,
-            mirrors: Mirrors::default(),
-            past: Past::default(),
-            parts: Parts::of(inquiry),
-            locals: Locals::default(),
-            locals_bytes: 0,
+            annotations: Annotations::new(false).with_mutation(question.scope.mutation),
+            flips: BitFlipEffectCache::default(),
+            tracks_records: question.scope.lossy_disks || question.scope.flips > 0,
+            cycle_detector: LocalCycleDetector::default(),
+            liveness_requirements: 0,
+            is_randomised: false,
+            symmetry_tables: SymmetryTables::default(),
+            obsolete: ObsoleteMessages::default(),
+            config_classes: InitialConfigClasses::of(question),
+            moves_cache: MacroStepCache::default(),
+            moves_cache_bytes: 0,
         }
     }
 
-    /// The numbers of seats, events, entries and ledgers.
+    /// Returns the numbers of interned local states, events, lists of observable events, and run
+    /// histories.
     pub(crate) fn sizes(&self) -> [usize; 4] {
-        [self.seats.len(), self.events.len(), self.entries.len(), self.ledgers.len()]
+        [
+            self.local_states.len(),
+            self.events.len(),
+            self.entries.len(),
+            self.observation_table.len(),
+        ]
     }
 
-    /// Forgets what was numbered since the tables had these sizes.
-    pub(crate) fn truncate(&mut self, [seats, events, entries, ledgers]: [usize; 4]) {
-        self.seats.truncate(seats);
-        self.infos.truncate(seats);
+    /// Discards everything interned since the tables had these sizes.
+    pub(crate) fn truncate(
+        &mut self,
+        [local_states, events, entries, observation_table]: [usize; 4],
+    ) {
+        self.local_states.truncate(local_states);
+        self.infos.truncate(local_states);
         self.events.truncate(events);
         self.event_infos.truncate(events);
         self.entries.truncate(entries);
-        self.ledgers.truncate(ledgers);
+        self.observation_table.truncate(observation_table);
     }
 
-    pub(crate) fn info_of(&self, seat: u32) -> Arc<SeatInfo> {
-        Arc::clone(&self.infos[seat as usize])
+    pub(crate) fn info_of(&self, local_state: u32) -> Arc<LocalStateInfo> {
+        Arc::clone(&self.infos[local_state as usize])
     }
 
     pub(crate) fn receiver(&self, event: u32) -> u16 {
         self.event_infos[event as usize].to
     }
 
-    pub(crate) fn event(&mut self, event: Event<P>) -> u32 {
+    pub(crate) fn intern_event(&mut self, event: ProcessEvent<P>) -> u32 {
         let (number, new) = self.events.insert_full(event);
         if new {
             self.event_infos.push(self.events[number].info(&self.events));
@@ -246,161 +268,187 @@ impl<'q, P: Protocol> Interner<'q, P> {
         number as u32
     }
 
-    /// What is asked of the process of a seat, in order, and how much of it comes first.
-    pub(crate) fn requests(&self, seat: &LocalState<P>) -> &'q Agenda<InputOf<P>> {
-        &self.inquiry.beginnings[usize::from(seat.beginning)].requests[seat.process.index()]
+    /// Returns the request queue of the process in a local state.
+    pub(crate) fn requests(&self, local_state: &LocalState<P>) -> &'q RequestQueue<InputOf<P>> {
+        &self.question.initial_configs[usize::from(local_state.initial_config)].requests
+            [local_state.process.index()]
     }
 
-    /// The number, in a run with this beginning, of what the process of a seat is asked next.
-    pub(crate) fn next_request(&self, seat: u32, beginning: usize) -> Option<u32> {
-        let seat = &self.seats[seat as usize];
-        let Body::Up(up) = &seat.body else { return None };
-        let (_, all) = &self.inquiry.beginnings[beginning].requests[seat.process.index()];
-        all.get(usize::from(up.kept.asked)).map(|(number, _)| *number)
+    /// Returns the run-wide number of a process's next request in the given initial configuration.
+    pub(crate) fn next_request(&self, local_state: u32, initial_config: usize) -> Option<u32> {
+        let local_state = &self.local_states[local_state as usize];
+        let ProcessState::Up(up) = &local_state.state else { return None };
+        let (_, all) =
+            &self.question.initial_configs[initial_config].requests[local_state.process.index()];
+        all.get(usize::from(up.durable.requests_done)).map(|(number, _)| *number)
     }
 
-    pub(crate) fn seat(&mut self, seat: LocalState<P>) -> u32 {
-        if let Some(number) = self.seats.get_index_of(&seat) {
+    pub(crate) fn intern_state(&mut self, local_state: LocalState<P>) -> u32 {
+        if let Some(number) = self.local_states.get_index_of(&local_state) {
             return number as u32;
         }
-        let info = self.info(&seat);
+        let info = self.summarise(&local_state);
         self.infos.push(Arc::new(info));
-        self.seats.insert_full(seat).0 as u32
+        self.local_states.insert_full(local_state).0 as u32
     }
 
-    fn info(&mut self, seat: &LocalState<P>) -> SeatInfo {
-        let mut info = SeatInfo {
-            standing: Standing::Down,
+    fn summarise(&mut self, local_state: &LocalState<P>) -> LocalStateInfo {
+        let mut info = LocalStateInfo {
+            status: ProcessStatus::Down,
             timers: Box::default(),
             request: None,
-            first: false,
-            doomed: false,
-            copy: false,
-            spy: false,
-            words: Box::default(),
-            mishaps: Box::default(),
+            request_first: false,
+            crash_stop: false,
+            is_twin: false,
+            is_eavesdropper: false,
+            lies: Box::default(),
+            faults: Box::default(),
             round: 0,
         };
-        let who = seat.process;
-        match &seat.body {
-            Body::Up(up) => {
-                let (first, all) = self.requests(seat);
-                let more = usize::from(up.kept.asked) < all.len();
-                info.standing = Standing::Up;
-                let beginning = &self.inquiry.beginnings[usize::from(seat.beginning)];
-                info.copy = self.is_copy(seat);
-                info.doomed = info.copy || beginning.doomed.contains(who);
-                info.first = up.fresh && up.kept.asked < *first && !info.doomed;
+        let who = local_state.process;
+        match &local_state.state {
+            ProcessState::Up(up) => {
+                let (initial_count, all) = self.requests(local_state);
+                let more = usize::from(up.durable.requests_done) < all.len();
+                info.status = ProcessStatus::Up;
+                let initial_config =
+                    &self.question.initial_configs[usize::from(local_state.initial_config)];
+                info.is_twin = self.is_twin(local_state);
+                info.crash_stop = info.is_twin || initial_config.crash_stop.contains(who);
+                info.request_first = up.never_crashed
+                    && up.durable.requests_done < *initial_count
+                    && !info.crash_stop;
                 info.round = up.state.round();
-                info.request = more.then(|| self.event(Event::Request { who }));
-                let timer =
-                    |timer: &P::Timer| self.event(Event::Timer { who, timer: timer.clone() });
+                info.request = more.then(|| self.intern_event(ProcessEvent::Request { who }));
+                let timer = |timer: &P::Timer| {
+                    self.intern_event(ProcessEvent::Timer { who, timer: timer.clone() })
+                };
                 info.timers = up.timers.iter().map(timer).collect();
-                if !info.copy {
-                    info.mishaps = self.mishaps(who);
+                if !info.is_twin {
+                    info.faults = self.fault_events(who);
                 }
-                if self.inquiry.scope.copies == 0 && !P::is_signed(self.inquiry.config) {
-                    info.words = self.said_to(who, &up.state, seat.beginning);
+                if self.question.scope.twin_copies == 0 && !P::is_signed(self.question.config) {
+                    info.lies = self.lies_to(who, &up.state, local_state.initial_config);
                 }
             }
-            Body::Down(_) => {
-                let restart = self.event(Event::Restart { who });
-                info.mishaps = [(Mishap::Restart, restart)].into();
+            ProcessState::Down(_) => {
+                let restart = self.intern_event(ProcessEvent::Restart { who });
+                info.faults = [(ProcessFault::Restart, restart)].into();
             }
-            Body::Gone => {}
-            Body::Traitor => info.standing = Standing::Traitor,
-            Body::Spy(_) => {
-                info.standing = Standing::Up;
-                (info.spy, info.doomed) = (true, true);
+            ProcessState::Halted => {}
+            ProcessState::Traitor => info.status = ProcessStatus::Traitor,
+            ProcessState::Eavesdropper(_) => {
+                info.status = ProcessStatus::Up;
+                (info.is_eavesdropper, info.crash_stop) = (true, true);
             }
         }
         info
     }
 
-    fn mishaps(&mut self, who: Process) -> Box<[(Mishap, u32)]> {
-        let scope = &self.inquiry.scope;
+    fn fault_events(&mut self, who: Process) -> Box<[(ProcessFault, u32)]> {
+        let scope = &self.question.scope;
         let mut all = Vec::new();
         if scope.crashes > 0 {
-            all.push((Mishap::Crash, self.event(Event::Crash { who, for_good: false })));
-            all.push((Mishap::CrashForGood, self.event(Event::Crash { who, for_good: true })));
+            all.push((
+                ProcessFault::Crash,
+                self.intern_event(ProcessEvent::Crash { who, permanent: false }),
+            ));
+            all.push((
+                ProcessFault::PermanentCrash,
+                self.intern_event(ProcessEvent::Crash { who, permanent: true }),
+            ));
         }
         if scope.flips > 0 {
-            all.push((Mishap::Flip, self.event(Event::Flip { who })));
+            all.push((ProcessFault::Flip, self.intern_event(ProcessEvent::Flip { who })));
         }
         all.into()
     }
 
-    pub(crate) fn entries_of(&self, entry: u32) -> &[Entry<P>] {
+    pub(crate) fn entries_of(&self, entry: u32) -> &[ObservableEvent<P>] {
         &self.entries[entry as usize]
     }
 
-    pub(crate) fn entry(&mut self, entries: Vec<Entry<P>>) -> u32 {
+    pub(crate) fn intern_entries(&mut self, entries: Vec<ObservableEvent<P>>) -> u32 {
         self.entries.insert_full(entries).0 as u32
     }
 
-    /// The seat of a process at the start of a run, and what booting makes it do.
-    pub(crate) fn first(&mut self, who: Process, beginning: u16) -> Vec<Transition> {
-        let boots = self.boots(who, beginning);
-        self.observed(None, boots)
+    /// Returns the possible transitions of a process's first boot in an initial configuration.
+    pub(crate) fn first_boot(&mut self, who: Process, initial_config: u16) -> Vec<LocalTransition> {
+        let boots = self.boots(who, initial_config);
+        self.add_state_changes(None, boots)
     }
 
-    fn boots(&mut self, who: Process, beginning: u16) -> Vec<Transition> {
-        let beginning = self.parts.of_beginning(who, beginning);
-        let silent = match self.inquiry.named(beginning, who) {
+    fn boots(&mut self, who: Process, initial_config: u16) -> Vec<LocalTransition> {
+        let initial_config = self.config_classes.representative(who, initial_config);
+        let silent = match self.question.identity(initial_config, who) {
             Some(name) => {
-                let traitors = &self.inquiry.beginnings[usize::from(beginning)].traitors;
-                traitors.contains(name) && self.inquiry.scope.copies == 0
+                let traitors = &self.question.initial_configs[usize::from(initial_config)].traitors;
+                traitors.contains(name) && self.question.scope.twin_copies == 0
             }
             None => true,
         };
         if silent {
-            let body =
-                if who.index() < self.inquiry.group.size() { self.mute() } else { Body::Traitor };
-            let seat = self.seat(LocalState { process: who, beginning, body });
-            return vec![Transition { seat, ..Transition::default() }];
+            let state = if who.index() < self.question.group.size() {
+                self.initial_traitor_state()
+            } else {
+                ProcessState::Traitor
+            };
+            let local_state = self.intern_state(LocalState { process: who, initial_config, state });
+            return vec![LocalTransition { local_state, ..LocalTransition::default() }];
         }
-        let kept = Kept {
-            stable: P::blank(self.inquiry.config),
+        let durable = DurableState {
+            stable: P::initial_stable(self.question.config),
             disk: Vec::new(),
-            asked: 0,
+            requests_done: 0,
             damaged: false,
         };
-        self.booted(who, beginning, kept, Vec::new())
+        self.booted(who, initial_config, durable, Vec::new())
     }
 
-    /// The transitions of an event from a seat, each once.
-    pub(crate) fn landed(&mut self, from: u32, number: u32) -> Vec<Transition> {
-        let (seat, event) =
-            (self.seats[from as usize].clone(), self.events[number as usize].clone());
-        let mut landings: Vec<Transition> = Vec::new();
-        let all = self.lands(&seat, &event);
-        let all = self.observed(Some((&seat, &event)), all);
+    /// Returns the distinct transitions of an event in a local state, summing the probabilities of
+    /// duplicates.
+    pub(crate) fn distinct_transitions(&mut self, from: u32, number: u32) -> Vec<LocalTransition> {
+        let (local_state, event) =
+            (self.local_states[from as usize].clone(), self.events[number as usize].clone());
+        let mut transitions: Vec<LocalTransition> = Vec::new();
+        let all = self.raw_transitions(&local_state, &event);
+        let all = self.add_state_changes(Some((&local_state, &event)), all);
         if all.len() < 2 {
             return all;
         }
-        let mut places = FxHashMap::default();
-        for landing in all {
-            let Transition { seat, sends, entry, tosses, cited, .. } = &landing;
-            let key = (*seat, sends.clone(), *entry, tosses.clone(), *cited);
-            let place = *places.entry(key).or_insert(landings.len());
-            match landings.get_mut(place) {
-                None => landings.push(landing),
-                Some(known) => known.how.chance = either(known.how.chance, landing.how.chance),
+        let mut indices = FxHashMap::default();
+        for transition in all {
+            let LocalTransition { local_state, sends, entry, tosses, fired_rules, .. } =
+                &transition;
+            let key = (*local_state, sends.clone(), *entry, tosses.clone(), *fired_rules);
+            let index = *indices.entry(key).or_insert(transitions.len());
+            match transitions.get_mut(index) {
+                None => transitions.push(transition),
+                Some(known) => {
+                    known.details.probability =
+                        add_probabilities(known.details.probability, transition.details.probability)
+                }
             }
         }
-        landings
+        transitions
     }
 
-    /// Notes which steps can happen without end.
-    pub(crate) fn note_circles(&mut self, seat: u32, event: u32, landings: &[Transition]) {
-        let happens = &self.events[event as usize];
-        if !happens.is_unbounded() {
+    /// Passes the transitions of a delivery or timeout to the detector that tests whether infinite
+    /// runs can exist.
+    pub(crate) fn record_cycle_edges(
+        &mut self,
+        local_state: u32,
+        event: u32,
+        transitions: &[LocalTransition],
+    ) {
+        let kind = &self.events[event as usize];
+        if !kind.is_unbounded() {
             return;
         }
-        let timer = matches!(happens, Event::Timer { .. });
-        self.lots |= landings.len() > 1;
-        for landing in landings {
-            self.circles.lands(seat, (event, timer), landing);
+        let timer = matches!(kind, ProcessEvent::Timer { .. });
+        self.is_randomised |= transitions.len() > 1;
+        for transition in transitions {
+            self.cycle_detector.add_transition(local_state, (event, timer), transition);
         }
     }
 }

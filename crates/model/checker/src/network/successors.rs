@@ -1,113 +1,122 @@
-//! The successors of a state.
+//! The next-state relation: generates the successors of a global state.
 
-pub(crate) mod collapse;
-mod events;
-mod general;
+pub(crate) mod byzantine_eavesdropping;
+mod coverage_collection;
+mod fault_free_step;
+mod general_step;
 mod gst;
-pub(crate) mod offers;
-mod plain;
-mod record;
-pub(crate) mod shortcuts;
-pub(crate) mod spies;
+pub(crate) mod partial_order_reduction;
+pub(crate) mod sink;
+pub(crate) mod successor_fast_path;
+mod unreduced_events;
 
 use std::time::Instant;
 
-use self::offers::Sink;
-use self::shortcuts::Shortcuts;
-use super::model::compound::Locals;
-use super::model::print::Fingerprint;
-use super::model::step::{Kind, Step};
-use super::model::tables::Tables;
-use super::model::taken::phase;
-use super::model::transition::{Case, WEAK};
-use super::question::cut_off::CutOff;
-use super::question::scope::Scope;
-use super::question::symmetry::Symmetry;
-use super::state::orbits::Orbits;
-use super::state::{Roll, Spent, State, Wires, members};
-use crate::question::{Progress, Stop};
+use self::sink::SuccessorSink;
+use self::successor_fast_path::FastPathTable;
+use super::global_state_encoding::orbit_fingerprints::OrbitCanonicaliser;
+use super::global_state_encoding::{
+    BoundUsage, EncodedGlobalState, LinkSemantics, ProcessMasks, members,
+};
+use super::model::fingerprint::Fingerprint;
+use super::model::partial_order_moves::MacroStepCache;
+use super::model::step::{Step, StepKind};
+use super::model::step_coverage::phase;
+use super::model::transition::{LOSABLE, RunStatus};
+use super::model::worker_tables::WorkerTransitionCache;
+use super::question::bounds_hit::BoundsHit;
+use super::question::scope::SearchScope;
+use super::question::symmetry::SymmetryClasses;
+use crate::inputs_and_results::{SearchProgress, StopReason};
 
-/// What else is known of a state once it was expanded.
+/// The facts about a state that expanding it reveals, besides its successors.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Expanded {
-    /// If nothing more must happen: the ledger, and the case for the judge.
-    pub(crate) end: Option<(u32, Case)>,
-    /// True if something more must happen, and a bound forbids it.
-    pub(crate) cut_off: CutOff,
+pub(crate) struct StateExpansionResult {
+    /// If a run may end in this state, the id of its history of inputs and outputs, and the run
+    /// status, on which to check the requirements.
+    pub(crate) end: Option<(u32, RunStatus)>,
+    /// The search bounds that disabled an otherwise possible step from this state.
+    pub(crate) cut_off: BoundsHit,
 }
 
-/// Makes successors.
-pub(crate) struct Expander<'s> {
-    pub(crate) tables: Tables<'s>,
-    pub(crate) scope: &'s Scope,
+/// One worker's generator of successor states, with its caches and scratch buffers.
+pub(crate) struct SuccessorGenerator<'s> {
+    pub(crate) tables: WorkerTransitionCache<'s>,
+    pub(crate) scope: &'s SearchScope,
     pub(crate) n: usize,
-    pub(crate) base: Base,
-    /// The shortcuts of a worker of a breadth-first search, if it can have any.
-    pub(crate) shortcuts: Option<Box<Shortcuts>>,
+    pub(crate) base: SourceStateContext,
+    /// A BFS worker's lookup tables for generating successors on the fast path, if the search
+    /// permits that.
+    pub(crate) shortcuts: Option<Box<FastPathTable>>,
     out: Vec<u32>,
-    /// The messages that the step under way takes, by their places in order.
-    pub(crate) gone: Vec<usize>,
-    /// The steps before the last one.
-    pub(crate) before: Vec<Step>,
-    /// What processes can do with what is on its way to them.
-    pub(crate) locals: Locals,
-    /// Room for a key of these, and for the places of its messages.
+    /// The indices of the in-flight messages that the current step consumes, in increasing order.
+    pub(crate) consumed: Vec<usize>,
+    /// The deliveries that partial-order reduction deferred until the step being generated. They
+    /// change only the receiver's volatile state.
+    pub(crate) silent_prefix: Vec<Step>,
+    /// This worker's cache of each process's moves under partial-order reduction.
+    pub(crate) moves_cache: MacroStepCache,
+    /// Scratch buffers for one process's key into the partial-order reduction's cache, and for the
+    /// indices of its in-flight messages.
     inbox: (Vec<u32>, Vec<usize>),
-    /// True if chance is weighed: deliveries are put off only where that changes no probability.
-    pub(crate) weighs: bool,
-    /// What names may be exchanged, if any.
-    pub(crate) orbits: Option<Orbits>,
-    /// The bits of a print that are kept.
+    /// True when computing probabilities. Deliveries are then deferred only if no probability
+    /// changes.
+    pub(crate) is_probabilistic: bool,
+    /// The canonicaliser for symmetry reduction, if that is enabled.
+    pub(crate) orbits: Option<OrbitCanonicaliser>,
+    /// The mask of the fingerprint bits that are stored.
     pub(crate) mask: Fingerprint,
-    /// True if messages that are past are dropped.
-    pub(crate) drops: bool,
-    /// Who says when to stop, also within a state, and at what time.
-    pub(crate) watch: Option<(&'s Progress, Option<Instant>)>,
-    /// The reason why it stopped within a state: then not all that this leads to was handed out.
-    pub(crate) stopped: Option<Stop>,
+    /// True if messages that can no longer affect their receiver are removed from the network.
+    pub(crate) drops_obsolete: bool,
+    /// The stop flags and deadline to poll, even while expanding a single state.
+    pub(crate) watch: Option<(&'s SearchProgress, Option<Instant>)>,
+    /// The reason why an expansion was interrupted. If set, some successors were not generated.
+    pub(crate) stopped: Option<StopReason>,
     moves: u32,
 }
 
-/// Moves between two looks at whether to stop.
-const MOVES: u32 = 1 << 12;
+/// The number of successor moves generated between two checks of the deadline and the stop flags.
+const POLL_INTERVAL: u32 = 1 << 12;
 
-/// What all successors of a state have in common.
+/// Data about the state being expanded that all of its successors share.
 #[derive(Clone, Copy)]
-pub(crate) struct Base {
-    pub(crate) print: Fingerprint,
-    pub(crate) roll: Roll,
-    pub(crate) wires: Wires,
-    pub(crate) spent: Spent,
-    pub(crate) cut_off: CutOff,
-    /// The rules that fired in steps that are put off.
-    pub(crate) cited: u64,
-    /// True if steps can be plain.
-    pub(crate) plain: bool,
-    /// True if a process may crash, and if it would be for good.
+pub(crate) struct SourceStateContext {
+    pub(crate) fingerprint: Fingerprint,
+    pub(crate) masks: ProcessMasks,
+    pub(crate) links: LinkSemantics,
+    pub(crate) usage: BoundUsage,
+    pub(crate) cut_off: BoundsHit,
+    /// The bit set of protocol rules fired by the deferred deliveries that precede the step being
+    /// generated.
+    pub(crate) fired_rules: u64,
+    /// True if steps from this state may use the cheaper code path for steps without crashes or
+    /// common coin tosses.
+    pub(crate) is_simple: bool,
+    /// Whether a process may crash now, and whether that crash would be permanent.
     pub(crate) crash: (bool, bool),
 }
 
-/// What is still owed in a state.
+/// The kinds of obligatory event that are pending in a state.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Owed {
+pub(crate) struct PendingEventKinds {
     pub(crate) messages: bool,
     pub(crate) requests: bool,
     pub(crate) timers: bool,
 }
 
-impl<'s> Expander<'s> {
-    pub(crate) fn new(tables: Tables<'s>, scope: &'s Scope, n: usize) -> Self {
-        let base = Base {
-            print: 0,
-            roll: Roll::default(),
-            wires: Wires::of(scope, false),
-            spent: Spent::default(),
-            cut_off: CutOff::default(),
-            cited: 0,
-            plain: false,
+impl<'s> SuccessorGenerator<'s> {
+    pub(crate) fn new(tables: WorkerTransitionCache<'s>, scope: &'s SearchScope, n: usize) -> Self {
+        let base = SourceStateContext {
+            fingerprint: 0,
+            masks: ProcessMasks::default(),
+            links: LinkSemantics::of(scope, false),
+            usage: BoundUsage::default(),
+            cut_off: BoundsHit::default(),
+            fired_rules: 0,
+            is_simple: false,
             crash: (false, false),
         };
-        let drops = tables.source().drops();
+        let drops_obsolete = tables.system().drops_obsolete();
         Self {
             tables,
             scope,
@@ -115,235 +124,273 @@ impl<'s> Expander<'s> {
             base,
             shortcuts: None,
             out: Vec::new(),
-            gone: Vec::new(),
-            before: Vec::new(),
-            locals: Locals::default(),
+            consumed: Vec::new(),
+            silent_prefix: Vec::new(),
+            moves_cache: MacroStepCache::default(),
             inbox: Default::default(),
-            weighs: false,
+            is_probabilistic: false,
             orbits: None,
             mask: Fingerprint::MAX,
-            drops,
+            drops_obsolete,
             watch: None,
             stopped: None,
             moves: 0,
         }
     }
 
-    /// The same for a search that keeps one print for all states that differ by an exchange of
-    /// names: of it, the bits of `mask`.
-    pub(crate) fn by_orbit(mut self, mask: Fingerprint, symmetry: &'s Symmetry) -> Self {
+    /// Enables symmetry reduction, and truncates fingerprints to the bits of `mask`.
+    pub(crate) fn with_symmetry(
+        mut self,
+        mask: Fingerprint,
+        symmetry: &'s SymmetryClasses,
+    ) -> Self {
         self.mask = mask;
-        self.orbits = (!symmetry.is_none()).then(|| Orbits::new(symmetry, self.n));
+        self.orbits = (!symmetry.is_none()).then(|| OrbitCanonicaliser::new(symmetry, self.n));
         self
     }
 
-    /// Hands every successor of a state to `sink`.
+    /// Passes every successor of a state to `sink`.
     pub(crate) fn expand(
         &mut self,
         words: &[u32],
-        print: Fingerprint,
-        sink: &mut impl Sink,
-    ) -> Expanded {
-        let state = State { words, n: self.n };
-        let spent = state.spent();
-        let mut roll = Roll::of(state, &mut self.tables);
-        if spent.calm {
-            // Nothing fails any more: whoever was to stop has stopped.
-            roll.up &= !roll.doomed | roll.traitors;
+        fingerprint: Fingerprint,
+        sink: &mut impl SuccessorSink,
+    ) -> StateExpansionResult {
+        let state = EncodedGlobalState { words, n: self.n };
+        let usage = state.usage();
+        let mut masks = ProcessMasks::of(state, &mut self.tables);
+        if usage.after_gst {
+            // Nothing fails after GST, so the crash-stop processes have already halted.
+            masks.up &= !masks.crash_stop | masks.traitors;
         }
-        let wires = Wires::of(self.scope, spent.calm);
-        let (cut_off, crash) = (CutOff::default(), (false, false));
-        self.base = Base { print, roll, wires, spent, cut_off, cited: 0, plain: false, crash };
-        self.base.plain = self.is_plain();
-        self.base.crash = self.crashes();
-        if roll.spies != 0 && self.overhear(state, sink) {
-            return Expanded { end: None, cut_off: self.base.cut_off };
-        }
-        if let Some(at) = members(roll.up & roll.first).next() {
-            self.requests(state, at, sink);
-            self.mishaps(state, at, sink);
-            return Expanded { end: None, cut_off: self.base.cut_off };
-        }
-        let collapse = self.scope.collapse && roll.spies == 0;
-        let puts_off = collapse && !wires.fifo && !spent.calm;
-        let owed = match puts_off {
-            true => self.put_off(state, sink),
-            false => self.one_by_one(state, sink),
+        let links = LinkSemantics::of(self.scope, usage.after_gst);
+        let (cut_off, crash) = (BoundsHit::default(), (false, false));
+        self.base = SourceStateContext {
+            fingerprint,
+            masks,
+            links,
+            usage,
+            cut_off,
+            fired_rules: 0,
+            is_simple: false,
+            crash,
         };
-        if !spent.calm {
-            for at in members(roll.down) {
-                self.mishaps(state, at, sink);
+        self.base.is_simple = self.allows_simple_steps();
+        self.base.crash = self.crashes();
+        if masks.eavesdroppers != 0 && self.overhear(state, sink) {
+            return StateExpansionResult { end: None, cut_off: self.base.cut_off };
+        }
+        if let Some(at) = members(masks.up & masks.request_first).next() {
+            self.requests(state, at, sink);
+            self.faults(state, at, sink);
+            return StateExpansionResult { end: None, cut_off: self.base.cut_off };
+        }
+        let may_reduce = self.scope.reduce_order && masks.eavesdroppers == 0;
+        let is_reduced = may_reduce && !links.fifo && !usage.after_gst;
+        let pending = match is_reduced {
+            true => self.expand_reduced(state, sink),
+            false => self.expand_each_event(state, sink),
+        };
+        if !usage.after_gst {
+            for at in members(masks.down) {
+                self.faults(state, at, sink);
             }
             self.losses(state, sink);
-            self.calm(state, puts_off, sink);
+            self.gst_steps(state, is_reduced, sink);
         }
-        let all_up = roll.down.count_ones() <= u32::from(self.scope.faulty_max);
-        let done = !owed.messages && !owed.requests && !owed.timers;
-        let over = done && all_up && (spent.calm || !self.scope.calm);
-        let end = over.then(|| (state.ledger(), self.case(state, true)));
-        Expanded { end, cut_off: self.base.cut_off }
+        let all_up = masks.down.count_ones() <= u32::from(self.scope.faulty_max);
+        let done = !pending.messages && !pending.requests && !pending.timers;
+        let is_terminal = done && all_up && (usage.after_gst || !self.scope.has_gst);
+        let end = is_terminal.then(|| (state.observations(), self.status(state, true)));
+        StateExpansionResult { end, cut_off: self.base.cut_off }
     }
 
-    /// True if the search must stop now.
+    /// Polls the stop flags and the deadline, and returns true if the search must stop.
     pub(crate) fn must_stop(&mut self) -> bool {
-        let asked = || self.watch.and_then(|(progress, deadline)| progress.stop(deadline));
+        let asked = || self.watch.and_then(|(progress, deadline)| progress.stop_reason(deadline));
         self.stopped = self.stopped.or_else(asked);
         self.stopped.is_some()
     }
 
-    /// True if the search must stop, as of the last look; looks now and then.
+    /// Returns true if the search must stop, polling only once every `POLL_INTERVAL` calls.
     #[inline]
     pub(crate) fn is_stopped(&mut self) -> bool {
         self.moves = self.moves.wrapping_add(1);
-        if self.moves.is_multiple_of(MOVES) { self.must_stop() } else { self.stopped.is_some() }
+        if self.moves.is_multiple_of(POLL_INTERVAL) {
+            self.must_stop()
+        } else {
+            self.stopped.is_some()
+        }
     }
 
-    /// About how many bytes the tables take, those of the other workers not counted.
+    /// Returns the approximate size of the shared interner and this worker's symmetry tables in
+    /// bytes.
     pub(crate) fn bytes(&self) -> u64 {
-        let orbits = self.orbits.as_ref().map_or(0, Orbits::bytes);
+        let orbits = self.orbits.as_ref().map_or(0, OrbitCanonicaliser::bytes);
         self.tables.bytes() + orbits
     }
 
-    /// The case of a state that is not being expanded.
-    pub(crate) fn case_of(&mut self, state: State<'_>, settled: bool) -> Case {
-        self.base.roll = Roll::of(state, &mut self.tables);
-        self.case(state, settled)
+    /// Returns which processes are down or Byzantine in any given state, and whether a message was
+    /// lost. Overwrites the process masks of the current expansion.
+    pub(crate) fn status_of(&mut self, state: EncodedGlobalState<'_>, complete: bool) -> RunStatus {
+        self.base.masks = ProcessMasks::of(state, &mut self.tables);
+        self.status(state, complete)
     }
 
     /// True if neither the sender of a message nor its receiver is faulty.
     fn is_between_correct(&mut self, message: u32) -> bool {
-        let (roll, info) = (self.base.roll, self.tables.event(message & !WEAK));
-        [info.from, info.to].into_iter().all(|who| roll.is_up(who) && roll.mark_of(who) == 0)
+        let (masks, info) = (self.base.masks, self.tables.event(message & !LOSABLE));
+        [info.from, info.to].into_iter().all(|who| masks.is_up(who) && masks.loss_flag(who) == 0)
     }
 
-    fn case(&mut self, state: State<'_>, settled: bool) -> Case {
-        let Roll { down, traitors, doomed, .. } = self.base.roll;
-        // A message in flight is not lost yet. It is once the run is complete without it.
-        let is_lost = |event: &u32| event & WEAK != 0 && self.is_between_correct(*event);
-        let lost = u32::from(state.spent().lost || settled && state.messages().iter().any(is_lost));
-        Case { down: down | doomed, traitors, settled, lost }
+    fn status(&mut self, state: EncodedGlobalState<'_>, complete: bool) -> RunStatus {
+        let ProcessMasks { down, traitors, crash_stop, .. } = self.base.masks;
+        // A losable message in flight counts as lost only once the run is complete without it.
+        let is_lost = |event: &u32| event & LOSABLE != 0 && self.is_between_correct(*event);
+        let lost =
+            u32::from(state.usage().lost || complete && state.messages().iter().any(is_lost));
+        RunStatus { down: down | crash_stop, traitors, complete, lost }
     }
 
-    /// Every event that changes more than what a process remembers, after the deliveries that
-    /// matter to it.
-    fn put_off(&mut self, state: State<'_>, sink: &mut impl Sink) -> Owed {
-        let roll = self.base.roll;
-        let mut owed = Owed::default();
-        for at in members(roll.up) {
-            let correct = roll.mark_of(at as u16) == 0;
-            owed.messages |= self.compounds(state, at, sink) && correct;
-            let info = self.tables.seat(state.seats()[at]);
-            owed.requests |= info.request.is_some() && correct;
+    /// Generates the successors of all running processes under partial-order reduction, and returns
+    /// which kinds of obligatory event are pending.
+    fn expand_reduced(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        sink: &mut impl SuccessorSink,
+    ) -> PendingEventKinds {
+        let masks = self.base.masks;
+        let mut pending = PendingEventKinds::default();
+        for at in members(masks.up) {
+            let correct = masks.loss_flag(at as u16) == 0;
+            pending.messages |= self.compound_moves(state, at, sink) && correct;
+            let info = self.tables.state_info(state.local_states()[at]);
+            pending.requests |= info.request.is_some() && correct;
             let running = !info.timers.is_empty();
-            owed.timers |= running && correct;
-            // Where a calm follows, every run goes on in it.
-            self.base.cut_off.timers |= running && !self.timers_left() && !self.scope.calm;
+            pending.timers |= running && correct;
+            // If GST follows, every run continues after it, so the timeout bound truncates nothing.
+            self.base.cut_off.timers |= running && !self.timers_left() && !self.scope.has_gst;
         }
-        owed
+        pending
     }
 
-    /// Lets an event happen to a process, in full and cut short by a crash.
+    /// Generates the successors of an event at a process, both completed and interrupted by a
+    /// crash.
     #[inline(always)]
-    pub(crate) fn happens(
+    pub(crate) fn apply_event(
         &mut self,
-        state: State<'_>,
+        state: EncodedGlobalState<'_>,
         process: u16,
-        kind: Kind,
+        kind: StepKind,
         event: u32,
-        sink: &mut impl Sink,
+        sink: &mut impl SuccessorSink,
     ) {
-        self.lands(state, process, kind, event, sink);
-        let (crash, for_good) = self.base.crash;
-        if crash && !matches!(kind, Kind::Crash | Kind::Flip) {
-            let cut = self.tables.cut(event, for_good);
-            self.cut_short(state, (process, kind, cut), sink);
+        self.apply_transitions(state, process, kind, event, sink);
+        let (crash, permanent) = self.base.crash;
+        if crash && !matches!(kind, StepKind::Crash | StepKind::Flip) {
+            let interrupted = self.tables.interrupted(event, permanent);
+            self.apply_interrupted(state, (process, kind, interrupted), sink);
         }
     }
 
-    /// A function of its own, so that the loops over events stay short.
+    /// Generates the successors of a crash-interrupted event. Not inlined, to keep the event loops
+    /// small.
     #[inline(never)]
-    fn cut_short(
+    fn apply_interrupted(
         &mut self,
-        state: State<'_>,
-        (process, kind, cut): (u16, Kind, u32),
-        sink: &mut impl Sink,
+        state: EncodedGlobalState<'_>,
+        (process, kind, interrupted): (u16, StepKind, u32),
+        sink: &mut impl SuccessorSink,
     ) {
-        self.lands(state, process, kind, cut, sink);
+        self.apply_transitions(state, process, kind, interrupted, sink);
     }
 
     #[inline(always)]
-    fn lands(
+    fn apply_transitions(
         &mut self,
-        state: State<'_>,
+        state: EncodedGlobalState<'_>,
         process: u16,
-        kind: Kind,
+        kind: StepKind,
         event: u32,
-        sink: &mut impl Sink,
+        sink: &mut impl SuccessorSink,
     ) {
-        let seat = state.seats()[usize::from(process)];
-        let (from, to) = self.tables.land(seat, event);
+        let local_state = state.local_states()[usize::from(process)];
+        let (from, to) = self.tables.transition_range(local_state, event);
         for at in from..to {
-            let step = Step { kind, process, event, landing: at - from };
-            self.land(state, seat, step, at as usize, sink);
+            let step = Step { kind, process, event, branch: at - from };
+            self.apply_transition(state, local_state, step, at as usize, sink);
         }
     }
 
-    /// Hands out where the last step of a move lands, if it may be taken and changes anything.
+    /// Emits the successor for a transition, after any deferred deliveries, if the search bounds
+    /// allow it and it changes the state.
     #[inline(always)]
-    pub(crate) fn land(
+    pub(crate) fn apply_transition(
         &mut self,
-        state: State<'_>,
-        seat: u32,
+        state: EncodedGlobalState<'_>,
+        local_state: u32,
         step: Step,
         at: usize,
-        sink: &mut impl Sink,
+        sink: &mut impl SuccessorSink,
     ) {
-        let known = &self.tables.known[at];
-        // In the calm it is counted how often a timer goes off, even one that changes nothing.
-        let is_paced = self.base.spent.calm && self.scope.pace.is_some();
-        let counted = is_paced && (step.kind == Kind::Timer || !known.landing.how.sets.is_empty());
-        // A toss changes the state, since the coin then stays as it fell.
-        if known.still && !counted && self.gone.is_empty() && known.landing.tosses.is_empty() {
-            let cited = known.landing.cited;
-            // A lie cannot be repeated for ever if their number is bounded.
-            if step.kind == Kind::Word && self.scope.lies.is_some() {
+        let known = &self.tables.transitions[at];
+        // After GST, even a timeout without other effects updates the overtaking counters.
+        let bounds_timer_ratio = self.base.usage.after_gst && self.scope.timer_ratio.is_some();
+        let counted = bounds_timer_ratio
+            && (step.kind == StepKind::Timer || !known.transition.details.timers_set.is_empty());
+        // A coin toss changes the state, because its result is then fixed.
+        if known.is_no_op
+            && !counted
+            && self.consumed.is_empty()
+            && known.transition.tosses.is_empty()
+        {
+            let fired_rules = known.transition.fired_rules;
+            // A lie cannot be repeated forever if the number of lies is bounded.
+            if step.kind == StepKind::Lie && self.scope.lies.is_some() {
                 return;
             }
-            if cited == 0 || step.kind != Kind::Deliver {
-                return sink.still(step);
+            if fired_rules == 0 || step.kind != StepKind::Deliver {
+                return sink.no_op(step);
             }
-            if self.before.is_empty() {
-                self.tables.known[at].taken |= self.when();
-                return sink.stay(step, cited);
+            if self.silent_prefix.is_empty() {
+                self.tables.transitions[at].phases_taken |= self.current_phase();
+                return sink.self_loop(step, fired_rules);
             }
         }
-        if !(self.base.plain && self.land_plainly(state, (seat, step), at, sink)) {
-            self.land_anyhow(state, seat, step, at, sink);
+        if !(self.base.is_simple && self.apply_simple(state, (local_state, step), at, sink)) {
+            self.apply_general(state, local_state, step, at, sink);
         }
     }
 
-    /// The mark of a local step that is taken now.
-    fn when(&self) -> u8 {
-        if self.base.spent.calm { phase::IN_CALM } else { phase::BEFORE_CALM }
+    /// Returns the coverage flag for a step taken now: before or after GST.
+    fn current_phase(&self) -> u8 {
+        if self.base.usage.after_gst { phase::AFTER_GST } else { phase::BEFORE_GST }
     }
 
-    /// The print of the orbit of the state that was put into words last.
-    fn orbit_of_out(&mut self, print: Fingerprint) -> Fingerprint {
+    /// Returns the fingerprint of the symmetry orbit of the successor state in the scratch output
+    /// buffer.
+    fn orbit_of_buffer(&mut self, fingerprint: Fingerprint) -> Fingerprint {
         let words = std::mem::take(&mut self.out);
-        let orbit = self.orbit(State { words: &words, n: self.n }, print);
+        let orbit = self.orbit(EncodedGlobalState { words: &words, n: self.n }, fingerprint);
         self.out = words;
         orbit
     }
 
-    /// The print under which a state is remembered.
+    /// Returns the fingerprint under which a state is stored in the visited set.
     ///
-    /// Requests that begin together come in the order of processes. No names can be exchanged until
-    /// all have come.
-    pub(crate) fn orbit(&mut self, state: State<'_>, print: Fingerprint) -> Fingerprint {
+    /// Initial requests are issued in process order, so symmetry reduction applies only after all
+    /// of them.
+    pub(crate) fn orbit(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        fingerprint: Fingerprint,
+    ) -> Fingerprint {
         match &mut self.orbits {
-            None => print,
-            Some(_) if Roll::of(state, &mut self.tables).first != 0 => print,
-            Some(orbits) => orbits.print(state, print, self.scope.fifo, &mut self.tables),
+            None => fingerprint,
+            Some(_) if ProcessMasks::of(state, &mut self.tables).request_first != 0 => fingerprint,
+            Some(orbits) => {
+                orbits.fingerprint(state, fingerprint, self.scope.fifo, &mut self.tables)
+            }
         }
     }
 }

@@ -1,34 +1,36 @@
-//! Every protocol of the catalogue, by its claims, its costs, its words and its counts.
+//! Tests every protocol in the catalogue against its claimed guarantees, cost formula, declared
+//! Byzantine messages and run counts.
 
-mod advice;
-mod claims;
-mod counts;
-mod explored;
-mod hosted;
-mod runs;
-mod words;
+mod byzantine_message_coverage;
+mod impossibility;
+mod model_checking;
+mod resilience_claims;
+mod run_counts;
+mod simulation;
+mod single_synchronous_runs;
 
 use quorate_kernel::Parameter;
-use quorate_protocols::{Card, cards};
+use quorate_protocols::{ProtocolDescriptor, descriptors};
 
-/// Does something with every protocol of the catalogue.
-fn every(look: impl Fn(&Card)) {
-    cards().iter().filter(|card| card.in_rounds).for_each(look);
+/// Calls `check` for every round-based protocol in the catalogue.
+fn for_each_round_protocol(check: impl Fn(&ProtocolDescriptor)) {
+    descriptors().iter().filter(|descriptor| descriptor.in_rounds).for_each(check);
 }
 
-/// Every setting of one parameter at a time; the first has them all at their defaults.
-fn settings(card: &Card) -> Vec<Vec<(String, String)>> {
-    let one =
-        |parameter: &Parameter, word: &&str| vec![(parameter.key.to_string(), (*word).to_string())];
-    let all = card
+/// Returns the default settings, followed by each alternative value of one parameter at a time.
+fn settings(descriptor: &ProtocolDescriptor) -> Vec<Vec<(String, String)>> {
+    let one = |parameter: &Parameter, value: &&str| {
+        vec![(parameter.key.to_string(), (*value).to_string())]
+    };
+    let all = descriptor
         .parameters
         .iter()
-        .flat_map(|parameter| parameter.words[1..].iter().map(move |word| one(parameter, word)));
+        .flat_map(|parameter| parameter.values[1..].iter().map(move |value| one(parameter, value)));
     std::iter::once(Vec::new()).chain(all).collect()
 }
 
-/// Says something in the output of the tests.
+/// Prints a line to the test output.
 #[allow(clippy::print_stdout)]
-fn say(text: &str) {
+fn log(text: &str) {
     println!("{text}");
 }

@@ -1,44 +1,47 @@
-//! A sequence diagram for documents that render Mermaid.
+//! Exports a run as a Mermaid sequence diagram.
 
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, Trace, What};
+use quorate_trace::{Event, EventKind, Trace};
 
-use crate::fit;
-use crate::scene::{Fate, Message, Scene, is_violated};
-use crate::words;
+use crate::describe;
+use crate::text_fit;
+use crate::trace_index::{DeliveryOutcome, TraceIndex, TracedMessage, is_violated};
 
 mod timed;
 
-/// The characters after which no further step is drawn: Mermaid refuses a text of more than 50 000.
+/// The output length after which steps are omitted. Mermaid rejects more than 50 000 characters.
 const LENGTH_MAX: usize = 40_000;
-/// The lifelines above which there are none.
+/// The size of the largest group that is drawn as a Mermaid diagram. A larger group gets no
+/// lifelines at all.
 const PROCESSES_MAX: u16 = 100;
-/// The characters that a role, a label and a line of a note may take.
+/// The maximum lengths, in characters, of a role, an arrow label and a line of a note.
 const ROLE_MAX: usize = 40;
 const LABEL_MAX: usize = 120;
 const NOTE_WIDTH: usize = 60;
-/// The ground of a round, seen on light pages and on dark ones.
-const GROUND: &str = "rgba(127, 127, 127, 0.12)";
+/// The background colour of a round's box in the Mermaid diagram, visible on both light and dark
+/// pages.
+const ROUND_BACKGROUND: &str = "rgba(127, 127, 127, 0.12)";
 
-/// Convert a run to a Mermaid sequence diagram: solid arrows for what is received, dashed ones with
-/// a cross for what is not, a box for each round, and the verdict in a note at the end. States are
-/// not in it. In a run in time an arrow stands where its message arrives, with the times at which
-/// it was sent and arrived. A run too large for Mermaid is cut, and a note says what is missing.
+/// Converts a run to a Mermaid sequence diagram: solid arrows for delivered messages, dashed arrows
+/// with a cross for undelivered ones, a box per round, and the verdict in a final note. Local
+/// states are not shown. In a timed run each arrow is placed at its arrival and labelled with its
+/// send and arrival times. A run too large for Mermaid is truncated, with a note.
 pub fn mermaid(trace: &Trace) -> String {
-    let scene = Scene::new(trace);
+    let scene = TraceIndex::new(trace);
     let n = trace.header.n;
     let drawn = (1..=PROCESSES_MAX).contains(&n);
-    let across = match n {
+    let all_lifelines = match n {
         1 => "p0".to_string(),
         n if drawn => format!("p0,p{}", n - 1),
         _ => "run".to_string(),
     };
-    let mut diagram = Diagram { scene: &scene, across, out: String::new(), left_out: 0 };
+    let mut diagram =
+        MermaidWriter { scene: &scene, all_lifelines, out: String::new(), omitted: 0 };
     diagram.line("sequenceDiagram");
-    diagram.line(&format!("    title {}", escape(&words::heading(&trace.header))));
+    diagram.line(&format!("    title {}", escape(&describe::heading(&trace.header))));
     if drawn {
         diagram.participants();
         if scene.time.is_some() {
@@ -51,34 +54,38 @@ pub fn mermaid(trace: &Trace) -> String {
         let what = format!("No lifelines are drawn for {n} processes.");
         diagram.note_across(&[what]);
     }
-    diagram.ending();
+    diagram.verdict_note();
     diagram.out
 }
 
-/// A diagram in the making.
-struct Diagram<'a, 'b> {
-    scene: &'b Scene<'a>,
-    /// The first and the last lifeline, for notes that concern all.
-    across: String,
+/// A Mermaid sequence diagram under construction.
+struct MermaidWriter<'a, 'b> {
+    scene: &'b TraceIndex<'a>,
+    /// The names of the first and the last lifeline, such as `p0,p3`, for a Mermaid note that spans
+    /// all processes.
+    all_lifelines: String,
     out: String,
-    /// The number of steps that were not drawn for lack of room.
-    left_out: usize,
+    /// The number of steps left out of the diagram because of Mermaid's limit on the length of its
+    /// source.
+    omitted: usize,
 }
 
-impl<'a> Diagram<'a, '_> {
+impl<'a> MermaidWriter<'a, '_> {
     fn line(&mut self, line: &str) {
         self.out.push_str(line);
         self.out.push('\n');
     }
 
-    /// Who is who.
+    /// Declares a Mermaid participant for each process, with its role and kind of fault.
     fn participants(&mut self) {
         for process in 0..self.scene.trace.header.n {
-            let roles = [self.scene.part(process), self.scene.fault(process)];
+            let roles = [self.scene.role(process), self.scene.fault(process)];
             let roles: Vec<&str> = roles.into_iter().filter(|role| !role.is_empty()).collect();
             let name = match roles.is_empty() {
                 true => format!("p{process}"),
-                false => format!("p{process} ({})", fit::cut(&roles.join(", "), ROLE_MAX)),
+                false => {
+                    format!("p{process} ({})", text_fit::truncate(&roles.join(", "), ROLE_MAX))
+                }
             };
             self.line(&format!("    participant p{process} as {}", escape(&name)));
         }
@@ -88,18 +95,18 @@ impl<'a> Diagram<'a, '_> {
         let events: Vec<(usize, &'a Event)> = self.scene.events(round).collect();
         let steps: Vec<String> =
             events.into_iter().filter_map(|(at, event)| self.step(at, event)).collect();
-        if self.full() {
-            self.left_out += steps.len();
+        if self.is_full() {
+            self.omitted += steps.len();
             return;
         }
-        // What happens before the first round stands on no ground.
+        // Events before round 1 get no background box.
         if round > 0 {
-            self.line(&format!("    rect {GROUND}"));
+            self.line(&format!("    rect {ROUND_BACKGROUND}"));
             self.note_across(&[format!("round {round}")]);
         }
         for step in steps {
-            match self.full() {
-                true => self.left_out += 1,
+            match self.is_full() {
+                true => self.omitted += 1,
                 false => self.line(&step),
             }
         }
@@ -108,51 +115,54 @@ impl<'a> Diagram<'a, '_> {
         }
     }
 
-    fn full(&self) -> bool {
+    fn is_full(&self) -> bool {
         self.out.len() > LENGTH_MAX
     }
 
-    /// An event as an arrow or a note; nothing for what an arrow shows already.
+    /// Renders an event as a Mermaid arrow or note. Returns `None` for receipts, receive omissions,
+    /// states and messages to self.
     fn step(&self, at: usize, event: &'a Event) -> Option<String> {
-        match &event.what {
-            What::Send { .. } | What::Unsent { .. } => {
+        match &event.kind {
+            EventKind::Send { .. } | EventKind::Unsent { .. } => {
                 let message = self.scene.message(at, event)?;
                 (message.from != message.to).then(|| self.arrow(&message))
             }
-            What::Receive { .. } | What::Missed { .. } | What::State { .. } => None,
-            _ => Some(note_over(event.process, &words::event(self.scene, at, event))),
+            EventKind::Receive { .. } | EventKind::Missed { .. } | EventKind::State { .. } => None,
+            _ => Some(note_over(event.process, &describe::event(self.scene, at, event))),
         }
     }
 
-    fn arrow(&self, message: &Message<'_>) -> String {
-        let arrow = if let Fate::Received(_) = message.fate { "-)" } else { "--x" };
-        let label = escape(&fit::cut(&self.label(message), LABEL_MAX));
+    fn arrow(&self, message: &TracedMessage<'_>) -> String {
+        let arrow = if let DeliveryOutcome::Received(_) = message.delivery { "-)" } else { "--x" };
+        let label = escape(&text_fit::truncate(&self.label(message), LABEL_MAX));
         format!("    p{}{arrow}p{}: {label}", message.from, message.to)
     }
 
-    /// What a message says, and what is odd about that.
-    fn said(&self, message: &Message<'_>) -> String {
-        let said = words::said(message.label);
-        let mut label = match (message.should, message.cause) {
-            (Some(truth), _) => format!("says {said}, should say {}", words::should(truth)),
-            (None, Some("silence")) => format!("says nothing, should say {said}"),
-            (None, Some(_)) => words::oddity(message),
-            (None, None) if message.unasked => format!("says {said}, unasked"),
-            (None, None) => said.to_string(),
+    /// Returns the content of a message, annotated with any lie, omission or bit flip.
+    fn payload_label(&self, message: &TracedMessage<'_>) -> String {
+        let payload = describe::payload(message.label);
+        let mut label = match (message.honest_label, message.cause) {
+            (Some(truth), _) => {
+                format!("says {payload}, should say {}", describe::honest_payload(truth))
+            }
+            (None, Some("silence")) => format!("says nothing, should say {payload}"),
+            (None, Some(_)) => describe::anomaly(message),
+            (None, None) if message.unsolicited => format!("says {payload}, unsolicited"),
+            (None, None) => payload.to_string(),
         };
         if message.cause.is_none() {
-            words::push(&mut label, &words::accident(message));
+            describe::append_remark(&mut label, &describe::transit_remarks(message));
         }
         label
     }
 
-    fn label(&self, message: &Message<'_>) -> String {
-        let mut label = self.said(message);
-        words::push(&mut label, &words::fate(message));
-        if let Fate::Received(at) = message.fate {
+    fn label(&self, message: &TracedMessage<'_>) -> String {
+        let mut label = self.payload_label(message);
+        describe::append_remark(&mut label, &describe::outcome(message));
+        if let DeliveryOutcome::Received(at) = message.delivery {
             let when = self.scene.trace.events.get(at).map_or(0, |event| event.round);
             if when != message.event.round {
-                words::push(&mut label, &format!("received in round {when}"));
+                describe::append_remark(&mut label, &format!("received in round {when}"));
             }
         }
         label
@@ -160,26 +170,26 @@ impl<'a> Diagram<'a, '_> {
 
     fn note_across(&mut self, lines: &[String]) {
         let lines: Vec<String> = lines.iter().map(|line| note(line)).collect();
-        self.line(&format!("    Note over {}: {}", self.across, lines.join("<br/>")));
+        self.line(&format!("    Note over {}: {}", self.all_lifelines, lines.join("<br/>")));
     }
 
-    /// What is missing, and how it ended.
-    fn ending(&mut self) {
-        if self.left_out > 0 {
-            let steps = words::number(self.left_out as u64, "further step");
-            self.note_across(&[format!("Left out, as Mermaid takes no longer text: {steps}.")]);
+    /// Appends the final notes: the number of omitted steps, the verdicts and the cost.
+    fn verdict_note(&mut self) {
+        if self.omitted > 0 {
+            let steps = describe::counted(self.omitted as u64, "further step");
+            self.note_across(&[format!("Omitted to fit Mermaid's size limit: {steps}.")]);
         }
-        let closing = &self.scene.trace.closing;
+        let closing = &self.scene.trace.footer;
         let mut lines = alloc::vec![format!("verdict: {}", closing.verdict)];
-        for judged in &closing.requirements {
-            let because = match judged.because.as_str() {
-                because if is_violated(judged) && !because.is_empty() => format!(": {because}"),
+        for result in &closing.requirements {
+            let because = match result.because.as_str() {
+                because if is_violated(result) && !because.is_empty() => format!(": {because}"),
                 _ => String::new(),
             };
-            lines.push(format!("{} {}{because}", judged.name, judged.verdict));
+            lines.push(format!("{} {}{because}", result.name, result.verdict));
         }
-        lines.push(words::cost(self.scene.trace));
-        let strays = words::strays(self.scene);
+        lines.push(describe::cost(self.scene.trace));
+        let strays = describe::damage_note(self.scene);
         if !strays.is_empty() {
             lines.push(strays);
         }
@@ -187,21 +197,20 @@ impl<'a> Diagram<'a, '_> {
     }
 }
 
-fn note_over(process: u16, words: &str) -> String {
-    format!("    Note over p{process}: {}", note(words))
+fn note_over(process: u16, text: &str) -> String {
+    format!("    Note over p{process}: {}", note(text))
 }
 
-/// The words of a note, broken into lines: Mermaid would make it as wide as they are long.
-fn note(words: &str) -> String {
-    let lines = fit::wrap(words, NOTE_WIDTH);
+/// Wraps and escapes the text of a note. Mermaid does not wrap notes itself.
+fn note(text: &str) -> String {
+    let lines = text_fit::wrap(text, NOTE_WIDTH);
     lines.iter().map(|line| escape(line)).collect::<Vec<String>>().join("<br/>")
 }
 
-/// A text in which nothing means anything to Mermaid, nor to the page that it draws on: characters
-/// that may mean something stand as their number, which is how Mermaid has them quoted.
+/// Escapes every character that could be Mermaid or HTML syntax as a Mermaid entity code (`#35;`).
 fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
-    for mark in fit::one_line(text).chars() {
+    for mark in text_fit::one_line(text).chars() {
         match mark {
             ' ' | ',' | '.' | '(' | ')' | '=' | '-' | '_' | '/' | '→' | '–' | '…' => {
                 out.push(mark)

@@ -1,4 +1,4 @@
-//! The formats of other programs.
+//! Exports traces to the formats of other tools: ITF, Mermaid and ShiViz.
 
 pub(crate) mod itf;
 pub(crate) mod mermaid;

@@ -1,32 +1,36 @@
-//! A log for ShiViz: every event in words, and below it the vector clock of its process.
+//! Exports a run as a ShiViz log, in which every event is followed by its vector clock.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, Trace, What};
+use quorate_trace::{Event, EventKind, Trace};
 
-use crate::clock;
-use crate::fit;
-use crate::scene::Scene;
-use crate::words;
+use crate::describe;
+use crate::text_fit;
+use crate::time_format;
+use crate::trace_index::TraceIndex;
 
-/// The number of events of each process have happened before; a process without any is not in it.
-type Clock = BTreeMap<Host, u64>;
+/// A vector clock: for each ShiViz host (a process or the network), the number of its events in the
+/// causal past. Zero entries are absent.
+type VectorClock = BTreeMap<ShivizHost, u64>;
 
-/// The place of an event: a process, or, in a run in time, the links.
+/// A ShiViz host: a process, or a pseudo-host for the network in a timed run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Host {
+enum ShivizHost {
     Process(u16),
     Links,
 }
 
-impl Host {
-    /// No process learns that links are cut or that a message is lost: it happens on the links.
-    fn of(scene: &Scene<'_>, event: &Event) -> Self {
-        match event.what {
-            What::Cut { .. } | What::Heal { .. } | What::Lost { .. } if scene.time.is_some() => {
+impl ShivizHost {
+    /// Returns the host of an event. Partitions and message losses belong to the network, because
+    /// no process observes them.
+    fn of(scene: &TraceIndex<'_>, event: &Event) -> Self {
+        match event.kind {
+            EventKind::Cut { .. } | EventKind::Heal { .. } | EventKind::Lost { .. }
+                if scene.time.is_some() =>
+            {
                 Self::Links
             }
             _ => Self::Process(event.process),
@@ -41,19 +45,19 @@ impl Host {
     }
 }
 
-/// Convert a run to a log that ShiViz reads with its default parser: a line with the event, then a
-/// line with its process and the vector clock. Only what is received carries knowledge from one
-/// process to another; a message that is lost or missed does not. What happens to the links of a
-/// run in time, and the messages that they lose, are at a host of their own, from which nobody
-/// learns; a process that is up again goes on with its clock. Events that name a process that
-/// is not in the group are left out.
+/// Converts a run to a log for ShiViz's default parser: a line that describes the event, then a
+/// line with its process and vector clock.
+///
+/// Only delivered messages merge clocks. In a timed run, partitions and message losses belong to a
+/// separate host, `links`. A restarted process keeps its clock. Events that name a process outside
+/// the group are omitted.
 pub fn shiviz(trace: &Trace) -> String {
-    let scene = Scene::new(trace);
-    let mut clocks: BTreeMap<Host, Clock> = BTreeMap::new();
-    let mut sent: BTreeMap<u32, Clock> = BTreeMap::new();
+    let scene = TraceIndex::new(trace);
+    let mut clocks: BTreeMap<ShivizHost, VectorClock> = BTreeMap::new();
+    let mut sent: BTreeMap<u32, VectorClock> = BTreeMap::new();
     let mut out = String::new();
-    for (at, event) in trace.events.iter().enumerate().filter(|(_, event)| scene.sound(event)) {
-        let host = Host::of(&scene, event);
+    for (at, event) in trace.events.iter().enumerate().filter(|(_, event)| scene.is_valid(event)) {
+        let host = ShivizHost::of(&scene, event);
         let clock = clocks.entry(host).or_default();
         if let Some(known) = source(&scene, event).and_then(|i| sent.get(&i)) {
             for (&host, &count) in known {
@@ -62,29 +66,30 @@ pub fn shiviz(trace: &Trace) -> String {
             }
         }
         *clock.entry(host).or_default() += 1;
-        if let What::Send { .. } = event.what {
+        if let EventKind::Send { .. } = event.kind {
             sent.entry(event.i).or_insert_with(|| clock.clone());
         }
         out.push_str(&text(&scene, at, event));
-        out.push_str(&format!("\n{} {}\n", host.name(), written(clock)));
+        out.push_str(&format!("\n{} {}\n", host.name(), clock_json(clock)));
     }
     out
 }
 
-/// The index of the message that an event receives, if the trace has it sent between these two.
-fn source(scene: &Scene<'_>, event: &Event) -> Option<u32> {
-    match event.what {
-        What::Missed { .. } => None,
-        _ => scene.source(event).map(|at| scene.trace.events[at].i),
+/// Returns the index of the send event that matches this arrival, if the trace has one.
+fn source(scene: &TraceIndex<'_>, event: &Event) -> Option<u32> {
+    match event.kind {
+        EventKind::Missed { .. } => None,
+        _ => scene.send_position(event).map(|at| scene.trace.events[at].i),
     }
 }
 
-/// An event in words. The second of these starts with no brace: no event may look like the line of
-/// a clock, whatever its values are.
-fn text(scene: &Scene<'_>, at: usize, event: &Event) -> String {
-    let words = fit::one_line(&words::event(scene, at, event));
+/// Describes an event on one line. The second word never starts with a brace, so ShiViz cannot
+/// mistake the line for a vector clock.
+fn text(scene: &TraceIndex<'_>, at: usize, event: &Event) -> String {
+    let words = text_fit::one_line(&describe::event(scene, at, event));
     if scene.time.is_some() {
-        let time = clock::Clock::of(&scene.trace.header).span(scene.when(at));
+        let time =
+            time_format::TimeFormat::from_header(&scene.trace.header).duration(scene.when(at));
         return format!("{time}: {words}");
     }
     match event.round {
@@ -93,7 +98,7 @@ fn text(scene: &Scene<'_>, at: usize, event: &Event) -> String {
     }
 }
 
-fn written(clock: &Clock) -> String {
+fn clock_json(clock: &VectorClock) -> String {
     let counts = clock.iter().map(|(host, count)| format!("\"{}\":{count}", host.name()));
     format!("{{{}}}", counts.collect::<Vec<String>>().join(","))
 }

@@ -1,17 +1,19 @@
 "use strict";
-// What led to some events of a run: a list of events and positions in it go in, a set of positions
-// comes out. The page of a run and the lab both have these functions.
+// Computes the causal past (Lamport's happened-before) of some events of a run. Takes the events
+// and the indices of the goals, and returns a set of indices. Shared by the page of a run and the
+// lab.
 
-function causes(events, goals, inTime) {
+function causes(events, goals, isTimed) {
   const position = new Map();
   events.forEach((event, at) => { if (!position.has(event.i)) position.set(event.i, at); });
   const known = { events, position, goals: new Set(goals) };
-  return inTime ? weighty(known, past(known, [])) : past(known, ["unsent"]);
+  return isTimed ? keyCauses(known, causalPast(known, [])) : causalPast(known, ["unsent"]);
 }
 
-// Each event's own process's past, and what was sent to it. In rounds also what was withheld: that
-// nothing came is known at the end of the round.
-function past(known, withholding) {
+// Returns the causal past of the goals: earlier events of the same process, and the sends of
+// messages that it received. In rounds it includes withheld messages, whose absence is observed at
+// the end of the round.
+function causalPast(known, withholding) {
   const { events, position, goals } = known;
   const cone = new Set();
   const reach = new Map();
@@ -43,11 +45,11 @@ function past(known, withholding) {
       }
     }
   }
-  return withholding.length > 0 ? heard(known, cone, reach) : cone;
+  return withholding.length > 0 ? dropUnobserved(known, cone, reach) : cone;
 }
 
-// In rounds a message counts only where its arrival, or its absence, is part of the past.
-function heard({ events, position }, cone, reach) {
+// In rounds, keeps a message only if its arrival, or its absence, is in the causal past.
+function dropUnobserved({ events, position }, cone, reach) {
   const came = new Set();
   for (const at of cone) if (events[at].sent !== undefined) came.add(position.get(events[at].sent));
   const counts = (at) => {
@@ -58,18 +60,18 @@ function heard({ events, position }, cone, reach) {
   return new Set([...cone].filter(counts));
 }
 
-// What a process does in a step; anything else begins one.
-const DOINGS = new Set([
+// Events that continue a step. Any other event starts a new step.
+const STEP_EFFECTS = new Set([
   "send", "unsent", "store", "choose", "toss", "output", "decide", "expose", "state", "broken",
 ]);
 
-// In time: the steps that stored something, crashes, and the goals themselves, each with the message
-// that came. Where nothing is stored, everything counts. What a crash took with it is no longer
-// known, yet it led to what was stored and sent.
-function weighty({ events, position, goals }, cone) {
+// Reduces the causal past of a timed run to the steps that write to stable storage, crashes,
+// restarts and the goals, each with the message that triggered it. If nothing is stored, all steps
+// are kept. State lost in a crash still counts, because it led to what was stored and sent.
+function keyCauses({ events, position, goals }, cone) {
   const begun = new Map();
   const steps = events.map((event, at) => {
-    if (!DOINGS.has(event.event) || !begun.has(event.process)) begun.set(event.process, at);
+    if (!STEP_EFFECTS.has(event.event) || !begun.has(event.process)) begun.set(event.process, at);
     return begun.get(event.process);
   });
   const lasts = (at) => goals.has(at) || ["store", "crash", "restart"].includes(events[at].event);

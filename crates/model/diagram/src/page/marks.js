@@ -1,8 +1,9 @@
 "use strict";
-// The marks of a picture. The page of a run and the lab both have these functions.
+// Helpers for the marks of a diagram, the SVG elements that represent events. Shared by the page of
+// a run and the lab.
 
-// Each mark with the events that it stands for, of a message those of both its ends. They are
-// positions in the list of events, and the first and the last of them are known.
+// Returns each mark with the indices of its events (for a message, both ends), and the lowest and
+// highest of these indices.
 function marks(picture) {
   return [...picture.querySelectorAll(".event")].map((node) => {
     const { at, to, all, lost } = node.dataset;
@@ -12,14 +13,14 @@ function marks(picture) {
   });
 }
 
-// Whether a mark is part of what led to something. A message is if both its ends are, and a label,
-// which may stand for several, if one of them is.
+// Returns whether a mark is in the causal past `cone`. A message is if both its ends are; a label,
+// which may represent several events, is if any of them is.
 function led({ events, isLabel, isLost }, cone) {
   return isLabel ? events.some((at) => cone.has(at)) : !isLost && events.every((at) => cone.has(at));
 }
 
-// Gives each mark the classes that `classes` says it is in. A long run has many marks, and few of
-// them change from one step to the next.
+// Sets the CSS classes that `classes` returns for each mark. Only changed classes are written,
+// because a long run has many marks and few change per step.
 function paintMarks(all, classes) {
   for (const mark of all) {
     const wanted = classes(mark);
@@ -32,14 +33,14 @@ function paintMarks(all, classes) {
   }
 }
 
-// Pictures with fewer marks than this are painted as a whole.
-const MANY = 1000;
+// Diagrams with fewer marks than this are rendered in full.
+const CULL_THRESHOLD = 1000;
 
-// A function that leaves out what is far from the part of a picture that its box shows, so that a
-// long run is painted as fast as a short one. It is to be called whenever the box scrolls. The
-// style sheet hides what is `far`.
+// Returns a function that hides the marks far outside the viewport, so that a long run renders as
+// fast as a short one. Call it whenever `box` scrolls. It sets the class `far`, which the style
+// sheet hides.
 function sifter(box, picture, all) {
-  if (all.length < MANY) return () => {};
+  if (all.length < CULL_THRESHOLD) return () => {};
   const places = all.map(({ node }) => {
     const { x, width } = node.getBBox();
     return [x, x + width];

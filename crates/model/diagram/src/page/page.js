@@ -1,5 +1,6 @@
 "use strict";
-// The page's only state: how many events have happened, what is shown of them, and why.
+// The interactive page of one run. Its only state is the current step, the selected requirement,
+// and the highlighted causal past.
 const { trace, words } = JSON.parse(document.getElementById("data").textContent);
 const events = trace.events;
 const $ = (id) => document.getElementById(id);
@@ -9,21 +10,21 @@ events.forEach((event, at) => { if (!position.has(event.i)) position.set(event.i
 const rules = new Map(trace.header.rules.map((rule) => [rule.id, rule.text]));
 const faults = new Map(trace.header.faulty.map((one) => [one.process, one.kind]));
 const special = trace.header.special;
-const guilty = new Set();
-for (const judged of trace.closing.requirements) {
+const witnesses = new Set();
+for (const judged of trace.footer.requirements) {
   if (judged.verdict === "violated") {
-    for (const i of judged.events) if (position.has(i)) guilty.add(position.get(i));
+    for (const i of judged.events) if (position.has(i)) witnesses.add(position.get(i));
   }
 }
 const timed = Boolean(trace.header.time);
-// The round of each event, or its time, which is never before that of the event ahead of it.
+// The round of each event, or its time, clamped so that it never decreases.
 let latest = 0;
 const when = events.map((event) => (timed ? (latest = Math.max(latest, event.at ?? 0)) : event.round));
-// A long list is shown around the current step only.
+// The number of events listed around the current step.
 const LISTED = 200;
 const STATE_ROWS = 64;
 const all = marks($("picture"));
-const sift = sifter($("scroll"), $("picture"), all);
+const cull = sifter($("scroll"), $("picture"), all);
 let step = total;
 let cone = null;
 let chosen = null;
@@ -36,7 +37,7 @@ function element(name, attributes, ...children) {
 }
 
 function isLie(event) {
-  return event.should !== undefined || event.unasked === true || event.cause === "silence";
+  return event.honest !== undefined || event.spontaneous === true || event.cause === "silence";
 }
 
 function span(ticks) {
@@ -48,17 +49,17 @@ function span(ticks) {
   return `${short(ms / 1000, ms < 100000 ? 3 : 1)} s`;
 }
 
-// The name of a round or of a time.
+// Formats a round or a time.
 function moment(value) {
   if (timed) return span(value);
   return value > 0 ? `round ${value}` : "before round 1";
 }
 
-// ---- Why.
+// ---- Causal past.
 
 function toggleWhy() {
   if (cone) return setCone(null);
-  let goals = chosen && chosen.verdict === "violated" ? positions(chosen) : [...guilty];
+  let goals = chosen && chosen.verdict === "violated" ? positions(chosen) : [...witnesses];
   if (goals.length === 0 && step > 0) goals = [step - 1];
   if (goals.length === 0) return;
   step = Math.max(step, ...goals.map((at) => at + 1));
@@ -84,7 +85,7 @@ function go(to) {
   show();
 }
 
-// To the end of the round or the moment, or back to the end of the one before.
+// Moves to the end of the current round or instant, or back to the end of the previous one.
 function byRound(forward) {
   if (forward) {
     if (step >= total) return;
@@ -131,7 +132,7 @@ function paint() {
   follow(now);
 }
 
-// Keep the current event in sight where the picture is wider than its place.
+// Scrolls the current event into view.
 function follow(node) {
   if (!node) return;
   const box = $("scroll");
@@ -151,8 +152,8 @@ function detail(at) {
   if (!event) return;
   if (isLie(event)) {
     const said = event.event === "unsent" ? "says nothing" : `says ${event.message || "(empty)"}`;
-    const truth = event.event === "unsent" ? event.message : event.should;
-    const text = event.unasked ? `${said}, unasked` : `${said}, should say ${truth || "nothing"}`;
+    const truth = event.event === "unsent" ? event.message : event.honest;
+    const text = event.spontaneous ? `${said}, unasked` : `${said}, should say ${truth || "nothing"}`;
     box.append(element("p", {}, element("span", { class: "told-box" }, text)));
   }
   const sent = event.sent === undefined ? undefined : position.get(event.sent);
@@ -163,11 +164,11 @@ function detail(at) {
   for (const id of event.rules || []) {
     box.append(element("p", {}, `rule ${id}: ${rules.get(id) || ""}`));
   }
-  if (cone) box.append(element("p", {}, coneWords()));
+  if (cone) box.append(element("p", {}, coneSummary()));
 }
 
-// The faults among what led to the violation, by number.
-function coneWords() {
+// Summarises the highlighted causal past: its size, and the faults in it.
+function coneSummary() {
   const past = [...cone].sort((a, b) => a - b);
   const faults = ["crash", "flip", "flip-record", "unsent", "missed", "pause", "step", "drift", "broken"];
   const odd = past.filter((at) => {
@@ -211,7 +212,7 @@ function state() {
   }
 }
 
-// What an event changes in the row of its process; of a long list the end is kept.
+// Applies an event to the table row of its process. Long lists keep only their last entries.
 function note(row, event, at) {
   if (!row) return;
   const add = (texts, text) => { texts.push(text); if (texts.length > 5) texts.splice(0, 1, "…"); };
@@ -222,7 +223,7 @@ function note(row, event, at) {
   if (event.event === "decide") add(row.done, timed ? `decides ${event.value}` : event.value);
   if (event.event === "output") add(row.done, event.value);
   if (event.event === "state") row.state = event.fields;
-  if (event.event === "receive" || event.event === "again") {
+  if (event.event === "receive" || event.event === "duplicate") {
     if (timed) row.inbox = [event];
     else if (when[at] === when[step - 1]) row.inbox.push(event);
   }
@@ -261,11 +262,11 @@ function list() {
 function item(at) {
   const text = element("span", {}, words[at]);
   if (isLie(events[at])) text.className = "lies";
-  if (guilty.has(at)) text.className = "guilt";
+  if (witnesses.has(at)) text.className = "guilt";
   const button = element("button", { type: "button", "data-item": at }, element("span", {}, String(events[at].i)), text);
   if (at >= step) button.classList.add("ahead");
   if (cone && !cone.has(at)) button.classList.add("off");
-  // One stop for the tab key; the keys move from there.
+  // Roving tabindex: the list is one tab stop, and the arrow keys move within it.
   button.tabIndex = at === step - 1 || (step === 0 && at === 0) ? 0 : -1;
   if (at === step - 1) button.setAttribute("aria-current", "step");
   button.addEventListener("click", () => go(at + 1));
@@ -275,9 +276,9 @@ function item(at) {
 function verdict() {
   const mark = (word) => ({ violated: "✗", inconclusive: "?" })[word] ?? "✓";
   const tone = (word) => ({ violated: "bad", inconclusive: "open" })[word] ?? "good";
-  $("verdict-word").textContent = `${mark(trace.closing.verdict)} ${trace.closing.verdict} in this run`;
-  $("verdict-word").classList.add(tone(trace.closing.verdict));
-  for (const judged of trace.closing.requirements) {
+  $("verdict-word").textContent = `${mark(trace.footer.verdict)} ${trace.footer.verdict} in this run`;
+  $("verdict-word").classList.add(tone(trace.footer.verdict));
+  for (const judged of trace.footer.requirements) {
     const violated = judged.verdict === "violated";
     const name = element("strong", { class: tone(judged.verdict) }, `${mark(judged.verdict)} ${judged.name} ${judged.verdict}`);
     const button = element("button", { type: "button", class: violated ? "judged broken" : "judged" }, name, element("span", {}, judged.text));
@@ -297,7 +298,7 @@ function verdict() {
   }
 }
 
-// A requirement that is clicked shows its events and puts the step after the last of them.
+// Toggles the selection of a requirement: highlights its witness events, and moves to the last one.
 function choose(judged, button) {
   const off = chosen === judged;
   for (const other of document.querySelectorAll(".judged")) other.setAttribute("aria-pressed", "false");
@@ -356,9 +357,9 @@ function fromAddress() {
   if (asked && asked[2]) toggleWhy();
 }
 
-$("scroll").addEventListener("scroll", sift);
-window.addEventListener("resize", sift);
+$("scroll").addEventListener("scroll", cull);
+window.addEventListener("resize", cull);
 window.addEventListener("hashchange", fromAddress);
-sift();
+cull();
 verdict();
 fromAddress();

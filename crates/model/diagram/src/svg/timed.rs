@@ -1,12 +1,12 @@
-//! The picture of a run in time: a scale of time from left to right, slanted arrows from where a
-//! message is sent to where it arrives.
+//! Draws the SVG diagram of a timed run: a time axis from left to right, and a slanted arrow from
+//! the send to the arrival of each message.
 
-mod cuts;
-mod marks;
-mod messages;
+mod background_and_lifelines;
+mod layout;
+mod message_arrows;
 mod paint;
-mod plan;
-mod scale;
+mod partitions;
+mod time_scale;
 
+pub(super) use layout::TimedLayout;
 pub(super) use paint::diagram;
-pub(super) use plan::Plan;

@@ -1,135 +1,147 @@
-//! The table of a run in time: a row for every step of a process.
+//! Renders a timed run as a table with one row per step.
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_trace::What;
+use quorate_trace::EventKind;
 
 use super::{LINES_MAX, cell, inputs};
-use crate::canvas::{Ink, Line};
-use crate::clock::Clock;
-use crate::fit;
-use crate::scene::Scene;
-use crate::steps::{Step, borders, steps};
-use crate::words;
+use crate::atomic_steps::{AtomicStep, steps, time_markers};
+use crate::canvas::{StyledLine, TextStyle};
+use crate::describe;
+use crate::text_fit;
+use crate::time_format::TimeFormat;
+use crate::trace_index::TraceIndex;
 
-/// The positions at which columns begin.
-struct Columns {
+/// The character offsets at which the columns of a timed run's table start, and at which its rows
+/// end.
+struct StepTableColumns {
     process: usize,
     cause: usize,
-    doing: usize,
+    action: usize,
     end: usize,
 }
 
-/// The table without heading and verdict.
-pub(super) fn lines(scene: &Scene<'_>, width: usize) -> Vec<Line> {
-    let clock = Clock::of(&scene.trace.header).until(scene.last_at());
-    let process = clock.margin(scene.over_at()).chars().count().max(4) + 2;
+/// Renders a timed run as the lines of a terminal table with one row per step, without heading and
+/// verdict.
+pub(super) fn lines(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
+    let clock =
+        TimeFormat::from_header(&scene.trace.header).for_run_length(scene.last_event_time());
+    let process = clock.axis_label(scene.end_time()).chars().count().max(4) + 2;
     let cause = process + format!("p{}", scene.trace.header.n).chars().count() + 2;
-    let columns = Columns { process, cause, doing: cause + (width - cause) * 2 / 5, end: width };
+    let columns =
+        StepTableColumns { process, cause, action: cause + (width - cause) * 2 / 5, end: width };
     let mut lines = inputs(scene, width);
     lines.push(head(&columns));
     let rule: String = core::iter::repeat_n('─', width).collect();
-    lines.push(Line::of(&rule, Ink::Faint));
+    lines.push(StyledLine::from_text(&rule, TextStyle::Faint));
     let mut all = steps(scene);
-    let has_state = |what: &What| matches!(what, What::State { .. });
-    let tells = |step: &Step<'_>| step.events.iter().any(|(_, event)| has_state(&event.what));
-    all.retain(|step| !step.is_silent(scene) || tells(step));
+    let has_state = |what: &EventKind| matches!(what, EventKind::State { .. });
+    let records_state =
+        |step: &AtomicStep<'_>| step.events.iter().any(|(_, event)| has_state(&event.kind));
+    all.retain(|step| !step.is_silent(scene) || records_state(step));
     let mut last = None;
     for (at, step) in all.iter().enumerate() {
         if lines.len() > LINES_MAX {
-            let left = words::number((all.len() - at) as u64, "further step");
-            let from = clock.span(step.time);
-            lines.push(Line::of(&format!("From {from} on, {left} left out."), Ink::Strong));
+            let left = describe::counted((all.len() - at) as u64, "further step");
+            let from = clock.duration(step.time);
+            lines.push(StyledLine::from_text(
+                &format!("From {from} on, {left} left out."),
+                TextStyle::Strong,
+            ));
             break;
         }
-        for border in borders(scene, last, step.time) {
-            let mut line = Line::default();
-            put_time(&mut line, clock, border.at, &columns);
-            line.put(process, &fit::cut(&border.words, width - process), Ink::Good);
+        for marker in time_markers(scene, last, step.time) {
+            let mut line = StyledLine::default();
+            put_time(&mut line, clock, marker.at, &columns);
+            line.put(process, &text_fit::truncate(&marker.text, width - process), TextStyle::Good);
             lines.push(line);
         }
         lines.extend(row(scene, step, last, clock, &columns));
         last = Some(step.time);
     }
-    lines.push(Line::default());
+    lines.push(StyledLine::default());
     lines
 }
 
-fn head(columns: &Columns) -> Line {
-    let mut line = Line::default();
-    line.put(columns.process.saturating_sub(4), "ms", Ink::Strong);
-    line.put(columns.cause, "what comes", Ink::Strong);
-    line.put(columns.doing, "what it does", Ink::Strong);
+fn head(columns: &StepTableColumns) -> StyledLine {
+    let mut line = StyledLine::default();
+    line.put(columns.process.saturating_sub(4), "ms", TextStyle::Strong);
+    line.put(columns.cause, "event", TextStyle::Strong);
+    line.put(columns.action, "actions", TextStyle::Strong);
     line
 }
 
-fn put_time(line: &mut Line, clock: Clock, time: u64, columns: &Columns) {
-    let time = clock.margin(time);
-    line.put((columns.process - 2).saturating_sub(time.chars().count()), &time, Ink::Faint);
+fn put_time(line: &mut StyledLine, clock: TimeFormat, time: u64, columns: &StepTableColumns) {
+    let time = clock.axis_label(time);
+    line.put((columns.process - 2).saturating_sub(time.chars().count()), &time, TextStyle::Faint);
 }
 
 fn row(
-    scene: &Scene<'_>,
-    step: &Step<'_>,
+    scene: &TraceIndex<'_>,
+    step: &AtomicStep<'_>,
     last: Option<u64>,
-    clock: Clock,
-    columns: &Columns,
-) -> Vec<Line> {
-    let cause = step.comes(scene);
-    let ink = cause_ink(scene, step);
-    let mut doings: Vec<(Ink, String)> = step.doings(scene);
-    doings.extend(step.losses(scene));
-    for (at, event) in step.outcomes() {
-        let ink = if scene.guilty.contains(&at) { Ink::Bad } else { Ink::Decision };
-        doings.push((ink, words::predicate(scene, event)));
+    clock: TimeFormat,
+    columns: &StepTableColumns,
+) -> Vec<StyledLine> {
+    let cause = step.describe_trigger(scene);
+    let ink = trigger_style(scene, step);
+    let mut actions: Vec<(TextStyle, String)> = step.describe_actions(scene);
+    actions.extend(step.describe_losses(scene));
+    for (at, event) in step.outputs() {
+        let ink = if scene.witnesses.contains(&at) { TextStyle::Bad } else { TextStyle::Decision };
+        actions.push((ink, describe::predicate(scene, event)));
     }
-    let state = step.events.iter().filter_map(|(_, event)| match &event.what {
-        What::State { fields, computed, .. } => Some((Ink::Faint, words::state(computed, fields))),
+    let state = step.events.iter().filter_map(|(_, event)| match &event.kind {
+        EventKind::State { fields, computed, .. } => {
+            Some((TextStyle::Faint, describe::state(computed, fields)))
+        }
         _ => None,
     });
-    doings.extend(state);
-    let left = cell(&cause, columns.doing - columns.cause - 2);
-    let right = doings.iter().flat_map(|(ink, text)| {
-        cell(text, columns.end - columns.doing).into_iter().map(|line| (*ink, line))
+    actions.extend(state);
+    let left = cell(&cause, columns.action - columns.cause - 2);
+    let right = actions.iter().flat_map(|(ink, text)| {
+        cell(text, columns.end - columns.action).into_iter().map(|line| (*ink, line))
     });
-    let right: Vec<(Ink, String)> = right.collect();
+    let right: Vec<(TextStyle, String)> = right.collect();
     let links = matches!(
-        step.cause().map(|(_, event)| &event.what),
-        Some(What::Cut { .. } | What::Heal { .. })
+        step.trigger().map(|(_, event)| &event.kind),
+        Some(EventKind::Cut { .. } | EventKind::Heal { .. })
     );
     let mut lines = Vec::new();
     for at in 0..left.len().max(right.len()) {
-        let mut line = Line::default();
+        let mut line = StyledLine::default();
         if at == 0 && last != Some(step.time) {
             put_time(&mut line, clock, step.time, columns);
         }
         if at == 0 && !links {
-            line.put(columns.process, &step.name(), Ink::Strong);
+            line.put(columns.process, &step.name(), TextStyle::Strong);
         }
         line.put(columns.cause, left.get(at).map_or("", String::as_str), ink);
         if let Some((ink, text)) = right.get(at) {
-            line.put(columns.doing, text, *ink);
+            line.put(columns.action, text, *ink);
         }
         lines.push(line);
     }
     lines
 }
 
-/// What the cause of a step is written with.
-fn cause_ink(scene: &Scene<'_>, step: &Step<'_>) -> Ink {
-    let Some((_, event)) = step.cause() else { return Ink::Plain };
-    match &event.what {
-        What::Receive { .. } | What::Again { .. } => {
+/// Returns the text style for the event that triggers a step.
+fn trigger_style(scene: &TraceIndex<'_>, step: &AtomicStep<'_>) -> TextStyle {
+    let Some((_, event)) = step.trigger() else { return TextStyle::Plain };
+    match &event.kind {
+        EventKind::Receive { .. } | EventKind::Duplicate { .. } => {
             if scene.arriving(event).is_some_and(|one| one.is_lie()) {
-                Ink::Lie
+                TextStyle::Lie
             } else {
-                Ink::Plain
+                TextStyle::Plain
             }
         }
-        What::Restart { .. } | What::Heal { .. } => Ink::Good,
-        What::Timer { .. } | What::Request { .. } | What::Input { .. } => Ink::Plain,
-        _ => Ink::Fault,
+        EventKind::Restart { .. } | EventKind::Heal { .. } => TextStyle::Good,
+        EventKind::Timer { .. } | EventKind::Request { .. } | EventKind::Input { .. } => {
+            TextStyle::Plain
+        }
+        _ => TextStyle::Fault,
     }
 }

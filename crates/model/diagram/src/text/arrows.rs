@@ -1,81 +1,85 @@
-//! The rows of arrows.
+//! Draws the message arrows of the terminal diagram.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use super::{Drawing, marks};
-use crate::canvas::{Ink, Line};
-use crate::scene::{Fate, Message};
-use crate::words;
+use super::{TextDiagram, symbols};
+use crate::canvas::{StyledLine, TextStyle};
+use crate::describe;
+use crate::trace_index::{DeliveryOutcome, TracedMessage};
 
-impl<'a> Drawing<'a, '_> {
-    /// A row of arrows: one message, or one that goes to several.
-    pub(super) fn arrows(&mut self, group: &[Message<'a>], crashes: bool) {
+impl<'a> TextDiagram<'a, '_> {
+    /// Appends a diagram row with the arrows of one message or multicast. If `crashes` is set, the
+    /// sender is marked as crashing.
+    pub(super) fn arrows(&mut self, group: &[TracedMessage<'a>], crashes: bool) {
         let first = &group[0];
         let style = self.style(first);
         let mut line = self.lifelines();
-        let origin = if crashes { marks::CRASH } else { marks::ORIGIN };
+        let origin = if crashes { symbols::CRASH } else { symbols::ORIGIN };
         if crashes {
-            self.used.insert(4, (origin.to_string(), "crashes"));
+            self.legend_entries.insert(4, (origin.to_string(), "crashes"));
         }
         let targets = group.iter().map(|one| (one.to, self.is_lost(one))).collect();
-        // What is not said has no label.
+        // A withheld message has no label.
         let room = if first.cause == Some("silence") { 0 } else { self.lanes.gap - 1 };
-        let fits = self.shafts(&mut line, first, &targets, &style, |_| room);
-        let ink = if crashes { Ink::Fault } else { style.ink };
+        let fits = self.draw_arrows(&mut line, first, &targets, &style, |_| room);
+        let ink = if crashes { TextStyle::Fault } else { style.ink };
         line.mark(self.lanes.column(first.from), origin, ink);
-        let note = note(group, fits);
-        self.push(line, &note, style.ink);
+        let annotation = annotation(group, fits);
+        self.push(line, &annotation, style.ink);
     }
 
-    /// True if the arrow of a message ends in a cross.
-    fn is_lost(&mut self, message: &Message<'_>) -> bool {
-        let is_lost = !matches!(message.fate, Fate::Received(_) | Fate::Down);
-        if is_lost && message.fate != Fate::Unsent {
-            self.used.insert(3, (marks::LOST.to_string(), "is not received"));
+    /// Returns whether the arrow of a message ends in a cross. If it does although the message was
+    /// sent, adds the cross to the legend.
+    fn is_lost(&mut self, message: &TracedMessage<'_>) -> bool {
+        let is_lost =
+            !matches!(message.delivery, DeliveryOutcome::Received(_) | DeliveryOutcome::Down);
+        if is_lost && message.delivery != DeliveryOutcome::Unsent {
+            self.legend_entries.insert(3, (symbols::LOST.to_string(), "is not received"));
         }
         is_lost
     }
 
-    pub(super) fn style(&mut self, message: &Message<'_>) -> marks::Shaft {
-        let cross = |mark: char| [mark, mark, marks::LOST].iter().collect::<String>();
-        let arrow = |mark: char| [mark, mark, marks::RIGHT].iter().collect::<String>();
+    pub(super) fn style(&mut self, message: &TracedMessage<'_>) -> symbols::ArrowStyle {
+        let cross = |mark: char| [mark, mark, symbols::LOST].iter().collect::<String>();
+        let arrow = |mark: char| [mark, mark, symbols::RIGHT].iter().collect::<String>();
         let (order, entry, shaft) = if message.cause == Some("silence") {
-            (1, (cross(marks::UNSENT.line), "a lie by silence"), marks::SILENT)
+            (1, (cross(symbols::UNSENT.line), "a lie by silence"), symbols::SILENT)
         } else if message.cause.is_some() {
-            (2, (cross(marks::UNSENT.line), "is not sent"), marks::UNSENT)
+            (2, (cross(symbols::UNSENT.line), "is not sent"), symbols::UNSENT)
         } else if message.is_lie() {
-            (0, (arrow(marks::LIE.line), "a lie"), marks::LIE)
+            (0, (arrow(symbols::LIE.line), "a lie"), symbols::LIE)
         } else if message.flipped.is_some() {
-            (8, (arrow(marks::FLIPPED.line), "a bit flips on the way"), marks::FLIPPED)
+            (8, (arrow(symbols::FLIPPED.line), "a bit flips on the way"), symbols::FLIPPED)
         } else {
-            return marks::HONEST;
+            return symbols::HONEST;
         };
-        self.used.insert(order, entry);
+        self.legend_entries.insert(order, entry);
         shaft
     }
 
-    /// Draws the arrows of a message to its targets; a target with `true` gets a cross. `room` maps
-    /// the distance to the nearest target to the columns for the label. True if the label fits.
-    pub(super) fn shafts(
+    /// Draws the arrows of a message to its targets; a target mapped to `true` gets a cross. `room`
+    /// maps the distance to the nearest target to the width available for the label. Returns
+    /// whether the label fits.
+    pub(super) fn draw_arrows(
         &self,
-        line: &mut Line,
-        message: &Message<'_>,
+        line: &mut StyledLine,
+        message: &TracedMessage<'_>,
         targets: &BTreeMap<u16, bool>,
-        style: &marks::Shaft,
+        style: &symbols::ArrowStyle,
         room: impl Fn(usize) -> usize,
     ) -> bool {
-        let (from, label) = (message.from, format!(" {} ", words::said(message.label)));
+        let (from, label) = (message.from, format!(" {} ", describe::payload(message.label)));
         let (origin, size) = (self.lanes.column(from), label.chars().count());
         let mut fits = true;
         for rightwards in [true, false] {
             let side = targets.keys().copied().filter(|&to| (to > from) == rightwards);
             let (Some(least), Some(most)) = (side.clone().min(), side.max()) else { continue };
             let (low, high, nearest, head, branch) = match rightwards {
-                true => (from, most, least, marks::RIGHT, style.branch_right),
-                false => (least, from, most, marks::LEFT, style.branch_left),
+                true => (from, most, least, symbols::RIGHT, style.branch_right),
+                false => (least, from, most, symbols::LEFT, style.branch_left),
             };
             for column in self.lanes.column(low) + 1..self.lanes.column(high) {
                 line.mark(column, style.line, style.ink);
@@ -85,11 +89,11 @@ impl<'a> Drawing<'a, '_> {
                 let target = targets.get(&process).filter(|_| (process > from) == rightwards);
                 if let Some(&is_lost) = target {
                     let before = if rightwards { column - 1 } else { column + 1 };
-                    line.mark(before, if is_lost { marks::LOST } else { head }, style.ink);
+                    line.mark(before, if is_lost { symbols::LOST } else { head }, style.ink);
                     if process != low && process != high {
                         line.mark(column, branch, style.ink);
                     }
-                } else if !self.gone.contains(&process) {
+                } else if !self.crashed.contains(&process) {
                     let mark = if process == from { branch } else { style.crossing };
                     line.mark(column, mark, style.ink);
                 }
@@ -108,21 +112,27 @@ impl<'a> Drawing<'a, '_> {
     }
 }
 
-/// What is said at the right of a row of arrows.
-fn note(group: &[Message<'_>], fits: bool) -> String {
+/// Returns the annotation to the right of a row of arrows: any lie, omission or fault, and the
+/// message's label unless it `fits` on the arrow.
+fn annotation(group: &[TracedMessage<'_>], fits: bool) -> String {
     let first = &group[0];
     let mut parts = Vec::new();
-    let odd = words::oddity(first);
-    if !odd.is_empty() {
+    let odd = describe::anomaly(first);
+    if first.is_lie() {
         parts.push(format!("p{} {odd}", first.from));
+    } else if first.cause.is_some() {
+        let receivers = describe::names(group.iter().map(|one| one.to));
+        parts.push(format!("p{} {odd} to {receivers}", first.from));
+    } else if !odd.is_empty() {
+        parts.push(format!("p{} sends {} ({odd})", first.from, describe::payload(first.label)));
     } else if !fits {
-        parts.push(format!("p{} says {}", first.from, words::said(first.label)));
+        parts.push(format!("p{} says {}", first.from, describe::payload(first.label)));
     }
-    let missed = |wanted: fn(&Fate) -> bool| {
-        words::names(group.iter().filter(|one| wanted(&one.fate)).map(|one| one.to))
+    let missed = |wanted: fn(&DeliveryOutcome) -> bool| {
+        describe::names(group.iter().filter(|one| wanted(&one.delivery)).map(|one| one.to))
     };
-    let omitted = missed(|fate| matches!(fate, Fate::Missed(_)));
-    let lost = missed(|fate| matches!(fate, Fate::Lost));
+    let omitted = missed(|outcome| matches!(outcome, DeliveryOutcome::Missed(_)));
+    let lost = missed(|outcome| matches!(outcome, DeliveryOutcome::Lost));
     if !omitted.is_empty() {
         parts.push(format!("receive omission at {omitted}"));
     }

@@ -1,119 +1,127 @@
-//! The rows of a run in time: one for each step, with the time in a margin.
+//! Draws the terminal diagram of a timed run, with one row per step and the time at the left.
 //!
-//! A message has two marks. Where it is sent, its sender's row says so; where it arrives, an arrow
-//! runs from its sender's lifeline to its receiver's.
+//! A message appears twice: as an annotation on the row of the step that sends it, and as an arrow
+//! between the two lifelines on the row where it arrives.
 
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, What};
+use quorate_trace::{Event, EventKind};
 
-use super::{Drawing, ROWS_MAX, marks};
-use crate::canvas::{Ink, Line, paragraph};
-use crate::clock::Clock;
-use crate::fit;
-use crate::scene::{Message, Scene};
-use crate::steps::{Border, Step, borders, steps};
-use crate::words;
+use super::{ROWS_MAX, TextDiagram, symbols};
+use crate::atomic_steps::{AtomicStep, TimeMarker, steps, time_markers};
+use crate::canvas::{StyledLine, TextStyle, paragraph};
+use crate::describe;
+use crate::text_fit;
+use crate::time_format::TimeFormat;
+use crate::trace_index::{TraceIndex, TracedMessage};
 
-/// The rows at the end of a run that are drawn even if it is too long.
+/// The number of final rows of a terminal diagram that are drawn even if the run is abridged.
 const LAST_ROWS: usize = 60;
-/// The rows that are drawn before the first event that shows a violation.
+/// The number of rows that an abridged diagram keeps before the first event that shows a violation,
+/// unless the diagram would then exceed `ROWS_MAX` rows.
 const ROWS_BEFORE: usize = 5;
-/// The columns that the name of a partition may take.
-const BANNER_MAX: usize = 240;
+const PARTITION_CAPTION_MAX: usize = 240;
 
-/// Steps at one moment that look alike, as one row.
-struct Row<'a> {
-    steps: Vec<Step<'a>>,
-    doings: Vec<(Ink, String)>,
+/// One row of the diagram: simultaneous steps that have the same description.
+struct DiagramRow<'a> {
+    steps: Vec<AtomicStep<'a>>,
+    actions: Vec<(TextStyle, String)>,
 }
 
-/// The columns of the margin.
-pub(super) fn margin(scene: &Scene<'_>) -> usize {
-    let clock = Clock::of(&scene.trace.header).until(scene.last_at());
-    clock.margin(scene.over_at()).chars().count().max(4) + 1
+pub(super) fn time_column_width(scene: &TraceIndex<'_>) -> usize {
+    let clock =
+        TimeFormat::from_header(&scene.trace.header).for_run_length(scene.last_event_time());
+    clock.axis_label(scene.end_time()).chars().count().max(4) + 1
 }
 
-/// Alike steps together: what one process sends to several often arrives at one moment.
-fn rows<'a>(scene: &Scene<'a>) -> Vec<Row<'a>> {
-    let mut rows: Vec<Row<'a>> = Vec::new();
+/// Groups the steps into rows, merging simultaneous arrivals of one multicast.
+fn rows<'a>(scene: &TraceIndex<'a>) -> Vec<DiagramRow<'a>> {
+    let mut rows: Vec<DiagramRow<'a>> = Vec::new();
     for step in steps(scene) {
         if step.is_silent(scene) {
             continue;
         }
-        let mut doings = step.doings(scene);
-        doings.extend(step.losses(scene));
+        let mut actions = step.describe_actions(scene);
+        actions.extend(step.describe_losses(scene));
         match rows.last_mut() {
-            Some(row) if row.doings == doings && belong(scene, &row.steps, &step) => {
+            Some(row) if row.actions == actions && can_share_row(scene, &row.steps, &step) => {
                 row.steps.push(step);
             }
-            _ => rows.push(Row { steps: alloc::vec![step], doings }),
+            _ => rows.push(DiagramRow { steps: alloc::vec![step], actions }),
         }
     }
     rows
 }
 
-/// True if a step may share the row of others: arrivals of what one process says to several.
-fn belong<'a>(scene: &Scene<'a>, row: &[Step<'a>], step: &Step<'a>) -> bool {
+/// Returns whether a step can join a row: both receive the same multicast at the same time.
+fn can_share_row<'a>(
+    scene: &TraceIndex<'a>,
+    row: &[AtomicStep<'a>],
+    step: &AtomicStep<'a>,
+) -> bool {
     let (first, last) = (&row[0], &row[row.len() - 1]);
-    let (Some((_, one)), Some((_, other))) = (first.cause(), step.cause()) else { return false };
-    if first.time != step.time || last.outcomes().next().is_some() {
+    let (Some((_, one)), Some((_, other))) = (first.trigger(), step.trigger()) else {
+        return false;
+    };
+    if first.time != step.time || last.outputs().next().is_some() {
         return false;
     }
-    match (&one.what, &other.what) {
-        (What::Receive { .. }, What::Receive { .. }) => {
+    match (&one.kind, &other.kind) {
+        (EventKind::Receive { .. }, EventKind::Receive { .. }) => {
             let known = row.iter().any(|one| one.process == step.process);
             let (Some(one), Some(other)) = (scene.arriving(one), scene.arriving(other)) else {
                 return false;
             };
-            !known && one.alike(&other) && scene.when(one.at) == scene.when(other.at)
+            !known && one.same_but_receiver(&other) && scene.when(one.at) == scene.when(other.at)
         }
         _ => false,
     }
 }
 
-impl<'a> Drawing<'a, '_> {
-    /// The whole picture of a run in time.
-    pub(super) fn draw_timed(mut self) -> Vec<Line> {
-        self.margin = "ms".to_string();
-        self.names();
+impl<'a> TextDiagram<'a, '_> {
+    /// Draws the complete diagram of a timed run.
+    pub(super) fn draw_timed(mut self) -> Vec<StyledLine> {
+        self.time_label = "ms".to_string();
+        self.header_rows();
         let rows = rows(self.scene);
-        let clock = Clock::of(&self.scene.trace.header).until(self.scene.last_at());
-        let folded = self.folded(&rows);
+        let clock = TimeFormat::from_header(&self.scene.trace.header)
+            .for_run_length(self.scene.last_event_time());
+        let omitted_rows = self.omitted_rows(&rows);
         let mut last = None;
         for (at, row) in rows.iter().enumerate() {
             let time = row.steps[0].time;
             let drawn = self.lines.len();
-            self.borders(last, time, clock);
-            self.margin = if last == Some(time) { String::new() } else { self.right(clock, time) };
+            self.marker_rows(last, time, clock);
+            self.time_label =
+                if last == Some(time) { String::new() } else { self.time_cell(clock, time) };
             last = Some(time);
-            self.wake(time);
+            self.resume_paused(time);
             self.row(row);
-            if folded.contains(&at) {
+            if omitted_rows.contains(&at) {
                 self.lines.truncate(drawn);
             }
-            if at + 1 == folded.end {
-                self.fold(&rows[folded.clone()], clock);
+            if at + 1 == omitted_rows.end {
+                self.note_omitted(&rows[omitted_rows.clone()], clock);
                 last = None;
             }
         }
-        self.over(clock);
-        self.lines.push(Line::default());
+        self.final_row(clock);
+        self.lines.push(StyledLine::default());
         self.legend();
         self.lines
     }
 
-    /// The rows that are left out. Of a run that breaks something it is the beginning; of any other
-    /// that is too long, a part before the end.
-    fn folded(&self, rows: &[Row<'a>]) -> core::ops::Range<usize> {
-        let guilty = |row: &Row<'a>| {
+    /// Returns the range of rows to omit: the beginning of a violating run, or a part before the
+    /// end of any other run that is too long.
+    fn omitted_rows(&self, rows: &[DiagramRow<'a>]) -> core::ops::Range<usize> {
+        let is_witness = |row: &DiagramRow<'a>| {
             let mut events = row.steps.iter().flat_map(|step| &step.events);
-            events.any(|(at, _)| self.scene.guilty.contains(at))
+            events.any(|(at, _)| self.scene.witnesses.contains(at))
         };
         let last = rows.len().saturating_sub(LAST_ROWS);
-        match rows.iter().position(guilty) {
+        match rows.iter().position(is_witness) {
             Some(first) if last > ROWS_BEFORE => {
                 let first = first.saturating_sub(ROWS_BEFORE).min(last);
                 0..first.max(rows.len().saturating_sub(ROWS_MAX))
@@ -123,125 +131,141 @@ impl<'a> Drawing<'a, '_> {
         }
     }
 
-    /// A time as it stands in the margin.
-    fn right(&self, clock: Clock, time: u64) -> String {
-        format!("{:>width$}", clock.margin(time), width = self.lanes.left - 1)
+    /// Formats a time, right-aligned in the time column.
+    fn time_cell(&self, clock: TimeFormat, time: u64) -> String {
+        format!("{:>width$}", clock.axis_label(time), width = self.lanes.left - 1)
     }
 
-    /// The lines that a row comes after: of a round, and of what is calm from then on.
-    fn borders(&mut self, last: Option<u64>, time: u64, clock: Clock) {
-        for Border { at, words, is_round } in borders(self.scene, last, time) {
+    /// Appends the horizontal lines that mark the start of a round, GST or the start of a lasso's
+    /// cycle, if these fall after `last` and no later than `time`.
+    fn marker_rows(&mut self, last: Option<u64>, time: u64, clock: TimeFormat) {
+        for TimeMarker { at, text: caption, is_round } in time_markers(self.scene, last, time) {
             if is_round {
-                let mut line = self.rule(&words);
-                line.put(0, &self.right(clock, at), Ink::Faint);
+                let mut line = self.rule(&caption);
+                line.put(0, &self.time_cell(clock, at), TextStyle::Faint);
                 self.lines.push(line);
             } else {
-                self.margin = self.right(clock, at);
-                self.bar(&words, marks::RULE, Ink::Good);
+                self.time_label = self.time_cell(clock, at);
+                self.bar(&caption, symbols::RULE, TextStyle::Good);
             }
         }
     }
 
-    /// Who stood still and goes on by now.
-    fn wake(&mut self, time: u64) {
-        self.still.retain(|_, until| *until > time);
+    /// Removes the processes whose pause has ended by `time` from the paused set.
+    fn resume_paused(&mut self, time: u64) {
+        self.paused.retain(|_, until| *until > time);
     }
 
-    fn row(&mut self, row: &Row<'a>) {
+    fn row(&mut self, row: &DiagramRow<'a>) {
         let step = &row.steps[0];
-        let doings = row.doings.clone();
-        match step.cause() {
-            Some((_, event)) => match &event.what {
-                What::Cut { .. } | What::Heal { .. } => return self.banner(row),
-                What::Receive { .. } | What::Again { .. } | What::Missed { .. } => {
-                    self.arrival(row, event, doings);
+        let actions = row.actions.clone();
+        match step.trigger() {
+            Some((_, event)) => match &event.kind {
+                EventKind::Cut { .. } | EventKind::Heal { .. } => return self.partition_bar(row),
+                EventKind::Receive { .. }
+                | EventKind::Duplicate { .. }
+                | EventKind::Missed { .. } => {
+                    self.arrival(row, event, actions);
                 }
-                What::Lost { .. } => self.arrival(row, event, doings),
-                _ => self.fault_event(step, event, doings),
+                EventKind::Lost { .. } => self.arrival(row, event, actions),
+                _ => self.fault_event(step, event, actions),
             },
-            None => self.at(step, marks::ORIGIN, doings),
+            None => self.symbol_row(step, symbols::ORIGIN, actions),
         }
-        self.outcomes(&row.steps);
+        self.outputs(&row.steps);
     }
 
-    /// A row with a mark where something happens that is no message.
-    fn fault_event(&mut self, step: &Step<'a>, event: &'a Event, mut doings: Vec<(Ink, String)>) {
-        let (mark, ink, meaning, order) = match &event.what {
-            What::Crash { .. } => (marks::CRASH, Ink::Fault, "crashes", 4),
-            What::Restart { .. } => (marks::UP, Ink::Good, "is up again", 9),
-            What::Pause { .. } => (marks::PAUSE, Ink::Fault, "stands still for a while", 10),
-            What::Step { .. } | What::Drift { .. } => (marks::CLOCK, Ink::Fault, "its clock", 11),
-            What::Timer { .. } => (marks::TIMER, Ink::Plain, "timer", 12),
-            What::Flip { .. } | What::FlipRecord { .. } => {
-                (marks::FLIP, Ink::Fault, "a bit flips", 5)
+    /// Appends the row of a step that is not triggered by a message, such as a crash or timeout.
+    fn fault_event(
+        &mut self,
+        step: &AtomicStep<'a>,
+        event: &'a Event,
+        mut actions: Vec<(TextStyle, String)>,
+    ) {
+        let (mark, ink, meaning, order) = match &event.kind {
+            EventKind::Crash { .. } => (symbols::CRASH, TextStyle::Fault, "crashes", 4),
+            EventKind::Restart { .. } => (symbols::RESTART, TextStyle::Good, "restarts", 9),
+            EventKind::Pause { .. } => (symbols::PAUSE, TextStyle::Fault, "is paused", 10),
+            EventKind::Step { .. } | EventKind::Drift { .. } => {
+                (symbols::CLOCK, TextStyle::Fault, "clock skew", 11)
             }
-            _ => (marks::ORIGIN, Ink::Strong, "", 0),
+            EventKind::Timer { .. } => (symbols::TIMER, TextStyle::Plain, "timer", 12),
+            EventKind::Flip { .. } | EventKind::FlipRecord { .. } => {
+                (symbols::FLIP, TextStyle::Fault, "a bit flips", 5)
+            }
+            _ => (symbols::ORIGIN, TextStyle::Strong, "", 0),
         };
         if !meaning.is_empty() {
-            self.used.insert(order, (mark.to_string(), meaning));
+            self.legend_entries.insert(order, (mark.to_string(), meaning));
         }
-        doings.insert(0, (ink, words::predicate(self.scene, event)));
-        if let What::Restart { .. } = event.what {
-            self.gone.remove(&step.process);
+        actions.insert(0, (ink, describe::predicate(self.scene, event)));
+        if let EventKind::Restart { .. } = event.kind {
+            self.crashed.remove(&step.process);
         }
-        self.at(step, mark, doings);
-        match event.what {
-            What::Crash { .. } => {
-                self.gone.insert(step.process);
-                self.still.remove(&step.process);
+        self.symbol_row(step, mark, actions);
+        match event.kind {
+            EventKind::Crash { .. } => {
+                self.crashed.insert(step.process);
+                self.paused.remove(&step.process);
             }
-            What::Pause { ticks } => {
-                self.still.insert(step.process, step.time.saturating_add(ticks));
+            EventKind::Pause { ticks } => {
+                self.paused.insert(step.process, step.time.saturating_add(ticks));
             }
             _ => {}
         }
     }
 
-    /// A row with one mark.
-    fn at(&mut self, step: &Step<'a>, mark: char, notes: Vec<(Ink, String)>) {
+    /// Appends a row with one symbol on the lifeline of the step's process.
+    fn symbol_row(&mut self, step: &AtomicStep<'a>, mark: char, notes: Vec<(TextStyle, String)>) {
         let mut line = self.lifelines();
-        let ink = notes.first().map_or(Ink::Plain, |(ink, _)| *ink);
+        let ink = notes.first().map_or(TextStyle::Plain, |(ink, _)| *ink);
         line.mark(self.lanes.column(step.process), mark, ink);
         self.push_notes(line, &notes);
     }
 
-    /// A row with the arrow of a message that arrives, or does not.
-    fn arrival(&mut self, row: &Row<'a>, event: &'a Event, mut notes: Vec<(Ink, String)>) {
+    /// Appends a row with the arrow of a message that is delivered or lost.
+    fn arrival(
+        &mut self,
+        row: &DiagramRow<'a>,
+        event: &'a Event,
+        mut notes: Vec<(TextStyle, String)>,
+    ) {
         let Some(message) = self.scene.arriving(event) else {
-            notes.insert(0, (Ink::Fault, words::predicate(self.scene, event)));
-            return self.at(&row.steps[0], marks::ORIGIN, notes);
+            notes.insert(0, (TextStyle::Fault, describe::predicate(self.scene, event)));
+            return self.symbol_row(&row.steps[0], symbols::ORIGIN, notes);
         };
-        let (style, lost, remark) = self.passage(&message, event);
+        let (style, lost, remark) = self.arrival_style(&message, event);
         let mut line = self.lifelines();
         let targets = row.steps.iter().map(|step| (step.process, lost)).collect();
-        // The label may stand on lifelines between, but not on the branch to another receiver.
-        let fits = self.shafts(&mut line, &message, &targets, &style, |distance| distance);
+        // The label may cover intermediate lifelines, but not the branch to another receiver.
+        let fits = self.draw_arrows(&mut line, &message, &targets, &style, |distance| distance);
         for step in row.steps.iter().filter(|_| !lost && !notes.is_empty()) {
-            let broken = notes.iter().any(|(ink, _)| *ink == Ink::Bad);
-            let (mark, ink) = match broken {
-                true => (marks::EXPOSE, Ink::Bad),
-                false => (marks::ORIGIN, style.ink),
+            let has_violation = notes.iter().any(|(ink, _)| *ink == TextStyle::Bad);
+            let (mark, ink) = match has_violation {
+                true => (symbols::EXPOSE, TextStyle::Bad),
+                false => (symbols::ORIGIN, style.ink),
             };
             line.mark(self.lanes.column(step.process), mark, ink);
         }
-        let mut head: Vec<(Ink, String)> = Vec::new();
+        let mut head: Vec<(TextStyle, String)> = Vec::new();
         if !fits {
-            head.push((style.ink, format!("gets {}", words::said(message.label))));
+            let verb = if lost { "" } else { "receives " };
+            head.push((style.ink, format!("{verb}{}", describe::payload(message.label))));
         }
         head.extend(remark);
         if message.is_lie() && !lost {
-            let truth = match message.should {
-                Some(truth) => format!("should say {}", words::should(truth)),
-                None => "unasked".to_string(),
+            let truth = match message.honest_label {
+                Some(truth) => format!("should say {}", describe::honest_payload(truth)),
+                None => "unsolicited".to_string(),
             };
-            head.push((Ink::Lie, format!("a lie: {truth}")));
+            head.push((TextStyle::Lie, format!("a lie: {truth}")));
         }
         let long = self.scene.time.map_or(0, |time| time.delay_ticks.saturating_mul(2));
         let took =
             self.scene.when(row.steps[0].events[0].0).saturating_sub(self.scene.when(message.at));
         if took > long && !lost {
-            let clock = Clock::of(&self.scene.trace.header);
-            head.push((Ink::Faint, format!("sent {} before", clock.span(took))));
+            let clock = TimeFormat::from_header(&self.scene.trace.header);
+            head.push((TextStyle::Faint, format!("sent {} earlier", clock.duration(took))));
         }
         if let (true, Some((_, first))) = (row.steps.len() > 1, notes.first_mut()) {
             *first = format!("each {first}");
@@ -250,50 +274,54 @@ impl<'a> Drawing<'a, '_> {
         self.push_notes(line, &head);
     }
 
-    /// How the arrow of an arrival is drawn, whether it ends in a cross, and what is odd about it.
-    fn passage(
+    /// Returns the style of an arrival's arrow, whether it ends in a cross, and any annotation.
+    fn arrival_style(
         &mut self,
-        message: &Message<'a>,
+        message: &TracedMessage<'a>,
         event: &Event,
-    ) -> (marks::Shaft, bool, Option<(Ink, String)>) {
+    ) -> (symbols::ArrowStyle, bool, Option<(TextStyle, String)>) {
         let style = self.style(message);
-        let lost = marks::LOST;
-        match &event.what {
-            What::Lost { cause, .. } => {
-                self.used.insert(3, (lost.to_string(), "is lost"));
-                let why = words::loss(cause).replacen("it is", &format!("p{} is", message.to), 1);
-                (style, true, Some((Ink::Fault, format!("lost: {why}"))))
+        let lost = symbols::LOST;
+        match &event.kind {
+            EventKind::Lost { cause, .. } => {
+                self.legend_entries.insert(3, (lost.to_string(), "is lost"));
+                let why = describe::loss_reason(cause).replacen(
+                    "it is",
+                    &format!("p{} is", message.to),
+                    1,
+                );
+                (style, true, Some((TextStyle::Fault, format!("lost: {why}"))))
             }
-            What::Missed { .. } => {
-                self.used.insert(3, (lost.to_string(), "is lost"));
-                (style, true, Some((Ink::Fault, "omits to receive it".to_string())))
+            EventKind::Missed { .. } => {
+                self.legend_entries.insert(3, (lost.to_string(), "is lost"));
+                (style, true, Some((TextStyle::Fault, "omits to receive it".to_string())))
             }
-            What::Again { .. } => {
-                let shaft = marks::AGAIN;
-                let mark = [shaft.line, shaft.line, marks::RIGHT].iter().collect();
-                self.used.insert(13, (mark, "once more"));
-                (shaft, false, Some((Ink::Plain, "once more".to_string())))
+            EventKind::Duplicate { .. } => {
+                let shaft = symbols::DUPLICATE;
+                let mark = [shaft.line, shaft.line, symbols::RIGHT].iter().collect();
+                self.legend_entries.insert(13, (mark, "duplicate"));
+                (shaft, false, Some((TextStyle::Plain, "duplicate".to_string())))
             }
             _ => (style, false, None),
         }
     }
 
-    /// What the processes of a row conclude, each in a box on its lifeline.
-    fn outcomes(&mut self, steps: &[Step<'a>]) {
+    /// Appends the decisions and outputs of the steps, each in a box on its lifeline.
+    fn outputs(&mut self, steps: &[AtomicStep<'a>]) {
         for step in steps {
-            for (at, event) in step.outcomes() {
-                let guilty = self.scene.guilty.contains(&at);
-                let ink = if guilty { Ink::Bad } else { Ink::Decision };
-                let (label, note) = match &event.what {
-                    What::Decide { value } => {
+            for (at, event) in step.outputs() {
+                let is_witness = self.scene.witnesses.contains(&at);
+                let ink = if is_witness { TextStyle::Bad } else { TextStyle::Decision };
+                let (label, note) = match &event.kind {
+                    EventKind::Decide { value } => {
                         let label = self.decision(value);
                         let hidden = !label.contains(value.as_str());
                         (label, hidden.then(|| format!("decides {value}")))
                     }
-                    What::Output { value } => {
+                    EventKind::Output { value } => {
                         let room = (self.lanes.gap + self.lanes.gap / 2).saturating_sub(5);
-                        let label = format!("‹{}›", fit::cut(value, room));
-                        self.used.insert(14, ("‹v›".to_string(), "an output"));
+                        let label = format!("‹{}›", text_fit::truncate(value, room));
+                        self.legend_entries.insert(14, ("‹v›".to_string(), "an output"));
                         (label, (value.chars().count() > room).then(|| value.clone()))
                     }
                     _ => continue,
@@ -304,47 +332,51 @@ impl<'a> Drawing<'a, '_> {
                 let latest = (self.lanes.end() + 1).saturating_sub(size);
                 let column = middle.saturating_sub(size / 2).min(latest).max(self.lanes.left);
                 line.put(column, &label, ink);
-                let mut notes: Vec<(Ink, String)> = note.into_iter().map(|it| (ink, it)).collect();
-                let shown = self.shown_by(&[(at, event)]);
-                notes.extend(shown.into_iter().map(|it| (Ink::Bad, it)));
+                let mut notes: Vec<(TextStyle, String)> =
+                    note.into_iter().map(|it| (ink, it)).collect();
+                let shown = self.violations_witnessed(&[(at, event)]);
+                notes.extend(shown.into_iter().map(|it| (TextStyle::Bad, it)));
                 self.push_notes(line, &notes);
             }
         }
     }
 
-    /// A bar across the picture where links are cut or carry again.
-    fn banner(&mut self, row: &Row<'a>) {
-        let cut = matches!(row.steps[0].events[0].1.what, What::Cut { .. });
-        let (mark, ink) = if cut { (marks::CUT, Ink::Fault) } else { (marks::RULE, Ink::Good) };
-        let words = fit::cut(&row.steps[0].comes(self.scene), BANNER_MAX);
-        self.bar(&words, mark, ink);
+    /// Appends a full-width bar where a partition begins or heals.
+    fn partition_bar(&mut self, row: &DiagramRow<'a>) {
+        let cut = matches!(row.steps[0].events[0].1.kind, EventKind::Cut { .. });
+        let (mark, ink) =
+            if cut { (symbols::CUT, TextStyle::Fault) } else { (symbols::RULE, TextStyle::Good) };
+        let caption =
+            text_fit::truncate(&row.steps[0].describe_trigger(self.scene), PARTITION_CAPTION_MAX);
+        self.bar(&caption, mark, ink);
     }
 
-    /// Words across the whole picture.
-    fn bar(&mut self, words: &str, mark: char, ink: Ink) {
+    /// Appends to the diagram a horizontal line of the character `mark` across its full width, with
+    /// a caption.
+    fn bar(&mut self, caption: &str, mark: char, ink: TextStyle) {
         let room = self.width.saturating_sub(self.lanes.left + 8);
-        for part in fit::wrap(words, room) {
-            let mut line = Line::default();
+        for part in text_fit::wrap(caption, room) {
+            let mut line = StyledLine::default();
             for column in self.lanes.left..self.width {
                 line.mark(column, mark, ink);
             }
-            line.put(0, &core::mem::take(&mut self.margin), Ink::Faint);
+            line.put(0, &core::mem::take(&mut self.time_label), TextStyle::Faint);
             line.put(self.lanes.left + 4, &format!(" {part} "), ink);
             self.lines.push(line);
         }
     }
 
-    /// Put a row with what is said at its right, each part in its own ink.
-    fn push_notes(&mut self, mut line: Line, notes: &[(Ink, String)]) {
+    /// Appends a row with its annotations, wrapped at the right and each in its own style.
+    fn push_notes(&mut self, mut line: StyledLine, notes: &[(TextStyle, String)]) {
         let start = self.lanes.end() + 2;
         let room = self.width.saturating_sub(start).max(8);
-        line.put(0, &core::mem::take(&mut self.margin), Ink::Faint);
+        line.put(0, &core::mem::take(&mut self.time_label), TextStyle::Faint);
         let mut column = 0;
         for (at, (ink, note)) in notes.iter().enumerate() {
             let end = if at + 1 < notes.len() { ";" } else { "" };
             let mut note = note.clone();
             note.push_str(end);
-            for word in note.split_whitespace().flat_map(|word| fit::wrap(word, room)) {
+            for word in note.split_whitespace().flat_map(|word| text_fit::wrap(word, room)) {
                 let size = word.chars().count();
                 if column > 0 && column + 1 + size > room {
                     self.lines.push(core::mem::replace(&mut line, self.lifelines()));
@@ -358,47 +390,47 @@ impl<'a> Drawing<'a, '_> {
         self.lines.push(line);
     }
 
-    /// What is left out of a run that is too long.
-    fn fold(&mut self, rows: &[Row<'a>], clock: Clock) {
+    /// Appends a summary of the rows omitted from a long run.
+    fn note_omitted(&mut self, rows: &[DiagramRow<'a>], clock: TimeFormat) {
         let steps = rows.iter().flat_map(|row| &row.steps);
-        let sends = |what: &What| matches!(what, What::Send { .. });
+        let sends = |what: &EventKind| matches!(what, EventKind::Send { .. });
         let events = || steps.clone().flat_map(|step| &step.events).map(|(_, event)| event);
-        let messages = events().filter(|event| sends(&event.what)).count();
-        let outcomes = steps.clone().flat_map(Step::outcomes).count();
+        let messages = events().filter(|event| sends(&event.kind)).count();
+        let outputs = steps.clone().flat_map(AtomicStep::outputs).count();
         let (Some(first), Some(last)) = (rows.first(), rows.last()) else { return };
         let mut what = format!(
             "Left out, from {} to {}: {}, {} sent",
-            clock.span(first.steps[0].time),
-            clock.span(last.steps[0].time),
-            words::number(steps.clone().count() as u64, "step"),
-            words::number(messages as u64, "message"),
+            clock.duration(first.steps[0].time),
+            clock.duration(last.steps[0].time),
+            describe::counted(steps.clone().count() as u64, "step"),
+            describe::counted(messages as u64, "message"),
         );
-        if outcomes > 0 {
-            what.push_str(&format!(", {}", words::number(outcomes as u64, "result")));
+        if outputs > 0 {
+            what.push_str(&format!(", {}", describe::counted(outputs as u64, "output")));
         }
         what.push('.');
         self.lines.push(self.lifelines());
-        self.lines.extend(paragraph(&what, self.lanes.left, self.width, Ink::Strong));
+        self.lines.extend(paragraph(&what, self.lanes.left, self.width, TextStyle::Strong));
         self.lines.push(self.lifelines());
     }
 
-    /// The end, and what is still on its way then.
-    fn over(&mut self, clock: Clock) {
-        let over = self.scene.over_at();
-        self.wake(over);
-        self.margin = self.right(clock, over);
-        let flying = self.scene.flying();
-        let last = match self.scene.circle() {
+    /// Appends the last row: the end of the run and the number of messages still in transit.
+    fn final_row(&mut self, clock: TimeFormat) {
+        let final_row = self.scene.end_time();
+        self.resume_paused(final_row);
+        self.time_label = self.time_cell(clock, final_row);
+        let in_flight = self.scene.in_flight();
+        let last = match self.scene.cycle_start() {
             Some(from) => (
-                Ink::Fault,
-                format!("and so on for ever, as from {} ms", clock.margin(from).trim()),
+                TextStyle::Fault,
+                format!("and so on for ever, repeating from {} ms", clock.axis_label(from).trim()),
             ),
-            None => (Ink::Faint, "the run ends".to_string()),
+            None => (TextStyle::Faint, "the run ends".to_string()),
         };
         let mut notes = alloc::vec![last];
-        if flying > 0 {
-            let messages = words::number(flying as u64, "message");
-            notes.push((Ink::Faint, format!("{messages} still on the way")));
+        if in_flight > 0 {
+            let messages = describe::counted(in_flight as u64, "message");
+            notes.push((TextStyle::Faint, format!("{messages} still on the way")));
         }
         let line = self.lifelines();
         self.push_notes(line, &notes);

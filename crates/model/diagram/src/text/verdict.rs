@@ -1,62 +1,69 @@
-//! How a run ended, below every picture for the terminal.
+//! Renders the verdict below a terminal diagram or table.
 
 use alloc::format;
 use alloc::vec::Vec;
 
-use quorate_trace::Judged;
+use quorate_trace::RequirementVerdict;
 
-use crate::canvas::{Ink, Line, paragraph};
-use crate::fit;
-use crate::scene::{Scene, is_violated};
-use crate::words;
+use crate::canvas::{StyledLine, TextStyle, paragraph};
+use crate::describe;
+use crate::text_fit;
+use crate::trace_index::{TraceIndex, is_violated};
 
-/// How it ended: every requirement, and for a violated one who shows it.
-pub(crate) fn verdict(scene: &Scene<'_>, width: usize) -> Vec<Line> {
-    let closing = &scene.trace.closing;
+/// Lists the verdict on every requirement, with the witnesses of each violation.
+pub(crate) fn verdict(scene: &TraceIndex<'_>, width: usize) -> Vec<StyledLine> {
+    let closing = &scene.trace.footer;
     let mut lines = Vec::new();
     let room = closing.requirements.iter().map(|one| one.name.chars().count()).max().unwrap_or(0);
     let room = room.min(24);
-    for judged in &closing.requirements {
-        let bad = is_violated(judged);
-        let (word, ink) = if bad { ("VIOLATED", Ink::Bad) } else { ("holds", Ink::Good) };
-        let word = if bad || judged.verdict == "holds" { word } else { &judged.verdict };
+    for result in &closing.requirements {
+        let bad = is_violated(result);
+        let (verdict_text, ink) =
+            if bad { ("VIOLATED", TextStyle::Bad) } else { ("holds", TextStyle::Good) };
+        let verdict_text =
+            if bad || result.verdict == "holds" { verdict_text } else { &result.verdict };
         let column = room + 2 + 10;
-        for (at, part) in fit::wrap(&judged.text, width - column).iter().enumerate() {
-            let mut line = Line::default();
+        for (at, part) in text_fit::wrap(&result.text, width - column).iter().enumerate() {
+            let mut line = StyledLine::default();
             if at == 0 {
-                line.put(0, &fit::cut(&judged.name, room), Ink::Strong);
-                line.put(room + 2, word, ink);
+                line.put(0, &text_fit::truncate(&result.name, room), TextStyle::Strong);
+                line.put(room + 2, verdict_text, ink);
             }
-            line.put(column, part, if bad { Ink::Plain } else { Ink::Faint });
+            line.put(column, part, if bad { TextStyle::Plain } else { TextStyle::Faint });
             lines.push(line);
         }
         if bad {
-            lines.extend(witnesses(scene, judged, column, width));
+            lines.extend(witnesses(scene, result, column, width));
         }
     }
-    lines.push(Line::of(&words::cost(scene.trace), Ink::Faint));
-    for remark in [words::strays(scene), scene.trace.header.reproduce.clone()] {
+    lines.push(StyledLine::from_text(&describe::cost(scene.trace), TextStyle::Faint));
+    for remark in [describe::damage_note(scene), scene.trace.header.reproduce.clone()] {
         if !remark.is_empty() {
-            lines.extend(paragraph(&remark, 0, width, Ink::Faint));
+            lines.extend(paragraph(&remark, 0, width, TextStyle::Faint));
         }
     }
     lines
 }
 
-/// The events that show a violation, by number.
-fn witnesses(scene: &Scene<'_>, judged: &Judged, column: usize, width: usize) -> Vec<Line> {
+/// Describes the events that witness a violation, with their indices.
+fn witnesses(
+    scene: &TraceIndex<'_>,
+    result: &RequirementVerdict,
+    column: usize,
+    width: usize,
+) -> Vec<StyledLine> {
     let mut shown = Vec::new();
-    if !judged.because.is_empty() {
-        shown.push(judged.because.clone());
+    if !result.because.is_empty() {
+        shown.push(result.because.clone());
     }
-    for &i in &judged.events {
+    for &i in &result.events {
         match scene.by_index(i) {
-            Some(event) => shown.push(format!("{} (event {i})", words::event(scene, 0, event))),
-            None => shown.push(format!("event {i}, which the trace does not hold")),
+            Some(event) => shown.push(format!("{} (event {i})", describe::event(scene, 0, event))),
+            None => shown.push(format!("event {i}, which is missing from the trace")),
         }
     }
-    if judged.events.is_empty() && !judged.witnesses.is_empty() {
-        shown.push(format!("witnesses: {}", words::names(judged.witnesses.iter().copied())));
+    if result.events.is_empty() && !result.witnesses.is_empty() {
+        shown.push(format!("witnesses: {}", describe::names(result.witnesses.iter().copied())));
     }
-    shown.iter().flat_map(|one| paragraph(one, column, width, Ink::Bad)).collect()
+    shown.iter().flat_map(|one| paragraph(one, column, width, TextStyle::Bad)).collect()
 }

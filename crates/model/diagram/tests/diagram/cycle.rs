@@ -1,16 +1,16 @@
-//! Transactions in a cycle.
+//! Tests the SVG drawing of transaction dependency cycles.
 
-use quorate_diagram::{Arrow, Transaction, cycle_svg};
+use quorate_diagram::{CycleTransaction, DependencyArrow, cycle_svg};
 
-fn cycle(count: usize) -> (Vec<Transaction>, Vec<Arrow>) {
-    let transaction = |at: usize| Transaction {
+fn cycle(count: usize) -> (Vec<CycleTransaction>, Vec<DependencyArrow>) {
+    let transaction = |at: usize| CycleTransaction {
         name: format!("T{}", at + 1),
-        about: format!("process {at}, line {at}"),
+        origin: format!("process {at}, line {at}"),
         steps: vec![format!("read x: {at}"), format!("write y: {at}")],
     };
-    let arrow = |at: usize| Arrow {
+    let arrow = |at: usize| DependencyArrow {
         label: format!("rw x: {at}"),
-        because: format!("T{} read {at} from key x, and the next one replaced it", at + 1),
+        explanation: format!("T{} read {at} from key x, and the next one replaced it", at + 1),
     };
     ((0..count).map(transaction).collect(), (0..count).map(arrow).collect())
 }
@@ -27,22 +27,24 @@ fn each_transaction_has_an_arrow_to_the_next_and_the_last_one_back() {
 }
 
 #[test]
-fn a_long_cycle_is_drawn_in_part_and_says_so() {
+fn long_cycle_is_abridged_with_a_note() {
     let (mut all, arrows) = cycle(100);
     all[0].steps = vec!["read x: 1".into(); 50];
     let svg = cycle_svg("Long", "", &all, &arrows);
     assert_eq!(svg.matches("class=\"party\"").count(), 12);
-    assert!(svg.contains("89 transactions more") && svg.contains("and 40 steps more"), "{svg}");
+    assert!(svg.contains("89 more transactions") && svg.contains("and 40 more"), "{svg}");
     assert!(svg.contains(">T100<") && svg.contains("rw x: 99"), "the last one leads back: {svg}");
 }
 
-/// Names and steps come from files: they stay text.
+/// Tests that transaction names and operations, which come from untrusted files, cannot become SVG
+/// markup.
 #[test]
-fn what_a_transaction_says_is_no_markup() {
+fn transaction_text_is_escaped() {
     let hostile = String::from("</text><script>alert(1)</script>&\"'");
     let (name, about, steps) = (hostile.clone(), hostile.clone(), vec![hostile.clone()]);
-    let arrow = Arrow { label: hostile.clone(), because: hostile.clone() };
-    let svg = cycle_svg(&hostile, &hostile, &[Transaction { name, about, steps }], &[arrow]);
+    let arrow = DependencyArrow { label: hostile.clone(), explanation: hostile.clone() };
+    let svg =
+        cycle_svg(&hostile, &hostile, &[CycleTransaction { name, origin: about, steps }], &[arrow]);
     assert!(!svg.contains("<script>"), "{svg}");
     let (all, arrows) = cycle(2);
     for (all, arrows) in [(&all[..0], &arrows[..0]), (&all[..], &arrows[..0]), (&all[..1], &arrows)]

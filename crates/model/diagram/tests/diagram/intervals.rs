@@ -1,18 +1,24 @@
-//! Operations of clients as bars.
+//! Tests the SVG drawing of client operations as bars.
 
-use quorate_diagram::{Interval, intervals_svg};
+use quorate_diagram::{OperationInterval, intervals_svg};
 
-fn interval(client: &str, label: &str, begins: u64, ends: Option<u64>, blamed: bool) -> Interval {
-    Interval {
+fn interval(
+    client: &str,
+    label: &str,
+    begins: u64,
+    ends: Option<u64>,
+    blamed: bool,
+) -> OperationInterval {
+    OperationInterval {
         client: client.into(),
         label: label.into(),
-        begins: (begins, format!("line {begins}")),
-        ends: ends.map(|end| (end, String::new())),
-        blamed,
+        invocation: (begins, format!("line {begins}")),
+        response: ends.map(|end| (end, String::new())),
+        is_violating: blamed,
     }
 }
 
-/// The x of the left and the right end of each bar, in order.
+/// Returns the left and right x coordinates of each bar, in order.
 fn bars(svg: &str) -> Vec<(i32, i32)> {
     let number = |line: &str, key: &str| -> i32 {
         let (_, rest) = line.split_once(&format!(" {key}=\"")).expect("a rectangle has it");
@@ -24,7 +30,7 @@ fn bars(svg: &str) -> Vec<(i32, i32)> {
 }
 
 #[test]
-fn bars_overlap_if_the_operations_did() {
+fn concurrent_operations_have_overlapping_bars() {
     let all = [
         interval("p0", "write 1", 0, Some(2), false),
         interval("p1", "write 2", 1, Some(4), false),
@@ -38,7 +44,7 @@ fn bars_overlap_if_the_operations_did() {
 }
 
 #[test]
-fn who_went_on_without_an_answer_gets_another_line() {
+fn client_gets_a_new_lane_after_a_pending_operation() {
     let all = [interval("p0", "write 1", 0, None, false), interval("p0", "read", 1, Some(2), true)];
     let svg = intervals_svg("Open", "", &all);
     assert_eq!(svg.matches("class=\"client\"").count(), 2);
@@ -47,9 +53,10 @@ fn who_went_on_without_an_answer_gets_another_line() {
     assert!(ends[0].1 >= ends[1].1, "it goes on to the end");
 }
 
-/// Names and labels come from files: they stay text.
+/// Tests that client names and operation labels, which come from untrusted files, cannot become SVG
+/// markup.
 #[test]
-fn what_a_history_says_is_no_markup() {
+fn history_text_is_escaped() {
     let hostile = "</text><script>alert(1)</script>&\"'";
     let svg = intervals_svg(hostile, hostile, &[interval(hostile, hostile, 0, None, true)]);
     assert!(!svg.contains("<script>"), "{svg}");

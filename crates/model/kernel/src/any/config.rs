@@ -1,4 +1,4 @@
-//! A configuration without its type.
+//! Type-erased configuration of a message-passing protocol.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -6,42 +6,46 @@ use core::any::Any;
 use core::fmt::{self, Debug};
 use core::hash::Hasher;
 
-use super::data::{Datum, Erased};
-use super::guard::Additions;
-use super::problem::{AnyLedger, AnyProblem};
-use super::state::{AnyProtocol, typed};
-use super::values::{AnyMessage, AnyRecord, AnyStable};
-use crate::{Context, Decoder, Domain, Garbled, Group, Protocol, Reader, RecordOf, Requirement};
+use super::data::{DynData, Erased};
+use super::instrumentation::Instrumentation;
+use super::messages_and_storage::{AnyMessage, AnyRecord, AnyStable};
+use super::problem::{AnyObservations, AnyProblem};
+use super::process_state::{AnyProtocol, typed};
+use crate::{
+    Context, DecodeError, Domain, ErasedDataDecoder, Group, Protocol, Reader, RecordOf, Requirement,
+};
 
-/// A configuration, which knows the protocol.
-pub type AnyConfig = Erased<dyn ConfigRole>;
+/// A type-erased protocol configuration. It also identifies the concrete protocol.
+pub type AnyConfig = Erased<dyn DynConfig>;
 
-/// What can be asked of an [`AnyConfig`]: see the functions of [`Protocol`] that take one.
+/// Object-safe form of the functions of [`Protocol`] that take a configuration; backs
+/// [`AnyConfig`].
 #[allow(missing_docs)]
-pub trait ConfigRole: Datum {
+pub trait DynConfig: DynData {
     fn domain(&self) -> Domain;
     fn is_signed(&self) -> bool;
     fn has_past(&self) -> bool;
     fn is_round_invariant(&self) -> bool;
-    fn additions(&self) -> &Additions;
-    fn with(&self, additions: Additions) -> AnyConfig;
+    fn additions(&self) -> &Instrumentation;
+    fn with(&self, additions: Instrumentation) -> AnyConfig;
     fn blank(&self) -> AnyStable;
-    fn ledger(&self, group: Group) -> AnyLedger;
+    fn observations(&self, group: Group) -> AnyObservations;
     fn requirements(&self) -> Vec<Requirement<AnyProblem>>;
     fn start(&self, cx: &mut Context<'_, AnyProtocol>) -> AnyProtocol;
-    fn decoder(&self) -> &dyn Decoder;
+    fn decoder(&self) -> &dyn ErasedDataDecoder;
 }
 
-/// A configuration of one protocol.
-struct Of<P: Protocol>(P::Config, Additions);
+/// The configuration of the concrete protocol `P`, together with the invariants and panic handling
+/// that the model checker or simulator attaches to it.
+struct TypedConfig<P: Protocol>(P::Config, Instrumentation);
 
-impl<P: Protocol> Debug for Of<P> {
+impl<P: Protocol> Debug for TypedConfig<P> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(out)
     }
 }
 
-impl<P: Protocol> Datum for Of<P> {
+impl<P: Protocol> DynData for TypedConfig<P> {
     fn as_any(&self) -> &dyn Any {
         &self.0
     }
@@ -50,16 +54,16 @@ impl<P: Protocol> Datum for Of<P> {
         &mut self.0
     }
 
-    fn is_same(&self, other: &dyn Any) -> bool {
-        self.0.is_same(other)
+    fn dyn_eq(&self, other: &dyn Any) -> bool {
+        self.0.dyn_eq(other)
     }
 
-    fn feed(&self, hasher: &mut dyn Hasher) {
-        self.0.feed(hasher);
+    fn dyn_hash(&self, hasher: &mut dyn Hasher) {
+        self.0.dyn_hash(hasher);
     }
 }
 
-impl<P: Protocol> ConfigRole for Of<P> {
+impl<P: Protocol> DynConfig for TypedConfig<P> {
     fn domain(&self) -> Domain {
         P::domain(&self.0)
     }
@@ -69,27 +73,27 @@ impl<P: Protocol> ConfigRole for Of<P> {
     }
 
     fn has_past(&self) -> bool {
-        P::has_past(&self.0)
+        P::has_obsolete_messages(&self.0)
     }
 
     fn is_round_invariant(&self) -> bool {
         P::is_round_invariant(&self.0)
     }
 
-    fn additions(&self) -> &Additions {
+    fn additions(&self) -> &Instrumentation {
         &self.1
     }
 
-    fn with(&self, additions: Additions) -> AnyConfig {
+    fn with(&self, additions: Instrumentation) -> AnyConfig {
         Erased(Arc::new(Self(self.0.clone(), additions)))
     }
 
     fn blank(&self) -> AnyStable {
-        AnyStable::new(P::blank(&self.0))
+        AnyStable::new(P::initial_stable(&self.0))
     }
 
-    fn ledger(&self, group: Group) -> AnyLedger {
-        AnyLedger::of::<P::Problem>(P::ledger(&self.0, group))
+    fn observations(&self, group: Group) -> AnyObservations {
+        AnyObservations::of::<P::Problem>(P::observations(&self.0, group))
     }
 
     fn requirements(&self) -> Vec<Requirement<AnyProblem>> {
@@ -100,39 +104,41 @@ impl<P: Protocol> ConfigRole for Of<P> {
         AnyProtocol::new(typed::<P, _>(cx, P::start))
     }
 
-    fn decoder(&self) -> &dyn Decoder {
+    fn decoder(&self) -> &dyn ErasedDataDecoder {
         self
     }
 }
 
-impl<P: Protocol> Decoder for Of<P> {
-    fn decode(&self, from: &mut Reader<'_>, place: &mut dyn Any) -> Result<(), Garbled> {
+impl<P: Protocol> ErasedDataDecoder for TypedConfig<P> {
+    fn decode(&self, from: &mut Reader<'_>, slot: &mut dyn Any) -> Result<(), DecodeError> {
         let inner = P::decoder(&self.0);
-        if let Some(place) = place.downcast_mut() {
-            *place = Some(AnyMessage::new(from.with::<P::Message>(inner)?));
-        } else if let Some(place) = place.downcast_mut() {
-            *place = Some(AnyRecord::new(from.with::<RecordOf<P>>(inner)?));
-        } else if let Some(place) = place.downcast_mut() {
-            *place = Some(AnyStable::new(from.with::<P::Stable>(inner)?));
+        if let Some(slot) = slot.downcast_mut() {
+            *slot = Some(AnyMessage::new(from.with_decoder::<P::Message>(inner)?));
+        } else if let Some(slot) = slot.downcast_mut() {
+            *slot = Some(AnyRecord::new(from.with_decoder::<RecordOf<P>>(inner)?));
+        } else if let Some(slot) = slot.downcast_mut() {
+            *slot = Some(AnyStable::new(from.with_decoder::<P::Stable>(inner)?));
         }
         Ok(())
     }
 }
 
 impl AnyConfig {
-    /// A configuration of a protocol, without its type.
+    /// Erases the type of a configuration of protocol `P`.
     pub fn of<P: Protocol>(config: P::Config) -> Self {
-        Self(Arc::new(Of::<P>(config, Additions::default())))
+        Self(Arc::new(TypedConfig::<P>(config, Instrumentation::default())))
     }
 
-    /// What an engine has added to it.
-    pub fn additions(&self) -> &Additions {
+    /// Returns the instrumentation (state properties, Byzantine messages and panic handling) that
+    /// the model checker or simulator has attached to this configuration.
+    pub fn additions(&self) -> &Instrumentation {
         self.0.additions()
     }
 
-    /// The same with these additions, in place of those that it has.
+    /// Returns a copy of this protocol configuration with `additions` as its instrumentation (state
+    /// properties, Byzantine messages and panic handling).
     #[must_use]
-    pub fn with(&self, additions: Additions) -> Self {
+    pub fn with(&self, additions: Instrumentation) -> Self {
         self.0.with(additions)
     }
 }

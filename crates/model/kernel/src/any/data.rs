@@ -1,4 +1,4 @@
-//! Values behind a pointer.
+//! Reference-counted trait objects with dynamic equality, ordering and hashing.
 
 use alloc::sync::Arc;
 use core::any::{Any, TypeId};
@@ -8,22 +8,23 @@ use core::hash::{Hash, Hasher};
 
 use crate::{Data, Renamed};
 
-/// A value whose type an engine does not know. `T` says what can be done with it.
+/// A shared, copy-on-write, type-erased value. `T` is the trait object type that gives its
+/// operations.
 pub struct Erased<T: ?Sized>(pub(super) Arc<T>);
 
-/// A value that can be compared and hashed, whatever its type.
-pub trait Datum: Any + Debug + Send + Sync {
-    /// The value, to be taken for one of its type.
+/// Object-safe equality and hashing for type-erased values.
+pub trait DynData: Any + Debug + Send + Sync {
+    /// Returns the value as `Any`, for downcasting.
     fn as_any(&self) -> &dyn Any;
-    /// The same, to be changed.
+    /// Returns the value as mutable `Any`, for downcasting.
     fn as_any_mut(&mut self) -> &mut dyn Any;
-    /// True if the other is of the same type and equal.
-    fn is_same(&self, other: &dyn Any) -> bool;
-    /// Hashes it.
-    fn feed(&self, hasher: &mut dyn Hasher);
+    /// Returns true if `other` has the same concrete type and is equal.
+    fn dyn_eq(&self, other: &dyn Any) -> bool;
+    /// Feeds the value into `hasher`.
+    fn dyn_hash(&self, hasher: &mut dyn Hasher);
 }
 
-impl<T: Data> Datum for T {
+impl<T: Data> DynData for T {
     fn as_any(&self) -> &dyn Any {
         self
     }
@@ -32,16 +33,16 @@ impl<T: Data> Datum for T {
         self
     }
 
-    fn is_same(&self, other: &dyn Any) -> bool {
+    fn dyn_eq(&self, other: &dyn Any) -> bool {
         other.downcast_ref::<T>().is_some_and(|other| self == other)
     }
 
-    fn feed(&self, mut hasher: &mut dyn Hasher) {
+    fn dyn_hash(&self, mut hasher: &mut dyn Hasher) {
         self.hash(&mut hasher);
     }
 }
 
-/// How two values of unknown types are ordered: as their type says if they have the same.
+/// Compares two values by `Ord` if they have the same type, and by `TypeId` otherwise.
 pub(super) fn order<T: Ord + 'static>(one: &T, other: &dyn Any) -> Ordering {
     match other.downcast_ref::<T>() {
         Some(other) => one.cmp(other),
@@ -49,14 +50,14 @@ pub(super) fn order<T: Ord + 'static>(one: &T, other: &dyn Any) -> Ordering {
     }
 }
 
-impl<T: ?Sized + Datum> Erased<T> {
-    /// The value.
+impl<T: ?Sized + DynData> Erased<T> {
+    /// Downcasts the value to its concrete type `C`.
     ///
     /// # Panics
-    /// If it is of another type: then an engine has mixed up two protocols.
+    /// If the value has another type, which means that an engine has mixed up two protocols.
     pub fn get<C: 'static>(&self) -> &C {
         let value = (*self.0).as_any().downcast_ref();
-        value.expect("a value of the protocol that the configuration is of")
+        value.expect("the value belongs to the configured protocol")
     }
 }
 
@@ -66,47 +67,47 @@ impl<T: ?Sized> Clone for Erased<T> {
     }
 }
 
-impl<T: ?Sized + Datum> PartialEq for Erased<T> {
+impl<T: ?Sized + DynData> PartialEq for Erased<T> {
     fn eq(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.0, &other.0) || (*self.0).is_same((*other.0).as_any())
+        Arc::ptr_eq(&self.0, &other.0) || (*self.0).dyn_eq((*other.0).as_any())
     }
 }
 
-impl<T: ?Sized + Datum> Eq for Erased<T> {}
+impl<T: ?Sized + DynData> Eq for Erased<T> {}
 
-impl<T: ?Sized + Datum> Hash for Erased<T> {
+impl<T: ?Sized + DynData> Hash for Erased<T> {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        (*self.0).feed(state);
+        (*self.0).dyn_hash(state);
     }
 }
 
-impl<T: ?Sized + Datum> Debug for Erased<T> {
+impl<T: ?Sized + DynData> Debug for Erased<T> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         Debug::fmt(&*self.0, out)
     }
 }
 
-/// Gives a kind of values its order, and lets one that others share be changed.
-macro_rules! role {
-    ($role:ident, ordered) => {
-        role!($role);
+/// Implements copy-on-write access, `Renamed` and optionally `Ord` for `Erased<dyn Trait>`.
+macro_rules! impl_erased {
+    ($dyn_trait:ident, ordered) => {
+        impl_erased!($dyn_trait);
 
-        impl PartialOrd for Erased<dyn $role> {
+        impl PartialOrd for Erased<dyn $dyn_trait> {
             fn partial_cmp(&self, other: &Self) -> Option<core::cmp::Ordering> {
                 Some(self.cmp(other))
             }
         }
 
-        impl Ord for Erased<dyn $role> {
+        impl Ord for Erased<dyn $dyn_trait> {
             fn cmp(&self, other: &Self) -> core::cmp::Ordering {
                 (*self.0).order((*other.0).as_any())
             }
         }
     };
-    ($role:ident) => {
-        impl Erased<dyn $role> {
-            /// The value, to be changed: a copy if others have it too.
-            pub(super) fn change(&mut self) -> &mut dyn $role {
+    ($dyn_trait:ident) => {
+        impl Erased<dyn $dyn_trait> {
+            /// Returns mutable access to the value, cloning it first if it is shared.
+            pub(super) fn change(&mut self) -> &mut dyn $dyn_trait {
                 if alloc::sync::Arc::get_mut(&mut self.0).is_none() {
                     self.0 = self.0.copy();
                 }
@@ -114,7 +115,7 @@ macro_rules! role {
             }
         }
 
-        impl $crate::Renamed for Erased<dyn $role> {
+        impl $crate::Renamed for Erased<dyn $dyn_trait> {
             fn rename(&mut self, by: &$crate::Renaming) {
                 self.change().rename(by);
             }
@@ -122,8 +123,8 @@ macro_rules! role {
     };
 }
 
-/// The bits of a value without its type, for a role that has [`Bits`](crate::Bits).
-macro_rules! bits_of_role {
+/// Implements [`Bits`](crate::Bits) for a type-erased value by delegating to its trait object.
+macro_rules! impl_erased_bits {
     ($any:ident) => {
         impl $crate::Bits for $any {
             fn bits(&self, domain: $crate::Domain) -> u32 {
@@ -137,21 +138,21 @@ macro_rules! bits_of_role {
     };
 }
 
-pub(super) use {bits_of_role, role};
+pub(super) use {impl_erased, impl_erased_bits};
 
-/// A value with an order and with names in it: an input, or what a timer is told apart by.
-pub type AnyDatum = Erased<dyn Named>;
+/// A type-erased input or timer id, which supports ordering and symmetry renaming.
+pub type AnyData = Erased<dyn DynOrdered>;
 
-/// What can be done with an [`AnyDatum`].
-pub trait Named: Datum + Renamed {
-    /// A copy.
-    fn copy(&self) -> Arc<dyn Named>;
-    /// Its order among those of its type.
+/// Object-safe cloning and ordering for the type-erased inputs and timer ids held by [`AnyData`].
+pub trait DynOrdered: DynData + Renamed {
+    /// Clones the value into a new `Arc`.
+    fn copy(&self) -> Arc<dyn DynOrdered>;
+    /// Compares the value with `other`; values of different types are ordered by `TypeId`.
     fn order(&self, other: &dyn Any) -> Ordering;
 }
 
-impl<T: Data + Ord + Renamed> Named for T {
-    fn copy(&self) -> Arc<dyn Named> {
+impl<T: Data + Ord + Renamed> DynOrdered for T {
+    fn copy(&self) -> Arc<dyn DynOrdered> {
         Arc::new(self.clone())
     }
 
@@ -160,10 +161,10 @@ impl<T: Data + Ord + Renamed> Named for T {
     }
 }
 
-role!(Named, ordered);
+impl_erased!(DynOrdered, ordered);
 
-impl AnyDatum {
-    /// A value without its type.
+impl AnyData {
+    /// Erases the type of `value`.
     pub fn new<T: Data + Ord + Renamed>(value: T) -> Self {
         Self(Arc::new(value))
     }

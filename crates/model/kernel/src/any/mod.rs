@@ -1,26 +1,30 @@
-//! A protocol without its type: one type that stands for any, so that an engine is compiled once.
+//! Type-erased protocols, so that each engine is compiled once instead of once per protocol.
 //!
-//! Every value is behind a pointer, and compares, hashes and shows itself as the value does. Only
-//! [`AnyConfig`] knows which protocol it is of: what an engine needs before there is a value, it
-//! asks the functions of [`Protocol`](crate::Protocol) that take a configuration.
+//! Every value is a trait object that delegates equality, hashing and `Debug` to the concrete
+//! value. Only [`AnyConfig`] identifies the protocol, so an engine that has no value yet calls the
+//! functions of [`Protocol`](crate::Protocol) that take a configuration.
 
 mod config;
 mod data;
-mod guard;
-mod no_panic;
+mod instrumentation;
+mod messages_and_storage;
+mod no_panic_requirement;
 mod problem;
-mod property;
+mod process_state;
 mod protocol;
 mod rounds;
-mod state;
+mod state_properties;
 mod synchronous;
-mod values;
 
-pub use config::{AnyConfig, ConfigRole};
-pub use data::{AnyDatum, Datum, Erased, Named};
-pub use guard::{Additions, Catch, NO_PANIC, NO_SUCH_PROCESS, Property};
-pub use problem::{AnyLedger, AnyOutput, AnyProblem, LedgerRole, OutputRole};
-pub use property::{Envelope, State};
-pub use rounds::{AnyRounds, AnyRoundsConfig, RoundsConfigRole, RoundsRole};
-pub use state::{AnyProtocol, StateRole};
-pub use values::{AnyMessage, AnyRecord, AnyStable, MessageRole, RecordRole, StableRole};
+pub use config::{AnyConfig, DynConfig};
+pub use data::{AnyData, DynData, DynOrdered, Erased};
+pub use instrumentation::{
+    Instrumentation, NO_PANIC, NO_SUCH_PROCESS, PanicCatcher, StateProperty,
+};
+pub use messages_and_storage::{
+    AnyMessage, AnyRecord, AnyStable, DynMessage, DynRecord, DynStable,
+};
+pub use problem::{AnyObservations, AnyOutput, AnyProblem, DynObservations, DynOutput};
+pub use process_state::{AnyProtocol, DynProtocol};
+pub use rounds::{AnyRounds, AnyRoundsConfig, DynRounds, DynRoundsConfig};
+pub use state_properties::{Envelope, State};

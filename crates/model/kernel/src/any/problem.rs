@@ -1,4 +1,4 @@
-//! What is seen at the border of a protocol without its type.
+//! Type-erased problems: inputs, outputs, observations and requirements.
 
 use alloc::format;
 use alloc::string::String;
@@ -9,24 +9,26 @@ use core::cmp::Ordering;
 use core::fmt::{self, Debug};
 use core::hash::Hasher;
 
-use super::data::{AnyDatum, Datum, Erased, order, role};
-use super::guard::{Catch, Panic, Panicked, attempt};
+use super::data::{AnyData, DynData, Erased, impl_erased, order};
+use super::instrumentation::{Panic, PanicCatcher, PanickedObservations, run_guarded};
 use crate::{
-    Breach, End, Group, Judge, Ledger, Problem, Process, Renamed, Renaming, Requirement, Seen,
-    Value,
+    Group, Monitor, Observation, Observations, Problem, Process, Renamed, Renaming, Requirement,
+    RunEnd, Value, Violation,
 };
 
-/// The problem of an [`AnyProtocol`](super::AnyProtocol), whichever it is.
+/// The type-erased problem specification (inputs, outputs and requirements) that an
+/// [`AnyProtocol`](super::AnyProtocol) solves.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct AnyProblem;
 
 impl Problem for AnyProblem {
     const NAME: &'static str = "any";
-    type Input = AnyDatum;
+    type Input = AnyData;
     type Output = AnyOutput;
-    type Ledger = AnyLedger;
+    type Observations = AnyObservations;
 
-    /// None: which there are, only a configuration knows.
+    /// Returns no requirements: they depend on the concrete protocol, so they come from the
+    /// configuration.
     fn requirements() -> &'static [Requirement<Self>] {
         &[]
     }
@@ -40,31 +42,31 @@ impl Problem for AnyProblem {
     }
 }
 
-/// What a process hands out.
-pub type AnyOutput = Erased<dyn OutputRole>;
-/// What an observer remembers of a run.
-pub type AnyLedger = Erased<dyn LedgerRole>;
+/// A type-erased output of a process.
+pub type AnyOutput = Erased<dyn DynOutput>;
+/// Type-erased observations: the history of a run on which requirements are checked.
+pub type AnyObservations = Erased<dyn DynObservations>;
 
-/// What can be done with an [`AnyOutput`].
-pub trait OutputRole: Datum + Renamed {
-    /// A copy.
-    fn copy(&self) -> Arc<dyn OutputRole>;
-    /// Its order among those of its type.
+/// Object-safe cloning, ordering and display of a process's output; backs [`AnyOutput`].
+pub trait DynOutput: DynData + Renamed {
+    /// Clones the output into a new `Arc`.
+    fn copy(&self) -> Arc<dyn DynOutput>;
+    /// Compares the output with `other`; values of different types are ordered by `TypeId`.
     fn order(&self, other: &dyn Any) -> Ordering;
-    /// For people.
+    /// Formats the output for display, using `name` to print values.
     fn show(&self, name: &dyn Fn(Value) -> String) -> String;
 }
 
-/// An output that knows its problem.
-struct Out<P: Problem>(P::Output);
+/// An output of the concrete problem `P`.
+struct TypedOutput<P: Problem>(P::Output);
 
-impl<P: Problem> Debug for Out<P> {
+impl<P: Problem> Debug for TypedOutput<P> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(out)
     }
 }
 
-impl<P: Problem> Datum for Out<P> {
+impl<P: Problem> DynData for TypedOutput<P> {
     fn as_any(&self) -> &dyn Any {
         &self.0
     }
@@ -73,23 +75,23 @@ impl<P: Problem> Datum for Out<P> {
         &mut self.0
     }
 
-    fn is_same(&self, other: &dyn Any) -> bool {
-        self.0.is_same(other)
+    fn dyn_eq(&self, other: &dyn Any) -> bool {
+        self.0.dyn_eq(other)
     }
 
-    fn feed(&self, hasher: &mut dyn Hasher) {
-        self.0.feed(hasher);
+    fn dyn_hash(&self, hasher: &mut dyn Hasher) {
+        self.0.dyn_hash(hasher);
     }
 }
 
-impl<P: Problem> Renamed for Out<P> {
+impl<P: Problem> Renamed for TypedOutput<P> {
     fn rename(&mut self, by: &Renaming) {
         self.0.rename(by);
     }
 }
 
-impl<P: Problem> OutputRole for Out<P> {
-    fn copy(&self) -> Arc<dyn OutputRole> {
+impl<P: Problem> DynOutput for TypedOutput<P> {
+    fn copy(&self) -> Arc<dyn DynOutput> {
         Arc::new(Self(self.0.clone()))
     }
 
@@ -102,56 +104,66 @@ impl<P: Problem> OutputRole for Out<P> {
     }
 }
 
-role!(OutputRole, ordered);
+impl_erased!(DynOutput, ordered);
 
 impl AnyOutput {
-    /// An output of a problem, without its type.
+    /// Erases the type of an output of problem `P`.
     pub fn of<P: Problem>(output: P::Output) -> Self {
-        Self(Arc::new(Out::<P>(output)))
+        Self(Arc::new(TypedOutput::<P>(output)))
     }
 }
 
-/// What can be done with an [`AnyLedger`].
-pub trait LedgerRole: Datum + Renamed {
-    /// A copy.
-    fn copy(&self) -> Arc<dyn LedgerRole>;
-    /// Its order among those of its type.
+/// Object-safe operations on the observations of a run (its recorded inputs and outputs); backs
+/// [`AnyObservations`].
+pub trait DynObservations: DynData + Renamed {
+    /// Clones these observations (the recorded inputs and outputs of a run) into a new `Arc`.
+    fn copy(&self) -> Arc<dyn DynObservations>;
+    /// Compares these observations (the recorded inputs and outputs of a run) with those in
+    /// `other`, in a total order.
     fn order(&self, other: &dyn Any) -> Ordering;
-    /// The guard against its panics and those of judges.
-    fn catch(&self) -> Option<Catch>;
+    /// Returns the function, if any, that catches panics while a run's events are recorded or its
+    /// requirements are checked.
+    fn catch(&self) -> Option<PanicCatcher>;
 
-    /// A copy with another guard.
-    fn guarded(&self, catch: Option<Catch>) -> AnyLedger;
+    /// Returns a copy of these observations (the recorded inputs and outputs of a run) that catches
+    /// panics with `catch`.
+    fn with_catch(&self, catch: Option<PanicCatcher>) -> AnyObservations;
 
-    /// The ledger of the problem, if this one adds something to it.
-    fn wrapped(&self) -> Option<&AnyLedger> {
+    /// Returns the problem's own record of inputs and outputs, if `self` wraps that record to track
+    /// the global state too.
+    fn wrapped(&self) -> Option<&AnyObservations> {
         None
     }
 
-    /// See [`Ledger::observe`].
-    fn observe(&mut self, who: Process, at: u64, seen: Seen<'_, AnyProblem>);
-    /// See [`Ledger::crashed`].
+    /// Records an input or output of process `who` at time or round `at`: see
+    /// [`Observations::observe`].
+    fn observe(&mut self, who: Process, at: u64, observation: Observation<'_, AnyProblem>);
+    /// Records that process `who` crashed at time or round `at`: see [`Observations::crashed`].
     fn crashed(&mut self, who: Process, at: u64);
-    /// See [`Ledger::restarted`].
+    /// Records that process `who` restarted from stable storage at time `at`: see
+    /// [`Observations::restarted`].
     fn restarted(&mut self, who: Process, at: u64);
-    /// Enters the states after a step or a round, if it judges those.
+    /// Records the process states after a step or round. The default ignores them.
     fn stepped(&mut self, _: Process, _: &dyn Any) {}
-    /// See [`Ledger::complete`].
-    fn complete(&self, owed: &dyn Fn(Process) -> bool) -> bool;
-    /// See [`Ledger::decision`].
+    /// Returns true if every process selected by `required` has met all its liveness obligations,
+    /// so that the run may end: see [`Observations::complete`].
+    fn complete(&self, required: &dyn Fn(Process) -> bool) -> bool;
+    /// Returns the output of process `who` that a report shows as its decision, with its time or
+    /// round: see [`Observations::decision`].
     fn decision(&self, who: Process) -> Option<(AnyOutput, u64)>;
 }
 
-/// A ledger that knows its problem.
-struct Book<P: Problem>(P::Ledger, Option<Catch>);
+/// The recorded inputs and outputs of a run of the concrete problem `P`, with an optional panic
+/// catcher.
+struct TypedObservations<P: Problem>(P::Observations, Option<PanicCatcher>);
 
-impl<P: Problem> Debug for Book<P> {
+impl<P: Problem> Debug for TypedObservations<P> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(out)
     }
 }
 
-impl<P: Problem> Datum for Book<P> {
+impl<P: Problem> DynData for TypedObservations<P> {
     fn as_any(&self) -> &dyn Any {
         &self.0
     }
@@ -160,31 +172,31 @@ impl<P: Problem> Datum for Book<P> {
         &mut self.0
     }
 
-    fn is_same(&self, other: &dyn Any) -> bool {
-        self.0.is_same(other)
+    fn dyn_eq(&self, other: &dyn Any) -> bool {
+        self.0.dyn_eq(other)
     }
 
-    fn feed(&self, hasher: &mut dyn Hasher) {
-        self.0.feed(hasher);
+    fn dyn_hash(&self, hasher: &mut dyn Hasher) {
+        self.0.dyn_hash(hasher);
     }
 }
 
-impl<P: Problem> Renamed for Book<P> {
+impl<P: Problem> Renamed for TypedObservations<P> {
     fn rename(&mut self, by: &Renaming) {
         self.0.rename(by);
     }
 }
 
-impl<P: Problem> LedgerRole for Book<P> {
-    fn copy(&self) -> Arc<dyn LedgerRole> {
+impl<P: Problem> DynObservations for TypedObservations<P> {
+    fn copy(&self) -> Arc<dyn DynObservations> {
         Arc::new(Self(self.0.clone(), self.1))
     }
 
-    fn catch(&self) -> Option<Catch> {
+    fn catch(&self) -> Option<PanicCatcher> {
         self.1
     }
 
-    fn guarded(&self, catch: Option<Catch>) -> AnyLedger {
+    fn with_catch(&self, catch: Option<PanicCatcher>) -> AnyObservations {
         Erased(Arc::new(Self(self.0.clone(), catch)))
     }
 
@@ -192,13 +204,13 @@ impl<P: Problem> LedgerRole for Book<P> {
         order(&self.0, other)
     }
 
-    fn observe(&mut self, who: Process, at: u64, seen: Seen<'_, AnyProblem>) {
+    fn observe(&mut self, who: Process, at: u64, observation: Observation<'_, AnyProblem>) {
         self.0.observe(
             who,
             at,
-            match seen {
-                Seen::Input(input) => Seen::Input(input.get()),
-                Seen::Output(output) => Seen::Output(output.get()),
+            match observation {
+                Observation::Input(input) => Observation::Input(input.get()),
+                Observation::Output(output) => Observation::Output(output.get()),
             },
         );
     }
@@ -211,8 +223,8 @@ impl<P: Problem> LedgerRole for Book<P> {
         self.0.restarted(who, at);
     }
 
-    fn complete(&self, owed: &dyn Fn(Process) -> bool) -> bool {
-        self.0.complete(owed)
+    fn complete(&self, required: &dyn Fn(Process) -> bool) -> bool {
+        self.0.complete(required)
     }
 
     fn decision(&self, who: Process) -> Option<(AnyOutput, u64)> {
@@ -220,62 +232,66 @@ impl<P: Problem> LedgerRole for Book<P> {
     }
 }
 
-role!(LedgerRole, ordered);
+impl_erased!(DynObservations, ordered);
 
-impl AnyLedger {
-    /// A ledger of a problem, without its type.
-    pub fn of<P: Problem>(ledger: P::Ledger) -> Self {
-        Self(Arc::new(Book::<P>(ledger, None)))
+impl AnyObservations {
+    /// Erases the type of the observations (the recorded inputs and outputs of a run) of problem
+    /// `P`.
+    pub fn of<P: Problem>(observations: P::Observations) -> Self {
+        Self(Arc::new(TypedObservations::<P>(observations, None)))
     }
 
-    /// The ledger with its type; `None` after a panic. Timed rounds erase it twice.
+    /// Downcasts to the concrete observations; returns `None` after a panic. Recurses because
+    /// `Lockstep` erases the type twice.
     fn typed<L: 'static>(&self) -> Option<&L> {
-        let ledger = self.0.as_any();
-        let inner = || ledger.downcast_ref().or(self.0.wrapped());
-        ledger.downcast_ref().or_else(|| inner()?.typed())
+        let observations = self.0.as_any();
+        let inner = || observations.downcast_ref().or(self.0.wrapped());
+        observations.downcast_ref().or_else(|| inner()?.typed())
     }
 
-    /// Enters an event of a process.
+    /// Records an event of process `who` by calling `event`. If that panics, replaces all that was
+    /// recorded with the panic.
     #[inline]
-    fn enter(&mut self, who: Process, event: impl FnOnce(&mut dyn LedgerRole)) {
-        if let Err(panic) = attempt(self.0.catch(), || event(self.change())) {
-            self.0 = Arc::new(Panicked { who, panic, in_ledger: true });
+    fn record_guarded(&mut self, who: Process, event: impl FnOnce(&mut dyn DynObservations)) {
+        if let Err(panic) = run_guarded(self.0.catch(), || event(self.change())) {
+            self.0 = Arc::new(PanickedObservations { who, panic, in_observations: true });
         }
     }
 }
 
-impl Ledger<AnyProblem> for AnyLedger {
+impl Observations<AnyProblem> for AnyObservations {
     /// # Panics
-    /// Always: [`Protocol::ledger`](crate::Protocol::ledger) knows the problem.
+    /// Always. Use [`Protocol::observations`](crate::Protocol::observations), which knows the
+    /// concrete problem.
     fn open(_: Group) -> Self {
-        panic!("a ledger without its type is opened by Protocol::ledger")
+        panic!("type-erased observations are created by Protocol::observations")
     }
 
-    fn observe(&mut self, who: Process, at: u64, seen: Seen<'_, AnyProblem>) {
-        if let Seen::Output(output) = seen
+    fn observe(&mut self, who: Process, at: u64, observation: Observation<'_, AnyProblem>) {
+        if let Observation::Output(output) = observation
             && self.0.catch().is_some()
             && let Some(panic) = Panic::of(output.0.as_any()).cloned()
         {
-            self.0 = Arc::new(Panicked { who, panic, in_ledger: false });
+            self.0 = Arc::new(PanickedObservations { who, panic, in_observations: false });
             return;
         }
-        self.enter(who, |ledger| ledger.observe(who, at, seen));
+        self.record_guarded(who, |observations| observations.observe(who, at, observation));
     }
 
     fn crashed(&mut self, who: Process, at: u64) {
-        self.enter(who, |ledger| ledger.crashed(who, at));
+        self.record_guarded(who, |observations| observations.crashed(who, at));
     }
 
     fn restarted(&mut self, who: Process, at: u64) {
-        self.enter(who, |ledger| ledger.restarted(who, at));
+        self.record_guarded(who, |observations| observations.restarted(who, at));
     }
 
     fn stepped(&mut self, who: Process, step: &dyn Any) {
-        self.enter(who, |ledger| ledger.stepped(who, step));
+        self.record_guarded(who, |observations| observations.stepped(who, step));
     }
 
-    fn complete(&self, owed: &dyn Fn(Process) -> bool) -> bool {
-        self.0.complete(owed)
+    fn complete(&self, required: &dyn Fn(Process) -> bool) -> bool {
+        self.0.complete(required)
     }
 
     fn decision(&self, who: Process) -> Option<(AnyOutput, u64)> {
@@ -284,42 +300,46 @@ impl Ledger<AnyProblem> for AnyLedger {
 }
 
 impl Requirement<AnyProblem> {
-    /// The requirement of a problem, for ledgers without their type. A guarded judge that panics
-    /// objects.
+    /// Lifts a requirement of problem `P` to type-erased observations. A caught panic in its
+    /// monitor counts as a violation.
     pub fn of<P: Problem>(one: Requirement<P>) -> Self {
-        // Standard requirements of such problems do not look, and are judged without a copy.
+        // If the problem does not count losses, its standard requirements never read `lost`, so the
+        // copy that hides it is skipped.
         let hides_losses = !P::COUNTS_LOSSES && !one.is_standard();
-        let judge = one.judge.clone();
-        one.with(move |ledger: &AnyLedger, end: &End| {
-            let Some(typed) = ledger.typed() else { return Ok(()) };
-            let hidden = hides_losses.then(|| End { lost: None, ..end.clone() });
+        let monitor = one.monitor.clone();
+        one.with_monitor(move |observations: &AnyObservations, end: &RunEnd| {
+            let Some(typed) = observations.typed() else { return Ok(()) };
+            let hidden = hides_losses.then(|| RunEnd { lost: None, ..end.clone() });
             let end = hidden.as_ref().unwrap_or(end);
-            attempt(ledger.0.catch(), || judge.judge(typed, end)).unwrap_or_else(|Panic(text)| {
-                Err(Breach { witnesses: Vec::new(), text: format!("its judge {text}") })
-            })
+            run_guarded(observations.0.catch(), || monitor.check(typed, end)).unwrap_or_else(
+                |Panic(text)| {
+                    Err(Violation { witnesses: Vec::new(), text: format!("its monitor {text}") })
+                },
+            )
         })
     }
 
-    /// The same for ledgers of one problem: each is copied to be judged.
+    /// Converts this requirement to one of the concrete problem `P`. Each check clones the
+    /// observations.
     pub fn typed<P: Problem>(self) -> Requirement<P> {
-        let judge = self.judge.clone();
-        self.with(move |ledger: &P::Ledger, end: &End| {
-            judge.judge(&AnyLedger::of::<P>(ledger.clone()), end)
+        let monitor = self.monitor.clone();
+        self.with_monitor(move |observations: &P::Observations, end: &RunEnd| {
+            monitor.check(&AnyObservations::of::<P>(observations.clone()), end)
         })
     }
 }
 
 impl<P: Problem> Requirement<P> {
-    /// The same requirement, with a judge for the ledgers of another type.
-    fn with<Q: Problem>(
+    /// Returns this requirement with its monitor replaced by one for problem `Q`.
+    fn with_monitor<Q: Problem>(
         self,
-        judge: impl Fn(&Q::Ledger, &End) -> Result<(), Breach> + Send + Sync + 'static,
+        check: impl Fn(&Q::Observations, &RunEnd) -> Result<(), Violation> + Send + Sync + 'static,
     ) -> Requirement<Q> {
-        let judge = match self.is_standard() {
-            true => Judge::Standard(Arc::new(judge)),
-            false => Judge::shared(judge),
+        let monitor = match self.is_standard() {
+            true => Monitor::Standard(Arc::new(check)),
+            false => Monitor::shared(check),
         };
         let Self { name, aliases, text, source, class, .. } = self;
-        Requirement { name, aliases, text, source, class, judge }
+        Requirement { name, aliases, text, source, class, monitor }
     }
 }

@@ -1,49 +1,50 @@
-//! [`AnyProtocol`] is a protocol like any other: engines are compiled for it.
+//! Implements `Protocol` for [`AnyProtocol`], the one protocol type for which engines are compiled.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::config::AnyConfig;
-use super::data::{AnyDatum, Erased};
-use super::guard::{Panic, attempt};
-use super::problem::{AnyLedger, AnyProblem};
-use super::property::Observed;
-use super::state::AnyProtocol;
-use super::values::{AnyMessage, AnyStable};
+use super::data::{AnyData, Erased};
+use super::instrumentation::{Panic, run_guarded};
+use super::messages_and_storage::{AnyMessage, AnyStable};
+use super::problem::{AnyObservations, AnyProblem};
+use super::process_state::AnyProtocol;
+use super::state_properties::StateObservations;
 use crate::{
-    Context, Decoder, Domain, Group, Process, Protocol, Requirement, Turncoat, Vocabulary,
+    ByzantineContext, Context, Domain, ErasedDataDecoder, Group, LieSpace, Process, Protocol,
+    Requirement,
 };
 
 impl Protocol for AnyProtocol {
     type Problem = AnyProblem;
     type Config = AnyConfig;
     type Message = AnyMessage;
-    type Timer = AnyDatum;
+    type Timer = AnyData;
     type Stable = AnyStable;
 
     fn is_signed(config: &AnyConfig) -> bool {
         config.0.is_signed()
     }
 
-    fn has_past(config: &AnyConfig) -> bool {
+    fn has_obsolete_messages(config: &AnyConfig) -> bool {
         config.0.has_past()
     }
 
     fn is_round_invariant(config: &AnyConfig) -> bool {
-        // The states in a ledger would keep their rounds.
-        config.0.is_round_invariant() && !Self::is_observed(config)
+        // Process states stored in the observations would not have their rounds shifted.
+        config.0.is_round_invariant() && !Self::observes_states(config)
     }
 
-    fn blank(config: &AnyConfig) -> AnyStable {
+    fn initial_stable(config: &AnyConfig) -> AnyStable {
         config.0.blank()
     }
 
-    fn ledger(config: &AnyConfig, group: Group) -> AnyLedger {
-        let ledger = config.0.ledger(group).0.guarded(config.additions().catch);
-        Observed::around(ledger, group, config.additions())
+    fn observations(config: &AnyConfig, group: Group) -> AnyObservations {
+        let observations = config.0.observations(group).0.with_catch(config.additions().catch);
+        StateObservations::wrap(observations, group, config.additions())
     }
 
-    fn is_observed(config: &AnyConfig) -> bool {
+    fn observes_states(config: &AnyConfig) -> bool {
         !config.additions().properties.is_empty()
     }
 
@@ -51,7 +52,7 @@ impl Protocol for AnyProtocol {
         config.0.requirements()
     }
 
-    fn decoder(config: &AnyConfig) -> Option<&dyn Decoder> {
+    fn decoder(config: &AnyConfig) -> Option<&dyn ErasedDataDecoder> {
         Some(config.0.decoder())
     }
 
@@ -60,7 +61,7 @@ impl Protocol for AnyProtocol {
     }
 
     fn round(&self) -> u32 {
-        self.0.entered()
+        self.0.dyn_round()
     }
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
@@ -68,7 +69,7 @@ impl Protocol for AnyProtocol {
         guarded(cx, |cx| config.0.start(cx)).unwrap_or_else(|stopped| stopped)
     }
 
-    fn on_input(&mut self, input: AnyDatum, cx: &mut Context<'_, Self>) {
+    fn on_input(&mut self, input: AnyData, cx: &mut Context<'_, Self>) {
         if let Err(stopped) = guarded(cx, |cx| self.change().input(input, cx)) {
             *self = stopped;
         }
@@ -80,23 +81,23 @@ impl Protocol for AnyProtocol {
         }
     }
 
-    fn is_past(&self, from: Process, message: &AnyMessage) -> bool {
+    fn is_obsolete(&self, from: Process, message: &AnyMessage) -> bool {
         self.0.ignores(from, message)
     }
 
-    fn on_timer(&mut self, timer: AnyDatum, cx: &mut Context<'_, Self>) {
+    fn on_timer(&mut self, timer: AnyData, cx: &mut Context<'_, Self>) {
         if let Err(stopped) = guarded(cx, |cx| self.change().timer(timer, cx)) {
             *self = stopped;
         }
     }
 
     fn lies<'a>(
-        liar: Turncoat<'a, Self>,
+        liar: ByzantineContext<'a, Self>,
         to: Process,
         honest: Option<&AnyMessage>,
-    ) -> Vocabulary<'a, AnyMessage> {
-        let added = liar.config.additions().vocabulary();
-        added.unwrap_or_else(|| liar.state.0.words(liar, to, honest))
+    ) -> LieSpace<'a, AnyMessage> {
+        let added = liar.config.additions().lie_space();
+        added.unwrap_or_else(|| liar.state.0.lie_space(liar, to, honest))
     }
 
     fn origin(&self, message: &AnyMessage) -> Option<Process> {
@@ -104,14 +105,15 @@ impl Protocol for AnyProtocol {
     }
 }
 
-/// Runs a handler. If it panics, its output is the panic, and the error is the next state.
+/// Runs a handler. If a panic is caught, or a misaddressed message is reported as one, discards the
+/// step's messages, replaces its outputs with the panic and returns the halted state as the error.
 #[inline]
 fn guarded<T>(
     cx: &mut Context<'_, AnyProtocol>,
     handler: impl FnOnce(&mut Context<'_, AnyProtocol>) -> T,
 ) -> Result<T, AnyProtocol> {
     let additions = cx.config.additions();
-    let done = attempt(additions.catch, || handler(cx)).and_then(|done| {
+    let done = run_guarded(additions.catch, || handler(cx)).and_then(|done| {
         let receivers = cx.effects.sends.iter().map(|(to, _)| *to);
         additions.check_receivers(cx.group, receivers).map(|()| done)
     });

@@ -1,4 +1,4 @@
-//! A process of a synchronous protocol without its type.
+//! Type-erased state and configuration of a protocol in synchronous rounds.
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -8,29 +8,32 @@ use core::any::Any;
 use core::fmt::{self, Debug};
 use core::hash::Hasher;
 
-use super::data::{AnyDatum, Datum, Erased, bits_of_role, role};
-use super::guard::{Additions, Panic};
-use super::problem::{AnyLedger, AnyOutput, AnyProblem};
-use super::values::AnyMessage;
+use super::data::{AnyData, DynData, Erased, impl_erased, impl_erased_bits};
+use super::instrumentation::{Instrumentation, Panic};
+use super::messages_and_storage::AnyMessage;
+use super::problem::{AnyObservations, AnyOutput, AnyProblem};
 use crate::{
-    Bits, Decoder, Domain, Fields, Garbled, Gathered, Group, Inbox, Liar, Outgoing, Process,
-    Reader, Requirement, RoundInput, Rounds, View, Vocabulary,
+    Bits, ByzantineView, DecodeError, Domain, ErasedDataDecoder, Fields, Group, Inbox, LieSpace,
+    Outgoing, Process, Reader, Requirement, RoundInput, Rounds, TypedBroadcasts, View,
 };
 
-/// One process of some synchronous protocol.
-pub type AnyRounds = Erased<dyn RoundsRole>;
-/// The configuration of a synchronous protocol, which knows the protocol.
-pub type AnyRoundsConfig = Erased<dyn RoundsConfigRole>;
+/// The type-erased state of one process of a protocol in synchronous rounds.
+pub type AnyRounds = Erased<dyn DynRounds>;
+/// The type-erased configuration of a protocol in synchronous rounds. It also identifies the
+/// protocol.
+pub type AnyRoundsConfig = Erased<dyn DynRoundsConfig>;
 
-/// The view of a process without its type.
+/// The `View` (own id, group and configuration) that is passed to a type-erased process in
+/// synchronous rounds.
 pub(super) type AnyView<'a> = View<'a, AnyRoundsConfig>;
 
-/// What can be done with an [`AnyRounds`]: see [`Rounds`].
+/// Object-safe form of the send and receive methods of [`Rounds`], the trait of synchronous
+/// protocols; backs [`AnyRounds`].
 #[allow(missing_docs)]
-pub trait RoundsRole: Datum + Bits + Fields {
-    fn copy(&self) -> Arc<dyn RoundsRole>;
-    fn says(&self, round: u16, view: &AnyView<'_>) -> Outgoing<AnyMessage>;
-    fn hears(
+pub trait DynRounds: DynData + Bits + Fields {
+    fn copy(&self) -> Arc<dyn DynRounds>;
+    fn dyn_send(&self, round: u16, view: &AnyView<'_>) -> Outgoing<AnyMessage>;
+    fn dyn_receive(
         &mut self,
         round: u16,
         inbox: &Inbox<'_, AnyMessage>,
@@ -38,12 +41,12 @@ pub trait RoundsRole: Datum + Bits + Fields {
     ) -> Option<AnyOutput>;
 }
 
-impl<R: Rounds> RoundsRole for R {
-    fn copy(&self) -> Arc<dyn RoundsRole> {
+impl<R: Rounds> DynRounds for R {
+    fn copy(&self) -> Arc<dyn DynRounds> {
         Arc::new(self.clone())
     }
 
-    fn says(&self, round: u16, view: &AnyView<'_>) -> Outgoing<AnyMessage> {
+    fn dyn_send(&self, round: u16, view: &AnyView<'_>) -> Outgoing<AnyMessage> {
         let typed = view.part(view.config.get::<R::Config>(), 0, view.last);
         let mut outgoing = self.send(round, &typed).map(AnyMessage::new);
         if let Outgoing::To(list) = &mut outgoing {
@@ -52,22 +55,26 @@ impl<R: Rounds> RoundsRole for R {
         outgoing
     }
 
-    fn hears(
+    fn dyn_receive(
         &mut self,
         round: u16,
         inbox: &Inbox<'_, AnyMessage>,
         view: &AnyView<'_>,
     ) -> Option<AnyOutput> {
         let view = view.part(view.config.get::<R::Config>(), 0, view.last);
-        let own: Vec<(Process, Option<R::Message>)> =
-            inbox.own().iter().map(|(from, said)| (*from, said.as_ref().map(typed))).collect();
+        let own: Vec<(Process, Option<R::Message>)> = inbox
+            .own()
+            .iter()
+            .map(|(from, message)| (*from, message.as_ref().map(typed)))
+            .collect();
         let common = inbox.typed().and_then(|all| all.downcast_ref::<Vec<Option<R::Message>>>());
-        let made: Vec<Option<R::Message>>;
+        let converted: Vec<Option<R::Message>>;
         let common = match common {
             Some(common) => common,
             None => {
-                made = inbox.common().iter().map(|said| said.as_ref().map(typed)).collect();
-                &made
+                converted =
+                    inbox.common().iter().map(|message| message.as_ref().map(typed)).collect();
+                &converted
             }
         };
         let output = self.receive(round, &Inbox::new(common, &own), &view);
@@ -76,22 +83,28 @@ impl<R: Rounds> RoundsRole for R {
 }
 
 /// A process that has panicked sends nothing, and reports the panic in every round.
-impl RoundsRole for Panic {
-    fn copy(&self) -> Arc<dyn RoundsRole> {
+impl DynRounds for Panic {
+    fn copy(&self) -> Arc<dyn DynRounds> {
         Arc::new(self.clone())
     }
 
-    fn says(&self, _: u16, _: &AnyView<'_>) -> Outgoing<AnyMessage> {
+    fn dyn_send(&self, _: u16, _: &AnyView<'_>) -> Outgoing<AnyMessage> {
         Outgoing::Nothing
     }
 
-    fn hears(&mut self, _: u16, _: &Inbox<'_, AnyMessage>, _: &AnyView<'_>) -> Option<AnyOutput> {
+    fn dyn_receive(
+        &mut self,
+        _: u16,
+        _: &Inbox<'_, AnyMessage>,
+        _: &AnyView<'_>,
+    ) -> Option<AnyOutput> {
         Some(self.output())
     }
 }
 
-/// Checks that a guarded process sends at most one message to each process, and none to others.
-pub(super) fn checked(
+/// Checks, if panics are caught, that at most one message goes to each process and none outside the
+/// group. If the instrumentation drops misaddressed messages, they are removed instead.
+pub(super) fn check_outgoing(
     mut outgoing: Outgoing<AnyMessage>,
     view: &AnyView<'_>,
 ) -> Result<Outgoing<AnyMessage>, Panic> {
@@ -106,21 +119,21 @@ pub(super) fn checked(
     Ok(outgoing)
 }
 
-/// A message with its type.
+/// Downcasts and clones a message.
 fn typed<M: Clone + 'static>(message: &AnyMessage) -> M {
     message.get::<M>().clone()
 }
 
-role!(RoundsRole);
+impl_erased!(DynRounds);
 
 impl AnyRounds {
-    /// A process without its type.
+    /// Erases the type of a process state.
     pub fn new<R: Rounds>(process: R) -> Self {
         Self(Arc::new(process))
     }
 }
 
-bits_of_role!(AnyRounds);
+impl_erased_bits!(AnyRounds);
 
 impl Fields for AnyRounds {
     fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
@@ -128,40 +141,42 @@ impl Fields for AnyRounds {
     }
 }
 
-/// What can be asked of an [`AnyRoundsConfig`]: see the functions of [`Rounds`] that take one.
+/// Object-safe form of the functions of [`Rounds`] that take a configuration; backs
+/// [`AnyRoundsConfig`].
 #[allow(missing_docs)]
-pub trait RoundsConfigRole: Datum {
+pub trait DynRoundsConfig: DynData {
     fn rounds(&self, group: Group) -> u16;
     fn domain(&self) -> Domain;
     fn deadline(&self, group: Group, failures: u16) -> u16;
     fn alike(&self, a: Process, b: Process, group: Group) -> bool;
     fn is_signed(&self) -> bool;
     fn is_anonymous(&self) -> bool;
-    fn additions(&self) -> &Additions;
-    fn with(&self, additions: Additions) -> AnyRoundsConfig;
-    fn ledger(&self, group: Group) -> AnyLedger;
+    fn additions(&self) -> &Instrumentation;
+    fn with(&self, additions: Instrumentation) -> AnyRoundsConfig;
+    fn observations(&self, group: Group) -> AnyObservations;
     fn requirements(&self) -> Vec<Requirement<AnyProblem>>;
-    fn start(&self, input: Option<&AnyDatum>, view: &AnyView<'_>) -> AnyRounds;
-    fn gather(&self, common: &[Option<AnyMessage>]) -> Gathered;
-    fn decoder(&self) -> &dyn Decoder;
-    fn words<'a>(
+    fn start(&self, input: Option<&AnyData>, view: &AnyView<'_>) -> AnyRounds;
+    fn gather(&self, common: &[Option<AnyMessage>]) -> TypedBroadcasts;
+    fn decoder(&self) -> &dyn ErasedDataDecoder;
+    fn lie_space<'a>(
         &'a self,
-        liar: Liar<'a, AnyRounds>,
+        liar: ByzantineView<'a, AnyRounds>,
         round: u16,
         to: Process,
-    ) -> Vocabulary<'a, AnyMessage>;
+    ) -> LieSpace<'a, AnyMessage>;
 }
 
-/// A configuration of one protocol.
-struct Of<R: Rounds>(R::Config, Additions);
+/// The configuration of the concrete synchronous protocol `R`, together with the invariants and
+/// panic handling that the model checker or simulator attaches to it.
+struct TypedRoundsConfig<R: Rounds>(R::Config, Instrumentation);
 
-impl<R: Rounds> Debug for Of<R> {
+impl<R: Rounds> Debug for TypedRoundsConfig<R> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(out)
     }
 }
 
-impl<R: Rounds> Datum for Of<R> {
+impl<R: Rounds> DynData for TypedRoundsConfig<R> {
     fn as_any(&self) -> &dyn Any {
         &self.0
     }
@@ -170,16 +185,16 @@ impl<R: Rounds> Datum for Of<R> {
         &mut self.0
     }
 
-    fn is_same(&self, other: &dyn Any) -> bool {
-        self.0.is_same(other)
+    fn dyn_eq(&self, other: &dyn Any) -> bool {
+        self.0.dyn_eq(other)
     }
 
-    fn feed(&self, hasher: &mut dyn Hasher) {
-        self.0.feed(hasher);
+    fn dyn_hash(&self, hasher: &mut dyn Hasher) {
+        self.0.dyn_hash(hasher);
     }
 }
 
-impl<R: Rounds> RoundsConfigRole for Of<R> {
+impl<R: Rounds> DynRoundsConfig for TypedRoundsConfig<R> {
     fn rounds(&self, group: Group) -> u16 {
         R::rounds(group, &self.0)
     }
@@ -193,7 +208,7 @@ impl<R: Rounds> RoundsConfigRole for Of<R> {
     }
 
     fn alike(&self, a: Process, b: Process, group: Group) -> bool {
-        R::alike(a, b, group, &self.0)
+        R::are_symmetric(a, b, group, &self.0)
     }
 
     fn is_signed(&self) -> bool {
@@ -204,91 +219,98 @@ impl<R: Rounds> RoundsConfigRole for Of<R> {
         R::is_anonymous(&self.0)
     }
 
-    fn additions(&self) -> &Additions {
+    fn additions(&self) -> &Instrumentation {
         &self.1
     }
 
-    fn with(&self, additions: Additions) -> AnyRoundsConfig {
+    fn with(&self, additions: Instrumentation) -> AnyRoundsConfig {
         Erased(Arc::new(Self(self.0.clone(), additions)))
     }
 
-    fn ledger(&self, group: Group) -> AnyLedger {
-        AnyLedger::of::<R::Problem>(R::ledger(&self.0, group))
+    fn observations(&self, group: Group) -> AnyObservations {
+        AnyObservations::of::<R::Problem>(R::observations(&self.0, group))
     }
 
     fn requirements(&self) -> Vec<Requirement<AnyProblem>> {
         R::requirements(&self.0).into_iter().map(Requirement::of).collect()
     }
 
-    fn start(&self, input: Option<&AnyDatum>, view: &AnyView<'_>) -> AnyRounds {
+    fn start(&self, input: Option<&AnyData>, view: &AnyView<'_>) -> AnyRounds {
         let input = input.map(|input| input.get::<RoundInput<R>>().clone());
         AnyRounds::new(R::start(input, &view.part(&self.0, 0, view.last)))
     }
 
-    fn gather(&self, common: &[Option<AnyMessage>]) -> Gathered {
-        let all = common.iter().map(|said| said.as_ref().map(typed::<R::Message>));
+    fn gather(&self, common: &[Option<AnyMessage>]) -> TypedBroadcasts {
+        let all = common.iter().map(|message| message.as_ref().map(typed::<R::Message>));
         Some(Box::new(all.collect::<Vec<_>>()))
     }
 
-    fn decoder(&self) -> &dyn Decoder {
+    fn decoder(&self) -> &dyn ErasedDataDecoder {
         self
     }
 
-    fn words<'a>(
+    fn lie_space<'a>(
         &'a self,
-        liar: Liar<'a, AnyRounds>,
+        liar: ByzantineView<'a, AnyRounds>,
         round: u16,
         to: Process,
-    ) -> Vocabulary<'a, AnyMessage> {
-        let Liar { me, group, last, pens, .. } = liar;
+    ) -> LieSpace<'a, AnyMessage> {
+        let ByzantineView { me, group, last, keys, .. } = liar;
         let config = &self.0;
-        if liar.seen.is_empty() {
-            let liar = Liar { me, group, config, last, pens, seen: &[] };
-            return R::vocabulary(liar, round, to).map(AnyMessage::new);
+        if liar.received.is_empty() {
+            let liar = ByzantineView { me, group, config, last, keys, received: &[] };
+            return R::lies(liar, round, to).map(AnyMessage::new);
         }
-        // The words borrow what traitors were sent, so they are made anew each time.
-        let seen: Vec<R::Message> = liar.seen.iter().map(typed).collect();
+        // The typed lie space borrows the messages that the traitors received, so it is rebuilt for
+        // each lie.
+        let seen: Vec<R::Message> = liar.received.iter().map(typed).collect();
         let (digits, silence) = {
-            let words =
-                R::vocabulary(Liar { me, group, config, last, pens, seen: &seen }, round, to);
-            if words.size() == Some(0) {
-                return Vocabulary::none();
+            let lie_space = R::lies(
+                ByzantineView { me, group, config, last, keys, received: &seen },
+                round,
+                to,
+            );
+            if lie_space.size() == Some(0) {
+                return LieSpace::none();
             }
-            (words.digits().to_vec(), words.silence_is_a_word())
+            (lie_space.radices().to_vec(), lie_space.includes_silence())
         };
-        let words = Vocabulary::odometer(digits, move |reading| {
-            let liar = Liar { me, group, config, last, pens, seen: &seen };
-            let word = R::vocabulary(liar, round, to).word(reading);
-            AnyMessage::new(word.expect("the reading fits the digits of this very vocabulary"))
+        let lie_space = LieSpace::mixed_radix(digits, move |index| {
+            let liar = ByzantineView { me, group, config, last, keys, received: &seen };
+            let lie = R::lies(liar, round, to).lie(index);
+            AnyMessage::new(lie.expect("the index comes from this lie space"))
         });
-        if silence { words.with_silence() } else { words }
+        if silence { lie_space.with_silence() } else { lie_space }
     }
 }
 
-impl<R: Rounds> Decoder for Of<R> {
-    /// Reads a message: in rounds there is nothing else, since nothing survives a crash.
-    fn decode(&self, from: &mut Reader<'_>, place: &mut dyn Any) -> Result<(), Garbled> {
-        if let Some(place) = place.downcast_mut() {
-            *place = Some(AnyMessage::new(from.with::<R::Message>(R::decoder(&self.0))?));
+impl<R: Rounds> ErasedDataDecoder for TypedRoundsConfig<R> {
+    /// Decodes a message, the only encoded data in synchronous rounds, which have no stable
+    /// storage.
+    fn decode(&self, from: &mut Reader<'_>, slot: &mut dyn Any) -> Result<(), DecodeError> {
+        if let Some(slot) = slot.downcast_mut() {
+            *slot = Some(AnyMessage::new(from.with_decoder::<R::Message>(R::decoder(&self.0))?));
         }
         Ok(())
     }
 }
 
 impl AnyRoundsConfig {
-    /// A configuration of a protocol, without its type.
+    /// Erases the type of a configuration of protocol `R`.
     pub fn of<R: Rounds>(config: R::Config) -> Self {
-        Self(Arc::new(Of::<R>(config, Additions::default())))
+        Self(Arc::new(TypedRoundsConfig::<R>(config, Instrumentation::default())))
     }
 
-    /// What an engine has added to it.
-    pub fn additions(&self) -> &Additions {
+    /// Returns the instrumentation (state properties, Byzantine messages and panic handling) that
+    /// the model checker or simulator has attached to this configuration.
+    pub fn additions(&self) -> &Instrumentation {
         self.0.additions()
     }
 
-    /// The same with these additions, in place of those that it has.
+    /// Returns a copy of this protocol configuration with `additions` as its instrumentation (state
+    /// properties, Byzantine messages and panic handling).
     #[must_use]
-    pub fn with(&self, additions: Additions) -> Self {
+    pub fn with(&self, additions: Instrumentation) -> Self {
         self.0.with(additions)
     }
 }

@@ -1,17 +1,17 @@
-//! A synchronous protocol without its type, as the engines run it.
+//! Implements `Rounds` for `AnyRounds`, the type-erased synchronous protocol that engines run.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::data::AnyDatum;
-use super::guard::{Panic, attempt};
-use super::problem::{AnyLedger, AnyOutput, AnyProblem};
-use super::property::Observed;
-use super::rounds::{AnyRounds, AnyRoundsConfig, AnyView, checked};
-use super::values::AnyMessage;
+use super::data::AnyData;
+use super::instrumentation::{Panic, run_guarded};
+use super::messages_and_storage::AnyMessage;
+use super::problem::{AnyObservations, AnyOutput, AnyProblem};
+use super::rounds::{AnyRounds, AnyRoundsConfig, AnyView, check_outgoing};
+use super::state_properties::StateObservations;
 use crate::{
-    Decoder, Domain, Gathered, Group, Inbox, Liar, Outgoing, Process, Requirement, Rounds,
-    Vocabulary,
+    ByzantineView, Domain, ErasedDataDecoder, Group, Inbox, LieSpace, Outgoing, Process,
+    Requirement, Rounds, TypedBroadcasts,
 };
 
 impl Rounds for AnyRounds {
@@ -27,12 +27,12 @@ impl Rounds for AnyRounds {
         config.0.is_anonymous()
     }
 
-    fn ledger(config: &AnyRoundsConfig, group: Group) -> AnyLedger {
-        let ledger = config.0.ledger(group).0.guarded(config.additions().catch);
-        Observed::around(ledger, group, config.additions())
+    fn observations(config: &AnyRoundsConfig, group: Group) -> AnyObservations {
+        let observations = config.0.observations(group).0.with_catch(config.additions().catch);
+        StateObservations::wrap(observations, group, config.additions())
     }
 
-    fn is_observed(config: &AnyRoundsConfig) -> bool {
+    fn observes_states(config: &AnyRoundsConfig) -> bool {
         !config.additions().properties.is_empty()
     }
 
@@ -40,11 +40,11 @@ impl Rounds for AnyRounds {
         config.0.requirements()
     }
 
-    fn decoder(config: &AnyRoundsConfig) -> Option<&dyn Decoder> {
+    fn decoder(config: &AnyRoundsConfig) -> Option<&dyn ErasedDataDecoder> {
         Some(config.0.decoder())
     }
 
-    fn gather(config: &AnyRoundsConfig, common: &[Option<AnyMessage>]) -> Gathered {
+    fn gather(config: &AnyRoundsConfig, common: &[Option<AnyMessage>]) -> TypedBroadcasts {
         config.0.gather(common)
     }
 
@@ -56,14 +56,15 @@ impl Rounds for AnyRounds {
         config.0.domain()
     }
 
-    fn start(input: Option<AnyDatum>, view: &AnyView<'_>) -> Self {
+    fn start(input: Option<AnyData>, view: &AnyView<'_>) -> Self {
         let start = || view.config.0.start(input.as_ref(), view);
-        attempt(view.config.additions().catch, start).unwrap_or_else(|panic| Self(Arc::new(panic)))
+        run_guarded(view.config.additions().catch, start)
+            .unwrap_or_else(|panic| Self(Arc::new(panic)))
     }
 
     fn send(&self, round: u16, view: &AnyView<'_>) -> Outgoing<AnyMessage> {
-        attempt(view.config.additions().catch, || self.0.says(round, view))
-            .and_then(|outgoing| checked(outgoing, view))
+        run_guarded(view.config.additions().catch, || self.0.dyn_send(round, view))
+            .and_then(|outgoing| check_outgoing(outgoing, view))
             .unwrap_or_else(|panic| Outgoing::To(Vec::from([(view.me, AnyMessage::new(panic))])))
     }
 
@@ -75,11 +76,11 @@ impl Rounds for AnyRounds {
     ) -> Option<AnyOutput> {
         let catch = view.config.additions().catch;
         let own = catch.and_then(|_| inbox.from(view.me));
-        let heard = match own.and_then(|message| Panic::of(message.0.as_any())) {
+        let result = match own.and_then(|message| Panic::of(message.0.as_any())) {
             Some(panic) => Err(panic.clone()),
-            None => attempt(catch, || self.change().hears(round, inbox, view)),
+            None => run_guarded(catch, || self.change().dyn_receive(round, inbox, view)),
         };
-        heard.unwrap_or_else(|panic| {
+        result.unwrap_or_else(|panic| {
             let output = panic.output();
             self.0 = Arc::new(panic);
             Some(output)
@@ -90,12 +91,16 @@ impl Rounds for AnyRounds {
         config.0.deadline(group, failures)
     }
 
-    fn alike(a: Process, b: Process, group: Group, config: &AnyRoundsConfig) -> bool {
+    fn are_symmetric(a: Process, b: Process, group: Group, config: &AnyRoundsConfig) -> bool {
         config.0.alike(a, b, group)
     }
 
-    fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, AnyMessage> {
-        let added = liar.config.additions().vocabulary();
-        added.unwrap_or_else(|| liar.config.0.words(liar, round, to))
+    fn lies<'a>(
+        liar: ByzantineView<'a, Self>,
+        round: u16,
+        to: Process,
+    ) -> LieSpace<'a, AnyMessage> {
+        let added = liar.config.additions().lie_space();
+        added.unwrap_or_else(|| liar.config.0.lie_space(liar, round, to))
     }
 }

@@ -1,4 +1,4 @@
-//! Bits and named fields.
+//! Tests of the derived `Bits` (bit flips) and `Fields` implementations.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use quorate_kernel::{Bits, Data, Domain, Fields, Value};
 const DOMAIN: Domain = Domain { size: 5 };
 
 #[derive(Clone, Data)]
-struct State {
+struct FlippableState {
     estimate: Value,
     early: bool,
     count: u16,
@@ -20,13 +20,13 @@ struct State {
 }
 
 #[derive(Data)]
-struct Pair<A, B> {
+struct GenericPair<A, B> {
     left: A,
     right: B,
 }
 
-fn state() -> State {
-    State {
+fn state() -> FlippableState {
+    FlippableState {
         estimate: Value(3),
         early: false,
         count: 258,
@@ -54,7 +54,7 @@ fn every_flip_changes_one_field_and_its_repetition_restores_it() {
         let changed = fields(&flipped).iter().zip(&names).filter(|(a, b)| a != b).count();
         assert_eq!(changed, 1, "bit {bit}");
         if matches!((&before.maybe, &flipped.maybe), (Some(_), None)) {
-            // What a cleared presence bit hid is gone.
+            // Clearing the presence bit discards the value, so a second flip cannot restore it.
             continue;
         }
         flipped.flip(bit, DOMAIN);
@@ -62,21 +62,21 @@ fn every_flip_changes_one_field_and_its_repetition_restores_it() {
     }
 }
 
-fn fields(state: &State) -> Vec<(&'static str, String)> {
+fn fields(state: &FlippableState) -> Vec<(&'static str, String)> {
     let mut fields = Vec::new();
     state.fields(&mut |name, content| fields.push((name, format!("{content:?}"))));
     fields
 }
 
 #[test]
-fn fields_come_in_the_order_of_the_list() {
+fn fields_are_listed_in_declaration_order() {
     let names: Vec<&str> = fields(&state()).into_iter().map(|(name, _)| name).collect();
     assert_eq!(names, ["estimate", "early", "count", "seen", "list", "shared", "maybe", "by_key"]);
 }
 
 #[test]
 fn a_generic_struct_can_be_inspected() {
-    let mut pair = Pair { left: true, right: Value(0) };
+    let mut pair = GenericPair { left: true, right: Value(0) };
     assert_eq!(pair.bits(DOMAIN), 4);
     pair.flip(0, DOMAIN);
     pair.flip(3, DOMAIN);
@@ -102,7 +102,7 @@ fn a_flip_of_bottom_is_a_flip_of_zero() {
 }
 
 #[test]
-fn a_flipped_presence_bit_makes_a_value_of_nothing() {
+fn flipping_the_presence_bit_turns_none_into_some() {
     let mut maybe: Option<Value> = None;
     assert_eq!(maybe.bits(DOMAIN), 1);
     maybe.flip(0, DOMAIN);
@@ -114,7 +114,7 @@ fn a_flipped_presence_bit_makes_a_value_of_nothing() {
 }
 
 #[test]
-fn nothing_has_no_bits() {
+fn unit_has_no_bits() {
     assert_eq!(().bits(DOMAIN), 0);
     ().flip(0, DOMAIN);
 }

@@ -1,31 +1,36 @@
-//! Processes, sets of processes, and domains.
+//! Tests of `ProcessSet`, `Group`, `Domain` and marked text.
 
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
-use quorate_kernel::{Domain, Group, Process, ProcessSet, Value, marked, moment, named, timed};
+use quorate_kernel::{
+    Domain, Group, Process, ProcessSet, Value, debug_with_markers, substitute_names,
+    substitute_times, time_marker,
+};
 
-/// What is done to a set.
 #[derive(Clone, Debug)]
-enum Deed {
+enum SetOperation {
     Insert(u16),
     Remove(u16),
 }
 
-fn deeds() -> impl Strategy<Value = Vec<Deed>> {
-    // Few members, around the borders of the words in which a set is kept.
+fn operations() -> impl Strategy<Value = Vec<SetOperation>> {
+    // A few members near the 64-bit word boundaries of the bitmap.
     let member = prop_oneof![0u16..4, 62u16..67, 126u16..130, Just(1000u16)];
-    let deed = (member, any::<bool>())
-        .prop_map(|(p, insert)| if insert { Deed::Insert(p) } else { Deed::Remove(p) });
-    prop::collection::vec(deed, 0..40)
+    let operation = (member, any::<bool>()).prop_map(|(p, insert)| {
+        if insert { SetOperation::Insert(p) } else { SetOperation::Remove(p) }
+    });
+    prop::collection::vec(operation, 0..40)
 }
 
-fn perform(deeds: &[Deed]) -> (ProcessSet, BTreeSet<Process>) {
+fn perform(operations: &[SetOperation]) -> (ProcessSet, BTreeSet<Process>) {
     let (mut set, mut model) = (ProcessSet::new(), BTreeSet::new());
-    for deed in deeds {
-        match *deed {
-            Deed::Insert(p) => assert_eq!(set.insert(Process(p)), model.insert(Process(p))),
-            Deed::Remove(p) => assert_eq!(set.remove(Process(p)), model.remove(&Process(p))),
+    for operation in operations {
+        match *operation {
+            SetOperation::Insert(p) => assert_eq!(set.insert(Process(p)), model.insert(Process(p))),
+            SetOperation::Remove(p) => {
+                assert_eq!(set.remove(Process(p)), model.remove(&Process(p)))
+            }
         }
     }
     (set, model)
@@ -35,8 +40,8 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_process_set_is_a_set(deeds in deeds()) {
-        let (set, model) = perform(&deeds);
+    fn a_process_set_is_a_set(operations in operations()) {
+        let (set, model) = perform(&operations);
         prop_assert_eq!(set.len(), model.len());
         prop_assert_eq!(set.is_empty(), model.is_empty());
         prop_assert_eq!(set.iter().collect::<Vec<_>>(), Vec::from_iter(model.clone()));
@@ -44,8 +49,8 @@ proptest! {
     }
 
     #[test]
-    fn equal_sets_are_equal_values(deeds in deeds()) {
-        let (set, model) = perform(&deeds);
+    fn equal_sets_are_equal_values(operations in operations()) {
+        let (set, model) = perform(&operations);
         prop_assert_eq!(model.into_iter().rev().collect::<ProcessSet>(), set);
     }
 
@@ -81,10 +86,10 @@ fn a_group_lists_its_processes() {
 }
 
 #[test]
-fn times_and_values_in_a_text_are_told_apart() {
-    let text = format!("{} at {}", marked(&Value(1)), moment(2_500));
+fn marked_times_and_values_are_substituted_separately() {
+    let text = format!("{} at {}", debug_with_markers(&Value(1)), time_marker(2_500));
     let name = |value: Value| format!("<{}>", value.0);
-    assert_eq!(named(&text, &name), "<1> at 2500");
-    let in_ms = timed(&text, &|ticks| format!("{} ms", ticks as f64 / 1e3));
-    assert_eq!(named(&in_ms, &name), "<1> at 2.5 ms");
+    assert_eq!(substitute_names(&text, &name), "<1> at 2500");
+    let in_ms = substitute_times(&text, &|ticks| format!("{} ms", ticks as f64 / 1e3));
+    assert_eq!(substitute_names(&in_ms, &name), "<1> at 2.5 ms");
 }

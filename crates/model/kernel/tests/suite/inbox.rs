@@ -1,4 +1,4 @@
-//! What one process receives: what all got, and what it got instead.
+//! Tests of `Inbox`: broadcast messages and per-receiver overrides.
 
 use quorate_kernel::{Inbox, Outgoing, Process};
 
@@ -9,7 +9,7 @@ fn all<'m>(inbox: &Inbox<'_, &'m str>) -> Vec<(u16, &'m str)> {
 }
 
 #[test]
-fn without_exceptions_everybody_gets_the_same() {
+fn without_overrides_the_inbox_holds_the_broadcasts() {
     let inbox = Inbox::new(&COMMON, &[]);
     assert_eq!(all(&inbox), [(0, "a"), (2, "c"), (3, "d")]);
     assert_eq!(inbox.from(Process(1)), None);
@@ -18,7 +18,7 @@ fn without_exceptions_everybody_gets_the_same() {
 }
 
 #[test]
-fn an_exception_replaces_adds_or_removes() {
+fn an_override_replaces_adds_or_removes_a_message() {
     let own = [(Process(0), Some("x")), (Process(1), Some("y")), (Process(3), None)];
     let inbox = Inbox::new(&COMMON, &own);
     assert_eq!(all(&inbox), [(0, "x"), (1, "y"), (2, "c")]);
@@ -35,7 +35,7 @@ fn an_inbox_without_messages_is_empty() {
 }
 
 #[test]
-fn outgoing_says_what_each_gets() {
+fn outgoing_returns_the_message_for_each_receiver() {
     let listed = Outgoing::To(vec![(Process(0), 'x'), (Process(2), 'z')]);
     assert_eq!([0, 1, 2].map(|p| listed.to(Process(p))), [Some(&'x'), None, Some(&'z')]);
     assert_eq!(Outgoing::All('m').to(Process(9)), Some(&'m'));

@@ -1,12 +1,13 @@
-//! A synchronous protocol under asynchronous delays decides what it decides in lockstep.
+//! Tests that `Lockstep`, under bounded message delays, decides exactly as the synchronous model
+//! does.
 
 use quorate_kernel::{
-    Group, InRound, Inbox, Lockstep, LockstepConfig, Margin, Outgoing, Process, Rounds, Value,
+    Annotations, Group, InRound, Inbox, Lockstep, LockstepConfig, Outgoing, Process, Rounds, Value,
     engine,
 };
 
-use crate::driver::{Driver, LinkModel, Random};
-use crate::flood::{Flood, Known, RULES};
+use crate::flood_set::{FloodSetProcess, KnownValuesMessage, RULES};
+use crate::test_simulator::{SimulatedFaultRates, SplitMix64, TestSimulator};
 
 const ROUND_TICKS: u64 = 10;
 
@@ -14,28 +15,29 @@ fn config(last: u16) -> LockstepConfig<()> {
     LockstepConfig { rounds: (), round_ticks: ROUND_TICKS, last }
 }
 
-/// The definition: all send, all receive, round after round. Whoever is `down` does nothing.
-fn directly(
+/// Runs the protocol directly in synchronous rounds, with process `down` initially crashed, and
+/// returns the decisions.
+fn reference_decisions(
     group: Group,
     last: u16,
     inputs: &[Option<Value>],
     down: Process,
 ) -> Vec<Option<Value>> {
-    let margin = Margin::new(false);
-    let pens: Vec<_> = group.processes().map(engine::pen).collect();
-    let view = |p: Process| engine::view(&pens[p.index()], group, &(), last, &margin);
+    let annotations = Annotations::new(false);
+    let keys: Vec<_> = group.processes().map(engine::signing_key).collect();
+    let view = |p: Process| engine::view(&keys[p.index()], group, &(), last, &annotations);
     let up = |p: &Process| *p != down;
-    let mut states: Vec<Flood> =
-        group.processes().map(|p| Flood::start(inputs[p.index()], &view(p))).collect();
+    let mut states: Vec<FloodSetProcess> =
+        group.processes().map(|p| FloodSetProcess::start(inputs[p.index()], &view(p))).collect();
     let mut decisions = vec![None; group.size()];
     for round in 1..=last {
-        let outgoing: Vec<Outgoing<Known>> =
+        let outgoing: Vec<Outgoing<KnownValuesMessage>> =
             group.processes().map(|p| states[p.index()].send(round, &view(p))).collect();
         for p in group.processes().filter(up) {
             let to_me = |from: Process| outgoing[from.index()].to(p).cloned();
-            let came: Vec<Option<Known>> =
+            let received: Vec<Option<KnownValuesMessage>> =
                 group.processes().map(|from| Some(from).filter(up).and_then(to_me)).collect();
-            let inbox = Inbox::new(&came, &[]);
+            let inbox = Inbox::new(&received, &[]);
             if let Some(value) = states[p.index()].receive(round, &inbox, &view(p)) {
                 decisions[p.index()] = Some(value);
             }
@@ -44,29 +46,29 @@ fn directly(
     decisions
 }
 
-/// Nobody.
-const NOBODY: Process = Process(u16::MAX);
+/// A process id outside every group, meaning that no process is down.
+const NO_PROCESS: Process = Process(u16::MAX);
 
 #[test]
 fn delays_below_the_length_of_a_round_change_nothing() {
     for seed in 0..1000 {
-        let mut random = Random(seed);
+        let mut random = SplitMix64(seed);
         let n = 2 + random.below(5) as u16;
         let group = Group { n, f: random.below(u64::from(n)) as u16 };
-        let last = Flood::rounds(group, &());
+        let last = FloodSetProcess::rounds(group, &());
         let config = config(last);
         let down =
-            if random.below(2) == 0 { NOBODY } else { Process(random.below(n.into()) as u16) };
+            if random.below(2) == 0 { NO_PROCESS } else { Process(random.below(n.into()) as u16) };
         // Messages may take no time at all, so that they overtake the receiver's own input; and
         // some arrive twice.
-        let link_model = LinkModel {
+        let link_model = SimulatedFaultRates {
             delay_ticks: (0, ROUND_TICKS - 1),
             duplication: 200,
-            calm_from: u64::MAX,
-            ..LinkModel::fair()
+            gst: u64::MAX,
+            ..SimulatedFaultRates::fault_free()
         };
-        let mut driver: Driver<'_, Lockstep<Flood>> =
-            Driver::new(group, &config, link_model, random.next());
+        let mut driver: TestSimulator<'_, Lockstep<FloodSetProcess>> =
+            TestSimulator::new(group, &config, link_model, random.next());
         let mut inputs = vec![None; group.size()];
         for input in &mut inputs {
             let value = Value(random.below(16) as u16);
@@ -77,8 +79,8 @@ fn delays_below_the_length_of_a_round_change_nothing() {
                 driver.input(0, p, value);
             }
         }
-        if down != NOBODY {
-            driver.cut(down);
+        if down != NO_PROCESS {
+            driver.crash_permanently(down);
         }
         driver.run(1000, |_| false);
         let mut decided = vec![None; group.size()];
@@ -86,7 +88,7 @@ fn delays_below_the_length_of_a_round_change_nothing() {
             assert_eq!(*at, u64::from(last) * ROUND_TICKS, "seed {seed}");
             decided[who.index()] = Some(*value);
         }
-        assert_eq!(decided, directly(group, last, &inputs, down), "seed {seed}");
+        assert_eq!(decided, reference_decisions(group, last, &inputs, down), "seed {seed}");
         let states = group.processes().filter_map(|p| driver.state(p));
         assert_eq!(states.map(Lockstep::late).sum::<u16>(), 0, "seed {seed}");
         assert_eq!(driver.cited, (1 << RULES.len()) - 1, "both rules are cited");
@@ -97,10 +99,11 @@ fn delays_below_the_length_of_a_round_change_nothing() {
 fn a_message_later_than_its_round_is_counted_and_not_read() {
     let group = Group { n: 2, f: 1 };
     let config = config(2);
-    let mut driver: Driver<'_, Lockstep<Flood>> = Driver::new(group, &config, LinkModel::fair(), 1);
+    let mut driver: TestSimulator<'_, Lockstep<FloodSetProcess>> =
+        TestSimulator::new(group, &config, SimulatedFaultRates::fault_free(), 1);
     driver.input(0, Process(0), Value(5));
     driver.input(0, Process(1), Value(6));
-    let stray = InRound { round: 1, message: Known([Value(0)].into()) };
+    let stray = InRound { round: 1, message: KnownValuesMessage([Value(0)].into()) };
     driver.inject(ROUND_TICKS + 5, Process(1), Process(0), stray);
     driver.run(1000, |_| false);
     let late = |p| driver.state(Process(p)).map(Lockstep::late);
@@ -112,12 +115,13 @@ fn a_message_later_than_its_round_is_counted_and_not_read() {
 fn a_message_of_the_next_round_waits_for_it() {
     let group = Group { n: 2, f: 1 };
     let config = config(2);
-    let mut driver: Driver<'_, Lockstep<Flood>> = Driver::new(group, &config, LinkModel::fair(), 1);
+    let mut driver: TestSimulator<'_, Lockstep<FloodSetProcess>> =
+        TestSimulator::new(group, &config, SimulatedFaultRates::fault_free(), 1);
     driver.input(0, Process(0), Value(5));
-    driver.cut(Process(1));
-    let early = InRound { round: 2, message: Known([Value(3)].into()) };
+    driver.crash_permanently(Process(1));
+    let early = InRound { round: 2, message: KnownValuesMessage([Value(3)].into()) };
     driver.inject(2, Process(1), Process(0), early);
-    let known = |driver: &Driver<'_, Lockstep<Flood>>| {
+    let known = |driver: &TestSimulator<'_, Lockstep<FloodSetProcess>>| {
         driver.state(Process(0)).and_then(|p| p.state().map(|flood| flood.known.len()))
     };
     driver.run(ROUND_TICKS, |_| false);
@@ -132,8 +136,12 @@ fn delays_beyond_the_length_of_a_round_are_noticed() {
     let noticed = (0..200).any(|seed| {
         let group = Group { n: 3, f: 1 };
         let config = config(2);
-        let link_model = LinkModel { delay_ticks: (1, 3 * ROUND_TICKS), ..LinkModel::fair() };
-        let mut driver: Driver<'_, Lockstep<Flood>> = Driver::new(group, &config, link_model, seed);
+        let link_model = SimulatedFaultRates {
+            delay_ticks: (1, 3 * ROUND_TICKS),
+            ..SimulatedFaultRates::fault_free()
+        };
+        let mut driver: TestSimulator<'_, Lockstep<FloodSetProcess>> =
+            TestSimulator::new(group, &config, link_model, seed);
         group.processes().for_each(|p| driver.input(0, p, Value(p.0)));
         driver.run(1000, |_| false);
         group.processes().filter_map(|p| driver.state(p)).any(|p| p.late() > 0)

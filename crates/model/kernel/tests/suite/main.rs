@@ -1,15 +1,15 @@
-//! The traits at work: Paxos and a flooding protocol under a small asynchronous driver.
+//! Integration tests of the kernel traits, using Paxos and FloodSet under a minimal simulator.
 
 mod bits;
 mod data;
-mod driver;
-mod flaws;
-mod flood;
+mod flood_set;
 mod inbox;
+mod lie_space_indices;
 mod lockstep;
+mod mutation;
 mod paxos;
 mod paxos_runs;
 mod renamed;
 mod signed;
-mod store;
-mod vocabulary;
+mod test_simulator;
+mod write_ahead_ordering;

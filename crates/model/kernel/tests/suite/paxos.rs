@@ -1,10 +1,10 @@
-//! Paxos for one decision.
+//! Single-decree Paxos, as a test protocol.
 //!
-//! Problem: consensus, asynchronous, crash and recovery with a disk that remembers; a majority must
-//! be up for a decision. Source: Lamport 2001, "Paxos made simple", 2.2 and 2.5.
+//! It solves consensus in the asynchronous crash-recovery model with durable disks; a decision
+//! needs a majority to be up. Source: Lamport 2001, "Paxos made simple", 2.2 and 2.5.
 //!
-//! What differs: accepting raises the promise too, which the text leaves open; an acceptor that
-//! refuses says so; the proposer is the learner, and tells the others what was chosen.
+//! Differences from the paper: accepting also raises the promise, which the text leaves open; an
+//! acceptor that refuses sends a nack; the proposer is the learner and announces the chosen value.
 
 use quorate_kernel::{
     Context, Data, Domain, Process, ProcessSet, Protocol, Renamed, Stable, Value, rules,
@@ -22,30 +22,31 @@ rules! {
     ASK = "ask": "who has nothing to propose asks what was chosen";
 }
 
-/// A ballot: a round and whose it is, so that no two proposers share one.
+/// A ballot number: a round and its proposer, so that no two proposers share a ballot.
 #[derive(Clone, Copy, Default, Data)]
 pub(crate) struct Ballot {
     pub(crate) round: u32,
     pub(crate) proposer: Process,
 }
 
-/// What was accepted, and in which ballot.
-pub(crate) type Vote = (Ballot, Value);
+/// An accepted proposal: its ballot and value.
+pub(crate) type AcceptedProposal = (Ballot, Value);
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Config {
-    /// How long to wait for answers before trying again.
-    pub(crate) patience_ticks: u64,
-    /// The number of times that a random back-off may last.
+    /// How long a Paxos process waits before it tries again, in ticks, before the random back-off
+    /// factor is applied.
+    pub(crate) retry_ticks: u64,
+    /// The number of possible back-off durations, in multiples of `retry_ticks`.
     pub(crate) backoff_steps: u32,
 }
 
-/// What survives: the acceptor's triple, and the proposer's last round.
+/// The stable state: the acceptor's promise and vote, and the proposer's last round.
 #[derive(Clone, Default, Data)]
 pub(crate) struct Durable {
-    /// No smaller ballot is heeded; the default ballot is smaller than every ballot in use.
+    /// The highest promised ballot. The default is lower than every ballot in use.
     promised: Ballot,
-    accepted: Option<Vote>,
+    accepted: Option<AcceptedProposal>,
     round: u32,
 }
 
@@ -74,7 +75,7 @@ impl Stable for Durable {
 #[derive(Clone, Data)]
 pub(crate) enum Message {
     Prepare(Ballot),
-    Promise { ballot: Ballot, accepted: Option<Vote> },
+    Promise { ballot: Ballot, accepted: Option<AcceptedProposal> },
     Accept(Ballot, Value),
     Accepted(Ballot),
     Nack { ballot: Ballot, promised: Ballot },
@@ -83,15 +84,15 @@ pub(crate) enum Message {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct Retry;
+pub(crate) struct RetryTimer;
 
-impl Renamed for Retry {}
+impl Renamed for RetryTimer {}
 
-/// How far the own ballot is.
+/// The phase of the proposer's current ballot.
 #[derive(Clone, Data)]
 enum Phase {
     Idle,
-    Preparing { ballot: Ballot, from: ProcessSet, best: Option<Vote> },
+    Preparing { ballot: Ballot, from: ProcessSet, best: Option<AcceptedProposal> },
     Accepting { ballot: Ballot, from: ProcessSet, value: Value },
 }
 
@@ -100,7 +101,7 @@ enum Phase {
 pub(crate) struct Paxos {
     own: Option<Value>,
     phase: Phase,
-    /// The largest round that another ballot was seen in.
+    /// The highest round reported in a nack.
     seen: u32,
     decided: Option<Value>,
 }
@@ -124,7 +125,7 @@ impl Paxos {
 
     fn retry_later(&mut self, cx: &mut Cx<'_>) {
         let steps = u64::from(cx.choose(cx.config.backoff_steps));
-        cx.set_timer(Retry, cx.config.patience_ticks * (1 + steps));
+        cx.set_timer(RetryTimer, cx.config.retry_ticks * (1 + steps));
     }
 
     fn promise(&mut self, ballot: Ballot, cx: &mut Cx<'_>) {
@@ -141,7 +142,13 @@ impl Paxos {
         cx.send(ballot.proposer, Message::Promise { ballot, accepted });
     }
 
-    fn promised(&mut self, who: Process, of: Ballot, vote: Option<Vote>, cx: &mut Cx<'_>) {
+    fn promised(
+        &mut self,
+        who: Process,
+        of: Ballot,
+        vote: Option<AcceptedProposal>,
+        cx: &mut Cx<'_>,
+    ) {
         let Phase::Preparing { ballot, from, best } = &mut self.phase else { return };
         if *ballot != of || !from.insert(who) {
             return;
@@ -184,7 +191,7 @@ impl Paxos {
         self.phase = Phase::Idle;
         if self.decided.is_none() {
             self.decided = Some(value);
-            cx.cancel_timer(Retry);
+            cx.cancel_timer(RetryTimer);
             cx.output(value);
         }
     }
@@ -206,7 +213,7 @@ impl Protocol for Paxos {
     type Problem = Consensus;
     type Config = Config;
     type Message = Message;
-    type Timer = Retry;
+    type Timer = RetryTimer;
     type Stable = Durable;
 
     fn domain(_: &Config) -> Domain {
@@ -242,7 +249,7 @@ impl Protocol for Paxos {
         }
     }
 
-    fn on_timer(&mut self, Retry: Retry, cx: &mut Cx<'_>) {
+    fn on_timer(&mut self, RetryTimer: RetryTimer, cx: &mut Cx<'_>) {
         if self.decided.is_some() {
             return;
         }

@@ -1,34 +1,35 @@
-//! Paxos holds in every run, breaks without its disk, and costs what the books say.
+//! Tests that Paxos is correct in seeded runs, loses agreement without durable disks, and has the
+//! textbook message cost.
 
 use std::collections::BTreeMap;
 
 use quorate_kernel::{Group, Process, Value};
 
-use crate::driver::{Driver, LinkModel, Random};
 use crate::paxos::{Ballot, Config, Message, Paxos, RULES, Record};
+use crate::test_simulator::{SimulatedFaultRates, SplitMix64, TestSimulator};
 
-const CONFIG: Config = Config { patience_ticks: 60, backoff_steps: 6 };
+const CONFIG: Config = Config { retry_ticks: 60, backoff_steps: 6 };
 const SEEDS: u64 = 10_000;
-/// When every decision that is owed has come, by a wide margin.
+/// A simulated time, in ticks, by which all Paxos processes have decided, with a wide margin.
 const END: u64 = 100_000;
 
-fn storm() -> LinkModel {
-    LinkModel {
+fn faulty_links() -> SimulatedFaultRates {
+    SimulatedFaultRates {
         delay_ticks: (1, 20),
         loss: 150,
         duplication: 100,
         crash: 40,
         down_ticks: 30,
-        calm_from: 1500,
-        disks_remember: true,
+        gst: 1500,
+        durable_disks: true,
     }
 }
 
-/// A run in which several propose at different times.
-fn run(n: u16, link_model: LinkModel, seed: u64) -> Driver<'static, Paxos> {
+/// Simulates a run in which up to three processes propose at random times.
+fn run(n: u16, link_model: SimulatedFaultRates, seed: u64) -> TestSimulator<'static, Paxos> {
     let group = Group { n, f: (n - 1) / 2 };
-    let mut driver = Driver::new(group, &CONFIG, link_model, seed);
-    let mut random = Random(!seed);
+    let mut driver = TestSimulator::new(group, &CONFIG, link_model, seed);
+    let mut random = SplitMix64(!seed);
     for p in group.processes().take(3) {
         let at = random.below(100);
         driver.input(at, p, Value(p.0 + 1));
@@ -39,7 +40,7 @@ fn run(n: u16, link_model: LinkModel, seed: u64) -> Driver<'static, Paxos> {
 
 /// P2c: for every proposal (b, v) there is a majority of which nobody ever accepted anything below
 /// b, or v is the value of the largest ballot below b that anybody in it accepted.
-fn p2c(n: u16, driver: &Driver<'_, Paxos>) {
+fn assert_p2c(n: u16, driver: &TestSimulator<'_, Paxos>) {
     let votes: Vec<(Process, Ballot, Value)> = driver
         .stored
         .iter()
@@ -69,14 +70,14 @@ fn every_requirement_holds_through_loss_duplication_crashes_and_restarts() {
     let (mut cited, mut crashes) = (0, 0);
     for seed in 0..SEEDS {
         let n = if seed % 3 == 0 { 5 } else { 3 };
-        let driver = run(n, storm(), seed);
-        let broken = driver.broken(true);
-        assert!(broken.is_empty(), "seed {seed}: {broken:?}");
-        p2c(n, &driver);
+        let driver = run(n, faulty_links(), seed);
+        let violated = driver.violated(true);
+        assert!(violated.is_empty(), "seed {seed}: {violated:?}");
+        assert_p2c(n, &driver);
         cited |= driver.cited;
         crashes += driver.crashes;
     }
-    assert!(crashes > SEEDS, "only {crashes} crashes: the storm is too mild to show anything");
+    assert!(crashes > SEEDS, "only {crashes} crashes: too few faults to show anything");
     let silent = RULES.iter().enumerate().filter(|(at, _)| cited >> at & 1 == 0);
     let silent: Vec<&str> = silent.map(|(_, rule)| rule.id).collect();
     assert!(silent.is_empty(), "rules that never fired: {silent:?}");
@@ -84,22 +85,23 @@ fn every_requirement_holds_through_loss_duplication_crashes_and_restarts() {
 
 #[test]
 fn without_its_disk_agreement_breaks() {
-    let link_model = LinkModel { disks_remember: false, ..storm() };
-    let broken =
-        |seed: &u64| run(3, link_model.clone(), *seed).broken(false).contains(&"agreement");
-    let first = (0..SEEDS).find(broken);
+    let link_model = SimulatedFaultRates { durable_disks: false, ..faulty_links() };
+    let violated =
+        |seed: &u64| run(3, link_model.clone(), *seed).violated(false).contains(&"agreement");
+    let first = (0..SEEDS).find(violated);
     assert!(first.is_some(), "no seed below {SEEDS} breaks agreement");
 }
 
 #[test]
-fn a_run_without_failures_costs_five_times_the_others() {
+fn a_failure_free_run_sends_five_messages_per_peer() {
     for n in [1, 2, 3, 4, 5, 7, 10] {
         let group = Group { n, f: (n - 1) / 2 };
-        let mut driver: Driver<'_, Paxos> = Driver::new(group, &CONFIG, LinkModel::fair(), 1);
+        let mut driver: TestSimulator<'_, Paxos> =
+            TestSimulator::new(group, &CONFIG, SimulatedFaultRates::fault_free(), 1);
         driver.input(0, Process(0), Value(7));
         driver.run(END, |_| false);
         assert_eq!(driver.sent, 5 * u64::from(n - 1), "n = {n}");
-        assert!(driver.broken(true).is_empty());
+        assert!(driver.violated(true).is_empty());
         let last = driver.outputs.iter().map(|(_, at, _)| *at).max();
         assert_eq!(last, Some(if n == 1 { 0 } else { 5 }), "n = {n}: delays");
         let stored = driver.stored.len();
@@ -110,7 +112,7 @@ fn a_run_without_failures_costs_five_times_the_others() {
 #[test]
 fn a_run_is_a_function_of_its_seed() {
     for seed in 0..20 {
-        let (a, b) = (run(3, storm(), seed), run(3, storm(), seed));
+        let (a, b) = (run(3, faulty_links(), seed), run(3, faulty_links(), seed));
         assert_eq!(a.wire, b.wire);
         assert_eq!(a.outputs, b.outputs);
     }
@@ -119,10 +121,11 @@ fn a_run_is_a_function_of_its_seed() {
 #[test]
 fn half_of_the_group_cannot_decide() {
     let group = Group { n: 4, f: 1 };
-    let mut driver: Driver<'_, Paxos> = Driver::new(group, &CONFIG, LinkModel::fair(), 1);
+    let mut driver: TestSimulator<'_, Paxos> =
+        TestSimulator::new(group, &CONFIG, SimulatedFaultRates::fault_free(), 1);
     driver.input(0, Process(0), Value(7));
-    driver.cut(Process(2));
-    driver.cut(Process(3));
+    driver.crash_permanently(Process(2));
+    driver.crash_permanently(Process(3));
     driver.run(2000, |_| false);
     assert!(driver.outputs.is_empty());
 }

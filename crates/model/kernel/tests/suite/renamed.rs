@@ -1,4 +1,4 @@
-//! Names exchanged in data.
+//! Tests of `Renamed`: permuting process ids and values in nested data.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,31 +6,35 @@ use std::sync::Arc;
 use quorate_kernel::{Data, Process, ProcessSet, Renamed, Value, engine};
 
 #[derive(Clone, Data)]
-struct State {
+struct NestedTestState {
     leader: Process,
     heard: ProcessSet,
     votes: BTreeMap<Process, Option<Value>>,
     pairs: BTreeSet<(Process, u32)>,
     shared: Arc<[Value]>,
-    said: Vec<Words>,
+    notes: Vec<NestedTestEnum>,
 }
 
 #[derive(Clone, Data)]
-enum Words {
+enum NestedTestEnum {
     Nothing,
     Of(Process, Value),
     Because { of: Process },
 }
 
 #[test]
-fn names_are_exchanged_wherever_they_stand() {
-    let state = |a: Process, b: Process, x: Value, y: Value| State {
+fn renaming_reaches_every_nested_field() {
+    let state = |a: Process, b: Process, x: Value, y: Value| NestedTestState {
         leader: a,
         heard: [b].into_iter().collect(),
         votes: [(a, Some(x)), (b, None), (Process(5), Some(y))].into(),
         pairs: [(a, 1), (b, 0)].into(),
         shared: [x, y, Value(4), Value::BOTTOM].into(),
-        said: vec![Words::Nothing, Words::Of(a, y), Words::Because { of: b }],
+        notes: vec![
+            NestedTestEnum::Nothing,
+            NestedTestEnum::Of(a, y),
+            NestedTestEnum::Because { of: b },
+        ],
     };
     let (a, b) = (Process(1), Process(2));
     let names = [0, 2, 1].map(Process).to_vec();
@@ -44,7 +48,7 @@ fn names_are_exchanged_wherever_they_stand() {
 }
 
 #[test]
-fn a_list_by_process_is_put_in_the_new_order() {
+fn a_list_indexed_by_process_is_permuted() {
     let by = engine::renaming([2, 0, 1].map(Process).to_vec(), Vec::new());
     let mut list = [0, 1, 2].map(Process).to_vec();
     by.by_process(&mut list);

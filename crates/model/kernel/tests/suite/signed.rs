@@ -1,10 +1,10 @@
-//! Signatures by construction.
+//! Tests of symbolic signature chains.
 
 use quorate_kernel::{Domain, Process, Signed, Value, engine};
 
 fn chain(signers: &[u16]) -> Signed<Value> {
-    let signed = engine::pen(Process(signers[0])).sign(Value(1));
-    signers[1..].iter().fold(signed, |all, &p| engine::pen(Process(p)).countersign(&all))
+    let signed = engine::signing_key(Process(signers[0])).sign(Value(1));
+    signers[1..].iter().fold(signed, |all, &p| engine::signing_key(Process(p)).countersign(&all))
 }
 
 #[test]
@@ -12,7 +12,7 @@ fn a_chain_names_its_signers_in_order() {
     let signed = chain(&[2, 0, 1]);
     assert_eq!(*signed.body(), Value(1));
     assert_eq!(signed.signers(), [Process(2), Process(0), Process(1)]);
-    assert_eq!(engine::pen(Process(3)).owner(), Process(3));
+    assert_eq!(engine::signing_key(Process(3)).owner(), Process(3));
 }
 
 #[test]
@@ -23,7 +23,7 @@ fn distinct_means_that_nobody_signed_twice() {
 }
 
 #[test]
-fn whoever_holds_a_chain_holds_its_beginnings_and_no_other_part() {
+fn only_non_empty_prefixes_can_be_extracted_from_a_chain() {
     let signed = chain(&[2, 0, 1]);
     assert_eq!(signed.first(1), Some(chain(&[2])));
     assert_eq!(signed.first(2), Some(chain(&[2, 0])));
@@ -36,7 +36,7 @@ fn whoever_holds_a_chain_holds_its_beginnings_and_no_other_part() {
 fn chains_are_equal_only_with_the_same_body_and_signers() {
     assert_eq!(chain(&[0, 1]), chain(&[0, 1]));
     assert_ne!(chain(&[0, 1]), chain(&[1, 0]));
-    assert_ne!(chain(&[0]), engine::pen(Process(0)).sign(Value(0)));
+    assert_ne!(chain(&[0]), engine::signing_key(Process(0)).sign(Value(0)));
 }
 
 #[test]

@@ -1,109 +1,133 @@
-//! Completeness, accuracy and detection time.
+//! Tests of the failure detector monitors: completeness, accuracy and detection time.
 
-use quorate_kernel::{End, Group, Ledger, Problem, Process, Seen};
-use quorate_problems::{FailureDetection, Opinion, Opinions};
+use quorate_kernel::{Group, Observation, Observations, Problem, Process, RunEnd};
+use quorate_problems::{DetectorHistory, DetectorOutput, FailureDetection};
 
-use super::{P0, P1, P2, broken, end, objection};
-use Opinion::{Suspect, Trust};
+use super::{P0, P1, P2, end, violated, violation_text};
+use DetectorOutput::{Suspect, Trust};
 
-/// A ledger in which p2 was down as said, and these opinions were handed out.
-fn ledger(down: Option<(u64, Option<u64>)>, opinions: &[(Process, u64, Opinion)]) -> Opinions {
-    let mut ledger = <Opinions as Ledger<FailureDetection>>::open(Group { n: 3, f: 1 });
+/// Builds the observations of a run in which p2 has the outage `down` and the detectors output
+/// `opinions`.
+fn observations(
+    down: Option<(u64, Option<u64>)>,
+    opinions: &[(Process, u64, DetectorOutput)],
+) -> DetectorHistory {
+    let mut observations =
+        <DetectorHistory as Observations<FailureDetection>>::open(Group { n: 3, f: 1 });
     if let Some((from, until)) = down {
-        ledger.crashed(P2, from);
+        observations.crashed(P2, from);
         if let Some(until) = until {
-            ledger.restarted(P2, until);
+            observations.restarted(P2, until);
         }
     }
     for (who, at, opinion) in opinions {
-        ledger.observe(*who, *at, Seen::Output(opinion));
+        observations.observe(*who, *at, Observation::Output(opinion));
     }
-    ledger
+    observations
 }
 
 const NOTHING: [&str; 0] = [];
 
 #[test]
-fn a_crash_must_be_noticed_by_all_for_good() {
+fn a_crashed_process_must_be_permanently_suspected_by_all() {
     let gone = end(&[P2], &[]);
     let both = [(P0, 200, Suspect(P2)), (P1, 210, Suspect(P2))];
-    assert_eq!(broken::<FailureDetection>(&ledger(Some((100, None)), &both), &gone), NOTHING);
-    let one = ledger(Some((100, None)), &both[..1]);
-    assert_eq!(broken::<FailureDetection>(&one, &gone), ["strong-completeness"]);
-    let text = objection::<FailureDetection>("strong-completeness", &one, &gone);
+    assert_eq!(
+        violated::<FailureDetection>(&observations(Some((100, None)), &both), &gone),
+        NOTHING
+    );
+    let one = observations(Some((100, None)), &both[..1]);
+    assert_eq!(violated::<FailureDetection>(&one, &gone), ["strong-completeness"]);
+    let text = violation_text::<FailureDetection>("strong-completeness", &one, &gone);
     assert_eq!(text, "p2 crashed at 100, and p1 does not suspect it in the end");
     let mind_changed = [both[0], both[1], (P1, 300, Trust(P2))];
-    let changed = ledger(Some((100, None)), &mind_changed);
-    assert_eq!(broken::<FailureDetection>(&changed, &gone), ["strong-completeness"]);
-    // Nothing is owed yet, or p2 is up again, or it is p1 that has crashed too.
-    assert_eq!(broken::<FailureDetection>(&one, &End { settled: false, ..gone.clone() }), NOTHING);
-    assert_eq!(broken::<FailureDetection>(&ledger(Some((100, Some(300))), &[]), &gone), NOTHING);
-    assert_eq!(broken::<FailureDetection>(&one, &end(&[P1, P2], &[])), NOTHING);
+    let changed = observations(Some((100, None)), &mind_changed);
+    assert_eq!(violated::<FailureDetection>(&changed, &gone), ["strong-completeness"]);
+    // No violation if the run is incomplete, p2 has restarted, or p1 has crashed too.
+    assert_eq!(
+        violated::<FailureDetection>(&one, &RunEnd { complete: false, ..gone.clone() }),
+        NOTHING
+    );
+    assert_eq!(
+        violated::<FailureDetection>(&observations(Some((100, Some(300))), &[]), &gone),
+        NOTHING
+    );
+    assert_eq!(violated::<FailureDetection>(&one, &end(&[P1, P2], &[])), NOTHING);
 }
 
 #[test]
-fn a_suspicion_before_the_crash_is_a_wrong() {
+fn suspicion_before_the_crash_violates_strong_accuracy() {
     let early = [(P0, 90, Suspect(P2)), (P1, 100, Suspect(P2))];
-    let ledger = ledger(Some((100, None)), &early);
-    assert_eq!(broken::<FailureDetection>(&ledger, &end(&[P2], &[])), ["strong-accuracy"]);
-    let text = objection::<FailureDetection>("strong-accuracy", &ledger, &end(&[P2], &[]));
+    let observations = observations(Some((100, None)), &early);
+    assert_eq!(violated::<FailureDetection>(&observations, &end(&[P2], &[])), ["strong-accuracy"]);
+    let text =
+        violation_text::<FailureDetection>("strong-accuracy", &observations, &end(&[P2], &[]));
     assert_eq!(text, "p0 suspected p2 at 90, when it had not crashed");
-    assert_eq!(broken::<FailureDetection>(&ledger, &end(&[P0, P2], &[])), ["strong-accuracy"]);
-    assert_eq!(broken::<FailureDetection>(&ledger, &end(&[P0, P2], &[P0])), NOTHING);
+    assert_eq!(
+        violated::<FailureDetection>(&observations, &end(&[P0, P2], &[])),
+        ["strong-accuracy"]
+    );
+    assert_eq!(violated::<FailureDetection>(&observations, &end(&[P0, P2], &[P0])), NOTHING);
 }
 
 #[test]
-fn mistakes_may_be_made_in_the_first_half_of_the_calm() {
-    let calm = End { calm_from: 200, ..end(&[], &[]) };
-    let early = ledger(None, &[(P0, 500, Suspect(P2)), (P0, 600, Trust(P2))]);
-    assert_eq!(broken::<FailureDetection>(&early, &calm), ["strong-accuracy"]);
+fn false_suspicions_are_allowed_in_the_first_half_after_gst() {
+    let after_gst = RunEnd { gst: 200, ..end(&[], &[]) };
+    let early = observations(None, &[(P0, 500, Suspect(P2)), (P0, 600, Trust(P2))]);
+    assert_eq!(violated::<FailureDetection>(&early, &after_gst), ["strong-accuracy"]);
     let both = ["strong-accuracy", "eventual-accuracy"];
-    let late = ledger(None, &[(P0, 500, Suspect(P2)), (P0, 601, Trust(P2))]);
-    assert_eq!(broken::<FailureDetection>(&late, &calm), both);
-    let again = ledger(None, &[(P0, 700, Suspect(P2)), (P0, 701, Trust(P2))]);
-    assert_eq!(broken::<FailureDetection>(&again, &calm), both);
-    let text = objection::<FailureDetection>("eventual-accuracy", &again, &calm);
+    let late = observations(None, &[(P0, 500, Suspect(P2)), (P0, 601, Trust(P2))]);
+    assert_eq!(violated::<FailureDetection>(&late, &after_gst), both);
+    let again = observations(None, &[(P0, 700, Suspect(P2)), (P0, 701, Trust(P2))]);
+    assert_eq!(violated::<FailureDetection>(&again, &after_gst), both);
+    let text = violation_text::<FailureDetection>("eventual-accuracy", &again, &after_gst);
     assert_eq!(text, "p0 suspects p2 after 600, although it is correct");
-    // Not by the faulty, not of the faulty, and not in a run that never was calm.
+    // Exempt: suspicions by or of faulty processes, incomplete runs, and runs that end by GST.
     for exempt in [
         end(&[P0], &[]),
         end(&[P2], &[]),
-        End { settled: false, ..calm.clone() },
-        End { calm_from: 1_000, ..calm },
+        RunEnd { complete: false, ..after_gst.clone() },
+        RunEnd { gst: 1_000, ..after_gst },
     ] {
-        assert_eq!(broken::<FailureDetection>(&again, &exempt), ["strong-accuracy"]);
+        assert_eq!(violated::<FailureDetection>(&again, &exempt), ["strong-accuracy"]);
     }
 }
 
 #[test]
-fn a_crash_is_noticed_by_its_deadline() {
-    let due = End { deadline: 100, ..end(&[P2], &[]) };
+fn a_crash_must_be_suspected_by_the_deadline() {
+    let due = RunEnd { deadline: 100, ..end(&[P2], &[]) };
     let on_time = [(P0, 250, Suspect(P2)), (P1, 300, Suspect(P2))];
-    assert_eq!(broken::<FailureDetection>(&ledger(Some((200, None)), &on_time), &due), NOTHING);
-    let late = [(P0, 250, Suspect(P2)), (P1, 301, Suspect(P2))];
-    let late = ledger(Some((200, None)), &late);
-    assert_eq!(broken::<FailureDetection>(&late, &due), ["detection-time"]);
-    let text = objection::<FailureDetection>("detection-time", &late, &due);
-    assert_eq!(text, "p2 crashed at 200, and p1 did not suspect it at 300");
-    assert_eq!(broken::<FailureDetection>(&late, &end(&[P2], &[])), NOTHING);
-    // The run was over before, or p2 was up again.
     assert_eq!(
-        broken::<FailureDetection>(&late, &End { over_at: 299, ..due.clone() }),
+        violated::<FailureDetection>(&observations(Some((200, None)), &on_time), &due),
+        NOTHING
+    );
+    let late = [(P0, 250, Suspect(P2)), (P1, 301, Suspect(P2))];
+    let late = observations(Some((200, None)), &late);
+    assert_eq!(violated::<FailureDetection>(&late, &due), ["detection-time"]);
+    let text = violation_text::<FailureDetection>("detection-time", &late, &due);
+    assert_eq!(text, "p2 crashed at 200, and p1 did not suspect it at 300");
+    assert_eq!(violated::<FailureDetection>(&late, &end(&[P2], &[])), NOTHING);
+    // The deadline does not apply if the run ends or p2 restarts before it.
+    assert_eq!(
+        violated::<FailureDetection>(&late, &RunEnd { end_time: 299, ..due.clone() }),
         ["strong-completeness"]
     );
-    assert_eq!(broken::<FailureDetection>(&ledger(Some((200, Some(300))), &[]), &due), NOTHING);
     assert_eq!(
-        broken::<FailureDetection>(&ledger(Some((200, Some(301))), &[]), &due),
+        violated::<FailureDetection>(&observations(Some((200, Some(300))), &[]), &due),
+        NOTHING
+    );
+    assert_eq!(
+        violated::<FailureDetection>(&observations(Some((200, Some(301))), &[]), &due),
         ["detection-time"]
     );
 }
 
 #[test]
-fn an_opinion_reads_as_a_sentence() {
+fn detector_outputs_are_displayed_as_phrases() {
     let name = |_| String::new();
     assert_eq!(FailureDetection::show(&Suspect(P1), &name), "suspects p1");
     assert_eq!(FailureDetection::show(&Trust(P1), &name), "trusts p1");
-    let ledger = ledger(None, &[(P0, 7, Suspect(P1)), (P0, 9, Trust(P1))]);
-    let first = Ledger::<FailureDetection>::decision(&ledger, P0);
+    let observations = observations(None, &[(P0, 7, Suspect(P1)), (P0, 9, Trust(P1))]);
+    let first = Observations::<FailureDetection>::decision(&observations, P0);
     assert_eq!(first, Some((Suspect(P1), 7)));
 }

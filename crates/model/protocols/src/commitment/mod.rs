@@ -1,4 +1,4 @@
-//! Protocols in which all processes commit a transaction, or none does.
+//! Atomic commitment protocols: either all processes commit a transaction or none does.
 
 use alloc::format;
 use alloc::string::String;
@@ -15,17 +15,17 @@ const COMMIT: Value = AtomicCommitment::COMMIT;
 /// The configuration of a commit protocol.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// The two votes and decisions: no, to abort, and yes, to commit.
+    /// The binary domain of votes and decisions: abort (no) and commit (yes).
     pub domain: Domain,
-    /// The process that collects the votes.
+    /// The coordinator of the commit protocol, which collects the votes.
     pub coordinator: Process,
-    /// The bound on the delay of a message.
+    /// The upper bound on the delay of a message, in ticks.
     pub delay_ticks: u64,
 }
 
 impl Config {
-    fn of(setup: &Setup) -> Result<Self, String> {
-        setup.only(&[])?;
+    fn from_setup(setup: &Setup) -> Result<Self, String> {
+        setup.check_known(&[])?;
         if setup.domain != Domain::BINARY {
             return Err(format!("a vote is no or yes: 2 values, not {}", setup.domain.size));
         }
@@ -36,23 +36,23 @@ impl Config {
         })
     }
 
-    /// The time after which no answer to a question can come any more.
-    fn answer_ticks(&self) -> u64 {
+    /// Returns the timeout for a reply: one round trip plus one tick.
+    fn reply_timeout_ticks(&self) -> u64 {
         2 * self.delay_ticks + 1
     }
 }
 
-fn tell_others<P: Protocol>(message: &P::Message, cx: &mut Context<'_, P>) {
+fn send_to_others<P: Protocol>(message: &P::Message, cx: &mut Context<'_, P>) {
     for other in cx.group.others(cx.me) {
         cx.send(other, message.clone());
     }
 }
 
-/// The cost of a run in which all vote yes, and each of `delays` steps goes from the coordinator to
-/// all others or back.
+/// Returns the cost of a run of `delays` phases, in each of which one message passes between the
+/// coordinator and every other process. Returns `None` unless all vote yes.
 fn cost(group: Group, inputs: &[Option<Value>], delays: u64) -> Option<Cost> {
     let others = u64::from(group.n) - 1;
-    let agreed = inputs.iter().all(|vote| *vote == Some(COMMIT));
+    let all_yes = inputs.iter().all(|vote| *vote == Some(COMMIT));
     let rounds = if others == 0 { 0 } else { delays };
-    agreed.then_some(Cost { rounds, messages: delays * others })
+    all_yes.then_some(Cost { rounds, messages: delays * others })
 }

@@ -1,35 +1,35 @@
-//! Three-phase commit: nobody commits before all know that all have voted yes.
+//! Three-phase commit (3PC): no process commits until all know that every vote was yes.
 //!
 //! Problem: atomic commitment. Source: Skeen 1981; Bernstein, Hadzilacos, Goodman 1987, 7.5.
-//! Resilience: never blocks, with up to n-1 crashes, if messages keep their bound and none is lost.
+//! Resilience: non-blocking with up to n-1 crashes, if delays are bounded and no message is lost.
 //!
-//! Non-blocking: a process commits only once no other one that is up is unsure, so whoever is left
-//! can tell from the states of all what may have been decided. It rests on time: a process that
-//! does not answer is taken for dead. If the network is cut, both sides decide by themselves.
+//! A process commits only when no live process is uncertain, so the survivors can infer from their
+//! states what may have been decided. This relies on synchrony: a process that does not reply is
+//! presumed crashed. In a network partition, the two sides decide independently.
 //!
-//! What differs: who takes over when a coordinator is silent is not elected. Each process has its
-//! turn at a fixed time, later than any before it can take.
+//! What differs: the backup coordinator is not elected. Each process takes over at a fixed time,
+//! after the turns of all its predecessors must have ended.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
     Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Process, ProcessSet,
-    Protocol, Renamed, Setup, Timing, Value, Weaker, mutants, rules,
+    Protocol, Renamed, Setup, Timing, Value, WeakerAssumption, mutants, rules,
 };
 use quorate_problems::AtomicCommitment;
 
-use super::{ABORT, COMMIT, Config, cost, tell_others};
+use super::{ABORT, COMMIT, Config, cost, send_to_others};
 
 rules! {
     PREPARE = "1": "the coordinator asks all others for their votes";
     VOTE = "2": "a process that is asked votes yes or no; if it votes no, it aborts";
     REFUSED = "3a": "after a no, or if a vote is late, the coordinator aborts and tells all";
-    PRECOMMIT = "3b": "when all have voted yes, the coordinator tells all of it";
-    READY = "4": "a process that is told so is ready to commit, and confirms it";
-    COMMITS = "5": "when all have confirmed it or had the time to, the coordinator commits and \
-        tells all";
-    TOLD = "6": "a process that learns the decision decides the same";
+    PRECOMMIT = "3b": "when all have voted yes, the coordinator sends pre-commit to all";
+    READY = "4": "a process that receives pre-commit is ready to commit, and acknowledges it";
+    COMMITS = "5": "when all have acknowledged, or on a timeout, the coordinator commits and tells \
+        all";
+    LEARN_DECISION = "6": "a process that learns the decision decides the same";
     TAKE_OVER = "7": "a process that is undecided when its turn comes asks all for their states; \
         one that is asked and has not voted aborts first";
     ALL_UNSURE = "8a": "if none of them is ready to commit, the process that asked aborts and \
@@ -39,54 +39,56 @@ rules! {
 }
 
 mutants! {
-    DEAF = "counts-no" breaks REFUSED: "takes a no for a yes", "";
-    TWO_PHASES = "no-precommit" breaks PRECOMMIT: "commits as soon as all have voted yes: \
+    COUNTS_NO = "counts-no" breaks REFUSED: "takes a no for a yes", "";
+    NO_PRECOMMIT = "no-precommit" breaks PRECOMMIT: "commits as soon as all have voted yes: \
         two-phase commit, with turns", "";
-    HASTY = "commits-unconfirmed" breaks COMMITS: "does not wait until all have confirmed that \
-        they are ready", "";
-    FORGETS_READY = "aborts-ready" breaks SOME_READY: "aborts although somebody is ready to \
-        commit", "";
-    ALONE = "unsure-commits" breaks ALL_UNSURE: "commits when all who answer are unsure", "";
+    COMMITS_UNCONFIRMED = "commits-unconfirmed" breaks COMMITS: "does not wait until all have \
+        confirmed that they are ready", "";
+    ABORTS_READY = "aborts-ready" breaks SOME_READY: "aborts although a process is ready to commit",
+        "";
+    UNSURE_COMMITS = "unsure-commits" breaks ALL_UNSURE: "commits when all who answer are unsure",
+        "";
 }
 
-/// The longest time that a turn takes: two questions, and the decision.
+/// Returns the maximum duration of a coordinator's turn: two round trips and the delivery of the
+/// decision.
 fn turn_ticks(config: &Config) -> u64 {
-    2 * config.answer_ticks() + config.delay_ticks + 1
+    2 * config.reply_timeout_ticks() + config.delay_ticks + 1
 }
 
-/// The progress of a process.
+/// The phase of a process in three-phase commit.
 #[derive(Clone, Copy, Default, Data)]
 pub enum Phase {
-    /// It has not voted.
+    /// The process has not voted on the transaction yet.
     #[default]
-    Free,
-    /// It has voted yes, and knows no more.
-    Unsure,
-    /// It knows that all have voted yes.
-    Ready,
-    /// It has decided.
+    NotVoted,
+    /// The process has voted yes and does not know the other votes.
+    Uncertain,
+    /// The process knows that all have voted yes.
+    Committable,
+    /// The process has decided this outcome, commit or abort.
     Decided(Value),
 }
 
-/// A message.
+/// A message of three-phase commit.
 #[derive(Clone, Copy, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// The coordinator asks for a vote.
+    /// The coordinator's vote request.
     Prepare,
-    /// A vote for it.
+    /// A participant's vote to commit the transaction.
     Yes,
-    /// A vote against it.
+    /// A participant's vote to abort the transaction.
     No,
-    /// All have voted yes.
+    /// The coordinator's announcement that all have voted yes.
     Precommit,
-    /// The sender knows that all have voted yes.
-    Confirmed,
-    /// The decision.
+    /// A participant's acknowledgement of the coordinator's pre-commit.
+    Ack,
+    /// Announces the outcome of the transaction: commit or abort.
     Decision(Value),
-    /// A process whose turn it is asks for a state.
-    Ask,
-    /// The answer to that.
+    /// A backup coordinator's request for the receiver's phase (termination protocol).
+    StateRequest,
+    /// The sender's phase, in reply to a state request.
     State(Phase),
 }
 
@@ -97,135 +99,142 @@ impl quorate_kernel::Message for Message {
             Self::Yes => "yes".into(),
             Self::No => "no".into(),
             Self::Precommit => "pre-commit".into(),
-            Self::Confirmed => "confirmed".into(),
-            Self::Ask => "state?".into(),
-            Self::State(Phase::Free) => "not voted".into(),
-            Self::State(Phase::Unsure) => "unsure".into(),
-            Self::State(Phase::Ready) => "ready".into(),
+            Self::Ack => "confirmed".into(),
+            Self::StateRequest => "state?".into(),
+            Self::State(Phase::NotVoted) => "not voted".into(),
+            Self::State(Phase::Uncertain) => "unsure".into(),
+            Self::State(Phase::Committable) => "ready".into(),
             Self::Decision(value) | Self::State(Phase::Decided(value)) => name(*value),
         }
     }
 }
 
-/// A timer.
+/// A timer of three-phase commit.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Alarm {
-    /// Its turn has come.
+pub enum Timer {
+    /// Fires when this process is to take over as coordinator.
     Turn,
-    /// All who are up have answered.
+    /// Fires when the coordinator's timeout for replies expires, by which time every live process
+    /// must have replied.
     Answered,
 }
 
-impl Renamed for Alarm {}
+impl Renamed for Timer {}
 
-/// The answers that a process waits for.
+/// The kind of replies that a coordinator is collecting.
 #[derive(Clone, Copy, Default, Data)]
-enum Awaited {
-    /// Nothing: it does not lead.
+enum AwaitedReplies {
+    /// The process is not acting as coordinator.
     #[default]
     Nothing,
-    /// Votes.
+    /// The coordinator is collecting the replies to its vote request.
     Votes,
-    /// States; true once one of them is ready to commit.
+    /// A backup coordinator is collecting the replies to its state request. The flag is true once
+    /// some process is known to be committable.
     States(bool),
-    /// Confirmations.
+    /// The coordinator is collecting the acknowledgements of its pre-commit.
     Confirmations,
 }
 
-/// One process.
+/// The state of one process of three-phase commit.
 #[derive(Clone, Default, Data)]
 pub struct ThreePhaseCommit {
     vote: Option<Value>,
-    asked: bool,
+    vote_requested: bool,
     phase: Phase,
-    awaited: Awaited,
-    /// The processes that have answered.
+    awaited: AwaitedReplies,
+    /// The processes that have replied to this coordinator's current request.
     answered: ProcessSet,
 }
 
 type Cx<'a> = Context<'a, ThreePhaseCommit>;
 
 impl ThreePhaseCommit {
-    fn is_open(&self) -> bool {
+    fn is_undecided(&self) -> bool {
         !matches!(self.phase, Phase::Decided(_))
     }
 
     fn decide(&mut self, value: Value, cx: &mut Cx<'_>) {
-        if self.is_open() {
-            (self.phase, self.awaited) = (Phase::Decided(value), Awaited::Nothing);
+        if self.is_undecided() {
+            (self.phase, self.awaited) = (Phase::Decided(value), AwaitedReplies::Nothing);
             cx.output(value);
-            cx.cancel_timer(Alarm::Turn);
-            cx.cancel_timer(Alarm::Answered);
+            cx.cancel_timer(Timer::Turn);
+            cx.cancel_timer(Timer::Answered);
         }
     }
 
-    /// Decides, and tells all others.
-    fn settle(&mut self, value: Value, cx: &mut Cx<'_>) {
+    fn decide_and_announce(&mut self, value: Value, cx: &mut Cx<'_>) {
         self.decide(value, cx);
-        tell_others(&Message::Decision(value), cx);
+        send_to_others(&Message::Decision(value), cx);
     }
 
-    /// Asks all others, and waits for their answers.
-    fn ask(&mut self, words: Message, awaited: Awaited, cx: &mut Cx<'_>) {
+    /// Sends a request to all other processes and starts the reply timeout.
+    fn request(&mut self, message: Message, awaited: AwaitedReplies, cx: &mut Cx<'_>) {
         (self.awaited, self.answered) = (awaited, ProcessSet::new());
-        tell_others(&words, cx);
-        cx.set_timer(Alarm::Answered, cx.config.answer_ticks());
+        send_to_others(&message, cx);
+        cx.set_timer(Timer::Answered, cx.config.reply_timeout_ticks());
         if cx.group.n == 1 {
             self.all_answered(false, cx);
         }
     }
 
-    fn answer(&mut self, from: Process, cx: &mut Cx<'_>) {
+    fn record_reply(&mut self, from: Process, cx: &mut Cx<'_>) {
         self.answered.insert(from);
         if self.answered.iter().count() + 1 == cx.group.size() {
             self.all_answered(false, cx);
         }
     }
 
-    /// Goes on once all others have answered; or, if it is `late`, all that will.
-    fn all_answered(&mut self, late: bool, cx: &mut Cx<'_>) {
+    /// Moves to the next phase after all replies have arrived or the reply timeout has fired.
+    fn all_answered(&mut self, timed_out: bool, cx: &mut Cx<'_>) {
         match self.awaited {
-            Awaited::Nothing => {}
-            Awaited::Votes if late => {
+            AwaitedReplies::Nothing => {}
+            AwaitedReplies::Votes if timed_out => {
                 cx.cite(REFUSED);
-                self.settle(ABORT, cx);
+                self.decide_and_announce(ABORT, cx);
             }
-            Awaited::Votes if cx.is_flawed(TWO_PHASES) => self.settle(COMMIT, cx),
-            Awaited::Votes => {
+            AwaitedReplies::Votes if cx.has_mutation(NO_PRECOMMIT) => {
+                self.decide_and_announce(COMMIT, cx)
+            }
+            AwaitedReplies::Votes => {
                 cx.cite(PRECOMMIT);
                 self.precommit(cx);
             }
-            Awaited::States(true) if !cx.is_flawed(FORGETS_READY) => {
+            AwaitedReplies::States(true) if !cx.has_mutation(ABORTS_READY) => {
                 cx.cite(SOME_READY);
                 self.precommit(cx);
             }
-            Awaited::States(_) => {
+            AwaitedReplies::States(_) => {
                 cx.cite(ALL_UNSURE);
-                self.settle(if cx.is_flawed(ALONE) { COMMIT } else { ABORT }, cx);
+                self.decide_and_announce(
+                    if cx.has_mutation(UNSURE_COMMITS) { COMMIT } else { ABORT },
+                    cx,
+                );
             }
-            Awaited::Confirmations => {
+            AwaitedReplies::Confirmations => {
                 cx.cite(COMMITS);
-                self.settle(COMMIT, cx);
+                self.decide_and_announce(COMMIT, cx);
             }
         }
     }
 
     fn precommit(&mut self, cx: &mut Cx<'_>) {
-        self.phase = Phase::Ready;
-        self.ask(Message::Precommit, Awaited::Confirmations, cx);
-        if cx.is_flawed(HASTY) {
-            self.settle(COMMIT, cx);
+        self.phase = Phase::Committable;
+        self.request(Message::Precommit, AwaitedReplies::Confirmations, cx);
+        if cx.has_mutation(COMMITS_UNCONFIRMED) {
+            self.decide_and_announce(COMMIT, cx);
         }
     }
 
-    /// Votes, once it was asked and knows how.
+    /// Casts the vote once both the vote request and the local input have arrived.
     fn vote(&mut self, cx: &mut Cx<'_>) {
-        let Some(vote) = self.vote.filter(|_| self.asked && self.phase == Phase::Free) else {
+        let Some(vote) = self.vote.filter(|_| self.vote_requested && self.phase == Phase::NotVoted)
+        else {
             return;
         };
         cx.cite(VOTE);
         if vote == COMMIT {
-            self.phase = Phase::Unsure;
+            self.phase = Phase::Uncertain;
             cx.send(cx.config.coordinator, Message::Yes);
         } else {
             cx.send(cx.config.coordinator, Message::No);
@@ -238,7 +247,7 @@ impl Protocol for ThreePhaseCommit {
     type Problem = AtomicCommitment;
     type Config = Config;
     type Message = Message;
-    type Timer = Alarm;
+    type Timer = Timer;
     type Stable = ();
 
     fn domain(config: &Config) -> Domain {
@@ -246,18 +255,18 @@ impl Protocol for ThreePhaseCommit {
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        // The coordinator's own turn is over when that of the next one comes.
+        // Turns follow process order, starting at the coordinator, whose own turn is the first.
         let n = u64::from(cx.group.n);
-        let place = u64::from(cx.me.0) + n - u64::from(cx.config.coordinator.0);
+        let position = u64::from(cx.me.0) + n - u64::from(cx.config.coordinator.0);
         cx.set_timer(
-            Alarm::Turn,
-            (1 + place % n) * (turn_ticks(cx.config) + cx.config.delay_ticks),
+            Timer::Turn,
+            (1 + position % n) * (turn_ticks(cx.config) + cx.config.delay_ticks),
         );
         Self::default()
     }
 
     fn on_input(&mut self, vote: Value, cx: &mut Cx<'_>) {
-        if self.vote.is_some() || self.phase != Phase::Free {
+        if self.vote.is_some() || self.phase != Phase::NotVoted {
             return;
         }
         self.vote = Some(vote);
@@ -265,78 +274,85 @@ impl Protocol for ThreePhaseCommit {
             self.vote(cx);
         } else if vote == COMMIT {
             cx.cite(PREPARE);
-            self.phase = Phase::Unsure;
-            self.ask(Message::Prepare, Awaited::Votes, cx);
+            self.phase = Phase::Uncertain;
+            self.request(Message::Prepare, AwaitedReplies::Votes, cx);
         } else {
             cx.cite(REFUSED);
-            self.settle(ABORT, cx);
+            self.decide_and_announce(ABORT, cx);
         }
     }
 
-    fn on_message(&mut self, from: Process, words: Message, cx: &mut Cx<'_>) {
-        match words {
+    fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
+        match message {
             Message::Prepare => {
-                self.asked = true;
+                self.vote_requested = true;
                 self.vote(cx);
             }
-            Message::Yes if self.awaited == Awaited::Votes => self.answer(from, cx),
-            Message::No if self.awaited == Awaited::Votes && cx.is_flawed(DEAF) => {
-                self.answer(from, cx);
+            Message::Yes if self.awaited == AwaitedReplies::Votes => self.record_reply(from, cx),
+            Message::No if self.awaited == AwaitedReplies::Votes && cx.has_mutation(COUNTS_NO) => {
+                self.record_reply(from, cx);
             }
-            Message::No if self.awaited == Awaited::Votes => {
+            Message::No if self.awaited == AwaitedReplies::Votes => {
                 cx.cite(REFUSED);
-                self.settle(ABORT, cx);
+                self.decide_and_announce(ABORT, cx);
             }
-            Message::Precommit if self.is_open() => {
+            Message::Precommit if self.is_undecided() => {
                 cx.cite(READY);
-                self.phase = Phase::Ready;
-                cx.send(from, Message::Confirmed);
+                self.phase = Phase::Committable;
+                cx.send(from, Message::Ack);
             }
-            Message::Confirmed if self.awaited == Awaited::Confirmations => self.answer(from, cx),
-            Message::Decision(value) if self.is_open() => {
-                cx.cite(TOLD);
+            Message::Ack if self.awaited == AwaitedReplies::Confirmations => {
+                self.record_reply(from, cx)
+            }
+            Message::Decision(value) if self.is_undecided() => {
+                cx.cite(LEARN_DECISION);
                 self.decide(value, cx);
             }
-            Message::Ask => {
+            Message::StateRequest => {
                 cx.cite(TAKE_OVER);
-                if self.phase == Phase::Free {
+                if self.phase == Phase::NotVoted {
                     self.decide(ABORT, cx);
                 }
                 cx.send(from, Message::State(self.phase));
             }
-            Message::State(phase) => self.heard(from, phase, cx),
+            Message::State(phase) => self.on_state(from, phase, cx),
             _ => {}
         }
     }
 
-    fn on_timer(&mut self, alarm: Alarm, cx: &mut Cx<'_>) {
-        match alarm {
-            Alarm::Answered => self.all_answered(true, cx),
-            Alarm::Turn if self.is_open() => {
+    fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_>) {
+        match timer {
+            Timer::Answered => self.all_answered(true, cx),
+            Timer::Turn if self.is_undecided() => {
                 cx.cite(TAKE_OVER);
-                self.ask(Message::Ask, Awaited::States(self.phase == Phase::Ready), cx);
+                self.request(
+                    Message::StateRequest,
+                    AwaitedReplies::States(self.phase == Phase::Committable),
+                    cx,
+                );
             }
-            Alarm::Turn => {}
+            Timer::Turn => {}
         }
     }
 
     fn describe() -> Description {
         Description {
             aliases: &["3pc"],
-            title: "a phase between vote and decision: never blocks, if time is kept",
+            title: "adds a pre-commit phase: non-blocking if delays are bounded",
             source: "Skeen 1981; Bernstein, Hadzilacos, Goodman 1987, 7.5",
             timing: Timing::Synchronous,
-            notes: "It takes silence for a crash. Cut the network, or let one message be late, and \
-                one side commits what the other aborts: quorate sweep three-phase-commit --timing \
-                partial. So it is hardly used: two-phase commit with a replicated coordinator \
-                blocks no more than consensus does, and is safe whatever the network does (Gray, \
-                Lamport 2006).",
+            notes: "It treats a timeout as a crash. If the network is partitioned, or one message \
+                is late, one side can commit what the other aborts: quorate sweep \
+                three-phase-commit --timing partial.\n\n\
+                So it is rarely used. Two-phase commit with a replicated coordinator blocks no \
+                more than consensus does, and is safe under any network behaviour (Gray, Lamport \
+                2006).",
             faults: Faults::Crash,
             bound: Bound::ANY,
             rounds: "5 delays",
             messages: "5(n-1)",
             special: Some("coordinator"),
-            at_stake: Some(COMMIT),
+            default_input: Some(COMMIT),
             example: Some(EXAMPLE),
             mutants: MUTANTS.to_vec(),
             rules: RULES.to_vec(),
@@ -346,11 +362,11 @@ impl Protocol for ThreePhaseCommit {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        Config::of(setup)
+        Config::from_setup(setup)
     }
 
-    /// Everybody has had a turn, and one more.
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
+    /// Allows one turn as coordinator for every process, plus slack.
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
         (u64::from(group.n) + 2) * (turn_ticks(config) + config.delay_ticks)
     }
 
@@ -360,29 +376,31 @@ impl Protocol for ThreePhaseCommit {
 }
 
 impl ThreePhaseCommit {
-    /// Takes in the state of another.
-    fn heard(&mut self, from: Process, phase: Phase, cx: &mut Cx<'_>) {
-        let Awaited::States(ready) = &mut self.awaited else { return };
+    /// Handles, at a backup coordinator, a process's reply to a state request: adopts its decision
+    /// if it has one, and otherwise counts the reply.
+    fn on_state(&mut self, from: Process, phase: Phase, cx: &mut Cx<'_>) {
+        let AwaitedReplies::States(ready) = &mut self.awaited else { return };
         match phase {
             Phase::Decided(value) => {
-                cx.cite(TOLD);
-                self.settle(value, cx);
+                cx.cite(LEARN_DECISION);
+                self.decide_and_announce(value, cx);
             }
             _ => {
-                *ready |= phase == Phase::Ready;
-                self.answer(from, cx);
+                *ready |= phase == Phase::Committable;
+                self.record_reply(from, cx);
             }
         }
     }
 }
 
-/// The run that is shown if nothing is said of what fails.
+/// The scenario that is run when the user specifies no faults: a partition after the votes, in
+/// which one side commits and the other aborts.
 const EXAMPLE: &str = r#"
 title = "The network is cut after the votes: one side commits, the other aborts"
 n = 3
 f = 1
 delay = "10ms"
-lots = ["plain"]
+choices = ["first"]
 timing = "partial"
 partition = ["p0|p1,p2@25ms..500ms"]
 "#;
@@ -390,7 +408,8 @@ partition = ["p0|p1,p2@25ms..500ms"]
 fn claims() -> Vec<Claim> {
     let claim = |requirement| Claim::new(requirement, Faults::Crash, Bound::ANY);
     [
-        claim("uniform-agreement").breaks_under(&[(Weaker::Timing(Timing::Partial), (3, 1))]),
+        claim("uniform-agreement")
+            .breaks_under(&[(WeakerAssumption::Timing(Timing::Partial), (3, 1))]),
         claim("irrevocability"),
         claim("commit-validity"),
         claim("abort-validity"),

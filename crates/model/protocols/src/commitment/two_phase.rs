@@ -1,38 +1,39 @@
-//! Two-phase commit: a coordinator collects votes and tells the decision.
+//! Two-phase commit (2PC): a coordinator collects votes and announces the decision.
 //!
 //! Problem: atomic commitment. Source: Gray 1978; Bernstein, Hadzilacos, Goodman 1987, 7.4, with
 //! the cooperative termination protocol.
-//! Resilience: safe with any number of crashes and restarts, lost messages and any delays, as long
-//! as disks remember. It blocks: who has voted yes cannot decide alone, and if the coordinator is
-//! gone and nobody else knows more, it waits until the coordinator is back.
+//! Resilience: safe with any number of crashes and restarts, lost messages and arbitrary delays,
+//! provided that stable storage survives. It is blocking: a process that has voted yes cannot
+//! decide alone. If the coordinator is down and no other process knows the decision, it waits for
+//! the coordinator to restart.
 //!
-//! A process that votes yes stores its vote and keeps it. So once the coordinator has stored a
-//! decision, nothing can change it: it commits only if all voted yes. Whoever knows the decision
-//! tells it to everybody who asks.
+//! A process persists its yes vote and never retracts it. The coordinator commits only if all voted
+//! yes, and its decision is final once it is persisted. A process that knows the decision sends it
+//! to any process that asks.
 //!
-//! What differs: a process that votes no need not wait for the decision, and a coordinator that
-//! finds its vote and no decision on its disk aborts.
+//! What differs: a process that votes no aborts without waiting for the decision. A coordinator
+//! that restarts with its vote but no decision in stable storage aborts.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Process,
-    ProcessSet, Protocol, Search, Setup, Stable, Timing, Value, Weaker, mutants, rules,
+    Bound, Claim, Context, Cost, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
+    Process, ProcessSet, Protocol, Setup, Stable, Timing, Value, WeakerAssumption, mutants, rules,
 };
 use quorate_problems::AtomicCommitment;
 
-use super::{ABORT, COMMIT, Config, cost, tell_others};
+use super::{ABORT, COMMIT, Config, cost, send_to_others};
 
 rules! {
     PREPARE = "1": "the coordinator stores its yes and asks all others for their votes";
-    YES = "2a": "a process that is asked and is for it stores its yes, then votes yes";
-    NO = "2b": "a process that is against it votes no if it is asked, and aborts";
+    YES = "2a": "a process that is asked and wants to commit stores its yes, then votes yes";
+    NO = "2b": "a process that wants to abort votes no if it is asked, and aborts";
     COMMITS = "3a": "when all have voted yes, the coordinator stores the decision to commit and \
         tells all";
     ABORTS = "3b": "after a no, or if a vote is late, the coordinator aborts and tells all";
-    TOLD = "4": "a process that is told the decision stores it and decides";
-    UNASKED = "5": "a process that is not asked in time, and has not voted, aborts";
+    LEARN_DECISION = "4": "a process that is told the decision stores it and decides";
+    NO_REQUEST = "5": "a process that is not asked in time, and has not voted, aborts";
     UNSURE = "6a": "a process that has voted yes, and is not told the decision in time, asks all \
         others";
     ANSWER = "6b": "a process that is asked tells its decision; if it has not voted, it aborts \
@@ -42,31 +43,31 @@ rules! {
 }
 
 mutants! {
-    BARE_YES = "yes-not-stored" breaks YES: "votes yes without storing it, and has forgotten it \
-        after a restart", "";
-    UNSTORED = "decision-not-stored" breaks COMMITS: "tells the decision to commit before it is \
-        stored", "";
-    IMPATIENT = "aborts-unsure" breaks UNSURE: "aborts if it is not told in time, although it has \
-        voted yes", "";
-    YES_MAN = "says-yes" breaks NO: "votes yes although it is against it", "";
+    YES_NOT_STORED = "yes-not-stored" breaks YES: "votes yes without storing it, and has forgotten \
+        it after a restart", "";
+    DECISION_NOT_STORED = "decision-not-stored" breaks COMMITS: "tells the decision to commit \
+        before it is stored", "";
+    ABORTS_UNSURE = "aborts-unsure" breaks UNSURE: "aborts if it is not told in time, although it \
+        has voted yes", "";
+    ALWAYS_VOTES_YES = "says-yes" breaks NO: "votes yes although it wants to abort", "";
     MAJORITY = "majority-commits" breaks COMMITS: "commits when a majority has voted yes", "";
 }
 
-/// The part of the state that survives a crash.
+/// The state of a two-phase commit process that survives a crash: its yes vote and its decision.
 #[derive(Clone, Default, Data)]
 pub struct Durable {
-    /// True once it has voted yes.
+    /// True once the process has voted yes.
     pub yes: bool,
-    /// Its decision, if it has one.
+    /// The outcome of the transaction, commit or abort, once the process has decided.
     pub decision: Option<Value>,
 }
 
-/// A change of what survives.
+/// A disk record of two-phase commit: one update to the state in stable storage.
 #[derive(Clone, Data)]
 pub enum Record {
-    /// It votes yes.
+    /// Disk record that stores that the process has voted yes.
     Yes,
-    /// It decides.
+    /// Disk record that stores the process's decision, commit or abort.
     Decided(Value),
 }
 
@@ -81,20 +82,20 @@ impl Stable for Durable {
     }
 }
 
-/// A message.
+/// A message of two-phase commit.
 #[derive(Clone, Copy, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// The coordinator asks for a vote.
+    /// The coordinator's vote request.
     Prepare,
-    /// A vote for it.
+    /// A participant's vote to commit the transaction.
     Yes,
-    /// A vote against it.
+    /// A participant's vote to abort the transaction.
     No,
-    /// The decision.
+    /// Announces the outcome of the transaction: commit or abort.
     Decision(Value),
-    /// A process asks for the decision.
-    Ask,
+    /// An uncertain process's request for the decision (cooperative termination).
+    DecisionRequest,
 }
 
 impl quorate_kernel::Message for Message {
@@ -104,65 +105,68 @@ impl quorate_kernel::Message for Message {
             Self::Yes => "yes".into(),
             Self::No => "no".into(),
             Self::Decision(value) => name(*value),
-            Self::Ask => "decided?".into(),
+            Self::DecisionRequest => "decided?".into(),
         }
     }
 }
 
-/// The one timer: somebody has been waited for too long.
+/// The timeout for the next expected message: a vote request, a vote or the decision.
 #[derive(Clone, Copy, Data)]
-pub struct Late;
+pub struct Timeout;
 
-/// One process.
+/// The state of one process of two-phase commit.
 #[derive(Clone, Default, Data)]
 pub struct TwoPhaseCommit {
-    /// Its own vote, once it is given one.
+    /// The vote of this process, once it has arrived as input.
     vote: Option<Value>,
-    /// True once it was asked for its vote.
-    asked: bool,
-    /// The processes that have voted yes, as the coordinator knows.
+    /// True once the coordinator's vote request has arrived.
+    vote_requested: bool,
+    /// At the coordinator, the processes that are known to have voted yes, including the
+    /// coordinator itself.
     yes: ProcessSet,
 }
 
 type Cx<'a> = Context<'a, TwoPhaseCommit>;
 
-fn coordinates(cx: &Cx<'_>) -> bool {
+fn is_coordinator(cx: &Cx<'_>) -> bool {
     cx.me == cx.config.coordinator
 }
 
-/// Decides, unless it has.
+/// Persists and outputs the decision, unless the process has already decided. The coordinator also
+/// announces it.
 fn decide(value: Value, cx: &mut Cx<'_>) {
     if cx.stable().decision.is_some() {
         return;
     }
-    let kept = value == ABORT || !cx.is_flawed(UNSTORED);
-    if kept {
+    let persists = value == ABORT || !cx.has_mutation(DECISION_NOT_STORED);
+    if persists {
         cx.persist(Record::Decided(value));
     }
     cx.output(value);
-    cx.cancel_timer(Late);
-    if coordinates(cx) {
-        tell_others(&Message::Decision(value), cx);
+    cx.cancel_timer(Timeout);
+    if is_coordinator(cx) {
+        send_to_others(&Message::Decision(value), cx);
     }
 }
 
-/// Says yes, having stored it.
-fn promise(cx: &mut Cx<'_>) {
-    if !cx.is_flawed(BARE_YES) {
+fn persist_yes(cx: &mut Cx<'_>) {
+    if !cx.has_mutation(YES_NOT_STORED) {
         cx.persist(Record::Yes);
     }
 }
 
 impl TwoPhaseCommit {
-    /// Votes, once it was asked and knows how.
+    /// Casts the vote once both the vote request and the local input have arrived.
     fn vote(&mut self, cx: &mut Cx<'_>) {
-        let Some(vote) = self.vote.filter(|_| self.asked && cx.stable().decision.is_none()) else {
+        let Some(vote) =
+            self.vote.filter(|_| self.vote_requested && cx.stable().decision.is_none())
+        else {
             return;
         };
         let coordinator = cx.config.coordinator;
-        if vote == COMMIT || cx.is_flawed(YES_MAN) {
+        if vote == COMMIT || cx.has_mutation(ALWAYS_VOTES_YES) {
             cx.cite(YES);
-            promise(cx);
+            persist_yes(cx);
             cx.send(coordinator, Message::Yes);
         } else {
             cx.cite(NO);
@@ -171,9 +175,10 @@ impl TwoPhaseCommit {
         }
     }
 
-    /// True if it could still vote no.
-    fn is_free(&self, cx: &Cx<'_>) -> bool {
-        let voted = self.asked && (self.vote == Some(COMMIT) || cx.is_flawed(YES_MAN));
+    /// Returns true if the process has neither voted yes nor decided.
+    fn can_abort_unilaterally(&self, cx: &Cx<'_>) -> bool {
+        let voted =
+            self.vote_requested && (self.vote == Some(COMMIT) || cx.has_mutation(ALWAYS_VOTES_YES));
         !cx.stable().yes && !voted && cx.stable().decision.is_none()
     }
 }
@@ -182,7 +187,7 @@ impl Protocol for TwoPhaseCommit {
     type Problem = AtomicCommitment;
     type Config = Config;
     type Message = Message;
-    type Timer = Late;
+    type Timer = Timeout;
     type Stable = Durable;
 
     fn domain(config: &Config) -> Domain {
@@ -195,21 +200,21 @@ impl Protocol for TwoPhaseCommit {
             Some(value) => {
                 cx.cite(RECOVER);
                 cx.output(value);
-                if coordinates(cx) {
-                    tell_others(&Message::Decision(value), cx);
+                if is_coordinator(cx) {
+                    send_to_others(&Message::Decision(value), cx);
                 }
             }
-            None if yes && coordinates(cx) => {
+            None if yes && is_coordinator(cx) => {
                 cx.cite(RECOVER);
                 decide(ABORT, cx);
             }
             None if yes => {
                 cx.cite(RECOVER);
-                tell_others(&Message::Ask, cx);
-                cx.set_timer(Late, cx.config.answer_ticks());
+                send_to_others(&Message::DecisionRequest, cx);
+                cx.set_timer(Timeout, cx.config.reply_timeout_ticks());
             }
-            // By then a run without failures is over.
-            None => cx.set_timer(Late, 3 * cx.config.delay_ticks + 1),
+            // A failure-free run ends within three message delays.
+            None => cx.set_timer(Timeout, 3 * cx.config.delay_ticks + 1),
         }
         Self::default()
     }
@@ -219,41 +224,41 @@ impl Protocol for TwoPhaseCommit {
             return;
         }
         self.vote = Some(vote);
-        if !coordinates(cx) {
+        if !is_coordinator(cx) {
             self.vote(cx);
         } else if vote == COMMIT {
             cx.cite(PREPARE);
             cx.persist(Record::Yes);
             self.yes.insert(cx.me);
-            tell_others(&Message::Prepare, cx);
-            cx.set_timer(Late, cx.config.answer_ticks());
-            self.count(cx);
+            send_to_others(&Message::Prepare, cx);
+            cx.set_timer(Timeout, cx.config.reply_timeout_ticks());
+            self.commit_if_enough_votes(cx);
         } else {
             cx.cite(NO);
             decide(ABORT, cx);
         }
     }
 
-    fn on_message(&mut self, from: Process, words: Message, cx: &mut Cx<'_>) {
-        match words {
-            Message::Prepare if !self.asked => {
-                self.asked = true;
+    fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
+        match message {
+            Message::Prepare if !self.vote_requested => {
+                self.vote_requested = true;
                 self.vote(cx);
             }
-            Message::Yes if coordinates(cx) => {
+            Message::Yes if is_coordinator(cx) => {
                 self.yes.insert(from);
-                self.count(cx);
+                self.commit_if_enough_votes(cx);
             }
-            Message::No if coordinates(cx) && cx.stable().decision.is_none() => {
+            Message::No if is_coordinator(cx) && cx.stable().decision.is_none() => {
                 cx.cite(ABORTS);
                 decide(ABORT, cx);
             }
             Message::Decision(value) if cx.stable().decision.is_none() => {
-                cx.cite(TOLD);
+                cx.cite(LEARN_DECISION);
                 decide(value, cx);
             }
-            Message::Ask => {
-                if self.is_free(cx) && !coordinates(cx) {
+            Message::DecisionRequest => {
+                if self.can_abort_unilaterally(cx) && !is_coordinator(cx) {
                     decide(ABORT, cx);
                 }
                 if let Some(value) = cx.stable().decision {
@@ -265,46 +270,52 @@ impl Protocol for TwoPhaseCommit {
         }
     }
 
-    fn on_timer(&mut self, Late: Late, cx: &mut Cx<'_>) {
+    fn on_timer(&mut self, Timeout: Timeout, cx: &mut Cx<'_>) {
         if cx.stable().decision.is_some() {
             return;
         }
-        if coordinates(cx) {
+        if is_coordinator(cx) {
             cx.cite(ABORTS);
             decide(ABORT, cx);
-        } else if self.is_free(cx) {
-            cx.cite(UNASKED);
+        } else if self.can_abort_unilaterally(cx) {
+            cx.cite(NO_REQUEST);
             decide(ABORT, cx);
-        } else if cx.is_flawed(IMPATIENT) {
+        } else if cx.has_mutation(ABORTS_UNSURE) {
             decide(ABORT, cx);
         } else {
             cx.cite(UNSURE);
-            tell_others(&Message::Ask, cx);
-            cx.set_timer(Late, cx.config.answer_ticks());
+            send_to_others(&Message::DecisionRequest, cx);
+            cx.set_timer(Timeout, cx.config.reply_timeout_ticks());
         }
     }
 
     fn describe() -> Description {
         Description {
             aliases: &["2pc"],
-            title: "a coordinator collects votes: it is safe, and it blocks",
+            title: "a coordinator collects votes: safe, but blocking",
             source: "Gray 1978; Bernstein, Hadzilacos, Goodman 1987, 7.4",
-            notes: "A yes is a promise: whoever gave it may neither commit nor abort alone. If the \
+            notes: "A process that has voted yes may neither commit nor abort on its own. If the \
                 coordinator crashes after the votes and before its decision is known, all others \
-                hold their locks until it is back, and that is not a defect of this protocol: \
-                where the network may be cut, no commit protocol is safe and never blocks (Skeen, \
-                Stonebraker 1983). Systems replicate the coordinator instead, as Paxos Commit does \
-                (Gray, Lamport 2006). With two processes the one that waits can ask nobody.",
+                hold their locks until it restarts. With two processes, the one that waits has no \
+                peer to ask.\n\n\
+                This is not a defect of the protocol: if the network can be partitioned, no commit \
+                protocol is both safe and non-blocking (Skeen, Stonebraker 1983). Practical \
+                systems replicate the coordinator instead, as Paxos Commit does (Gray, Lamport \
+                2006).",
             timing: Timing::Partial,
             links: Links::Lossy,
             restarts: true,
             faults: Faults::Crash,
-            default_search: Some(Search { timers: 1, inputs: "1,1,1", ..Search::WHOLE }),
+            default_search: Some(DefaultSearch {
+                timers: 1,
+                inputs: "1,1,1",
+                ..DefaultSearch::WHOLE
+            }),
             bound: Bound::ANY,
             rounds: "3 delays",
             messages: "3(n-1)",
             special: Some("coordinator"),
-            at_stake: Some(COMMIT),
+            default_input: Some(COMMIT),
             example: Some(EXAMPLE),
             mutants: MUTANTS.to_vec(),
             rules: RULES.to_vec(),
@@ -314,10 +325,10 @@ impl Protocol for TwoPhaseCommit {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        Config::of(setup)
+        Config::from_setup(setup)
     }
 
-    fn calm_ticks(_: Group, config: &Config) -> u64 {
+    fn recovery_ticks(_: Group, config: &Config) -> u64 {
         12 * config.delay_ticks
     }
 
@@ -325,16 +336,15 @@ impl Protocol for TwoPhaseCommit {
         cost(group, inputs, 3)
     }
 
-    /// A vote that comes too late counts as a no.
-    fn begins_together(_: &Config) -> bool {
+    /// Requires all inputs at the start of the run, because a late vote counts as a no.
+    fn needs_simultaneous_start(_: &Config) -> bool {
         true
     }
 }
 
 impl TwoPhaseCommit {
-    /// Commits, once there are enough votes.
-    fn count(&self, cx: &mut Cx<'_>) {
-        let enough = match cx.is_flawed(MAJORITY) {
+    fn commit_if_enough_votes(&self, cx: &mut Cx<'_>) {
+        let enough = match cx.has_mutation(MAJORITY) {
             true => cx.group.size() / 2 + 1,
             false => cx.group.size(),
         };
@@ -345,13 +355,14 @@ impl TwoPhaseCommit {
     }
 }
 
-/// The run that is shown if nothing is said of what fails.
+/// The scenario that is run when the user specifies no faults: the coordinator crashes after all
+/// have voted yes, which blocks the others.
 const EXAMPLE: &str = r#"
 title = "The coordinator crashes when all have voted yes: nobody else can decide"
 n = 3
 f = 1
 delay = "10ms"
-lots = ["plain"]
+choices = ["first"]
 crash = ["p0@15ms"]
 "#;
 
@@ -363,7 +374,7 @@ fn claims() -> Vec<Claim> {
             .with_restarts()
     };
     [
-        safe("uniform-agreement").breaks_under(&[(Weaker::Forgetful, (3, 1))]),
+        safe("uniform-agreement").breaks_under(&[(WeakerAssumption::LossyDisks, (3, 1))]),
         safe("irrevocability"),
         safe("commit-validity"),
         Claim::new("abort-validity", Faults::Crash, Bound::ANY).with_restarts(),

@@ -1,18 +1,19 @@
-//! Ben-Or's consensus by local coins, for processes that crash; what its two forms share.
+//! Ben-Or's randomised consensus with local coins: the crash-tolerant protocol, and the code that
+//! it shares with the Byzantine one.
 //!
 //! Problem: consensus on two values. Source: Ben-Or 1983; Aguilera, Toueg 2012 for the proof.
 //! Resilience: asynchronous, n > 2f crashes. [`ben_or_byzantine`](super::ben_or_byzantine) is for
 //! traitors.
 //!
-//! In each round all report their values and wait for n-f reports. Two majorities share a process,
-//! so only one value can be proposed. Whoever sees f+1 proposals decides; all others see at least
-//! one of them, take its value, and decide in the next round. If nobody proposes, each tosses a
-//! coin, and sooner or later enough coins fall alike.
+//! In each round, every process broadcasts its estimate and waits for n-f reports. Two majorities
+//! intersect, so at most one value is proposed. A process that sees f+1 proposals decides. Every
+//! other process sees at least one of them, adopts its value, and decides in the next round. A
+//! process that sees no proposal tosses a coin, and with probability 1 the coins eventually agree.
 //!
-//! What differs: whoever decides says so and stops, and its word ends the others' runs too; the
-//! paper lets everybody run on for ever.
+//! What differs: a process that decides announces its decision and halts, and the announcement
+//! makes the others decide too. In the paper, processes run for ever.
 
-mod listed;
+mod description;
 pub(crate) mod message;
 
 use alloc::collections::BTreeMap;
@@ -21,13 +22,13 @@ use alloc::vec::Vec;
 use core::marker::PhantomData;
 
 use quorate_kernel::{
-    Context, Cost, Data, Description, Domain, Group, Process, Protocol, Round, Setup, Tail,
-    Turncoat, Value, Vocabulary, mutants, rules,
+    ByzantineContext, Context, Cost, Data, Description, Domain, Group, LieSpace, Process, Protocol,
+    Round, Setup, TailProbability, Value, mutants, rules,
 };
 use quorate_problems::Consensus;
 
-pub(crate) use self::listed::MESSAGES;
-use self::listed::{calm_ticks, configure, cost, tail};
+pub(crate) use self::description::MESSAGES;
+use self::description::{configure, cost, recovery_ticks, tail};
 pub use self::message::Message;
 
 rules! {
@@ -37,114 +38,121 @@ rules! {
     ABSTAIN = "2b": "of n-f reports too few name one value: propose nothing";
     DECIDE = "3a": "of n-f proposals at least f+1 (with traitors: more than (n+f)/2) name one \
         value: decide it, tell all";
-    ADOPT = "3b": "at least one (with traitors: f+1) of the proposals names a value: estimate it";
-    TOSS = "3c": "too few proposals name a value: estimate what a coin of one's own shows";
-    TOLD = "4": "one process (with traitors: f+1) tells that it decided: decide the same, tell all";
-    STANDS = "5": "a decision told stands for the missing reports and proposals of its teller";
+    ADOPT = "3b": "at least one (with traitors: f+1) of the proposals names a value: adopt it as \
+        the estimate";
+    TOSS = "3c": "too few proposals name a value: toss a local coin for the new estimate";
+    LEARN_DECISION = "4": "one process (with traitors: f+1) announces a decision: decide the same, \
+        tell all";
+    IMPLIED_VOTES = "5": "an announced decision counts as its sender's missing reports and \
+        proposals";
 }
 
 mutants! {
-    OF_RECEIVED = "majority-of-received" breaks PROPOSE: "proposes what more than half of the \
-        reports that came name, and not of all n", "";
+    MAJORITY_OF_RECEIVED = "majority-of-received" breaks PROPOSE: "proposes a value named by a \
+        majority of the reports received, instead of a majority of all n", "";
     AT_LEAST = "at-least-half" breaks PROPOSE: "proposes what n/2 (with traitors: (n+f)/2) reports \
         name, although the other value may have as many", "";
-    EASILY = "decide-at-one-less" breaks DECIDE: "decides what one proposal fewer than needed \
-        names", "";
-    FORGETS = "tosses-anyway" breaks ADOPT: "tosses its coin although a proposal names a value",
-        "";
+    DECIDE_AT_ONE_LESS = "decide-at-one-less" breaks DECIDE: "decides with one proposal fewer than \
+        the threshold", "";
+    TOSSES_ANYWAY = "tosses-anyway" breaks ADOPT: "tosses its coin although a proposal names a \
+        value", "";
     SILENT = "leaves-in-silence" breaks DECIDE: "decides, and tells nobody", "";
-    COMMON = "common-coin" breaks TOSS: "tosses one coin for all: whoever tosses first shows it to \
-        an adversary while others can still be led to either value", "common knowledge; found by \
-        Aguilera, Toueg 2012";
-    ANY_TELLER = "believes-one" breaks TOLD: "decides what a single process tells, traitors or \
-        not", "";
+    COMMON_COIN = "common-coin" breaks TOSS: "uses one coin for all: the first toss reveals it to \
+        an adversary while others can still be led to either value",
+        "common knowledge; found by Aguilera, Toueg 2012";
+    BELIEVES_ONE = "believes-one" breaks LEARN_DECISION: "decides what a single process tells, \
+        traitors or not", "";
 }
 
-/// The kind of failure that a form of the protocol is built for.
-pub trait Kind: Data {
-    /// True if processes may lie.
-    const LIARS: bool;
-    /// The number of rounds that ahead of the own one a message is kept.
-    const AHEAD: u32;
+/// The fault model that a variant of Ben-Or's protocol tolerates: crash or Byzantine.
+pub trait BenOrFaultModel: Data {
+    /// True if faulty processes are Byzantine.
+    const BYZANTINE: bool;
+    /// The number of rounds beyond the current one for which messages are buffered.
+    const MAX_ROUNDS_AHEAD: u32;
 
-    /// The description of the protocol with these faults.
+    /// Returns the catalogue description (name, resilience bound and claims) of Ben-Or's protocol
+    /// under this fault model.
     fn describe() -> Description;
 
-    /// See [`Protocol::lies`].
+    /// Returns the messages that a Byzantine process may send, by default none: see
+    /// [`Protocol::lies`].
     fn lies<'a>(
-        _: Turncoat<'a, LocalCoin<Self>>,
+        _: ByzantineContext<'a, BenOrProcess<Self>>,
         _: Process,
         _: Option<&Message>,
-    ) -> Vocabulary<'a, Message> {
-        Vocabulary::none()
+    ) -> LieSpace<'a, Message> {
+        LieSpace::none()
     }
 }
 
-/// Processes may crash.
+/// Selects the crash-tolerant variant of Ben-Or's protocol.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Crashes;
+pub struct CrashFaults;
 
-impl Kind for Crashes {
-    const LIARS: bool = false;
-    const AHEAD: u32 = u32::MAX;
+impl BenOrFaultModel for CrashFaults {
+    const BYZANTINE: bool = false;
+    const MAX_ROUNDS_AHEAD: u32 = u32::MAX;
 
     fn describe() -> Description {
-        listed::describe()
+        description::describe()
     }
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of Ben-Or's protocol.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// The two values.
+    /// The values that may be proposed, which must be exactly 0 and 1.
     pub domain: Domain,
-    /// The usual delay of a message, by which rounds that wait for nobody are spaced.
+    /// The configured bound on message delay, in ticks. If n <= 2f, a process pauses this long
+    /// between rounds.
     pub delay_ticks: u64,
 }
 
-/// The one timer: begin the next round, where rounds wait for nobody.
+/// The timer that starts the next round. It is used only if n <= 2f, where a process may complete a
+/// round without hearing from any other.
 #[derive(Clone, Copy, Data)]
 pub struct NextRound;
 
-/// What came in one round, by sender.
+/// The reports and proposals received in one round, by sender.
 #[derive(Clone, Default, Data)]
-pub struct Votes {
+pub struct RoundVotes {
     reports: BTreeMap<Process, Value>,
     proposals: BTreeMap<Process, Option<Value>>,
 }
 
-/// What the process waits for.
+/// The step of a Ben-Or round that a process is in.
 #[derive(Clone, Copy, Data)]
-pub enum Step {
-    /// Something to propose, or the next round's time.
+pub enum RoundStage {
+    /// The process is waiting for its input, or for the timer that starts the next round.
     Idle,
-    /// Reports of the round.
+    /// The process is waiting for n-f reports (estimates) of the current round.
     Reports,
-    /// Proposals of the round.
+    /// The process is waiting for n-f proposals of the current round.
     Proposals,
-    /// Nothing: it has decided.
+    /// The process has decided and halted.
     Done,
 }
 
-/// One process of either form.
+/// The state of one process of Ben-Or's protocol under the fault model `K`.
 #[derive(Clone, Data)]
-pub struct LocalCoin<K: Kind> {
+pub struct BenOrProcess<K: BenOrFaultModel> {
     round: Round,
-    step: Step,
+    step: RoundStage,
     estimate: Value,
-    /// What came in this round and in later ones.
-    votes: BTreeMap<Round, Votes>,
-    /// The processes that told what they decided, each with the value.
-    told: BTreeMap<Process, Value>,
+    /// The messages received for the current round and later ones.
+    votes: BTreeMap<Round, RoundVotes>,
+    /// The decision announced by each process that has decided.
+    announced: BTreeMap<Process, Value>,
     kind: PhantomData<K>,
 }
 
-/// The form for crashes.
-pub type BenOr = LocalCoin<Crashes>;
+/// Ben-Or's protocol for crash faults.
+pub type BenOr = BenOrProcess<CrashFaults>;
 
-type Cx<'a, K> = Context<'a, LocalCoin<K>>;
+type Cx<'a, K> = Context<'a, BenOrProcess<K>>;
 
-/// The number of the votes that name each of the two values.
+/// Counts the votes for 0 and for 1.
 fn counts(votes: impl Iterator<Item = Value>) -> [usize; 2] {
     let mut counts = [0; 2];
     for value in votes {
@@ -155,46 +163,47 @@ fn counts(votes: impl Iterator<Item = Value>) -> [usize; 2] {
     counts
 }
 
-/// The value that is named most often, the smaller one if both are.
-fn leading(counts: [usize; 2]) -> (Value, usize) {
+/// Returns the value with more votes, and its count. A tie goes to 0.
+fn most_frequent(counts: [usize; 2]) -> (Value, usize) {
     if counts[1] > counts[0] { (Value(1), counts[1]) } else { (Value(0), counts[0]) }
 }
 
-impl<K: Kind> LocalCoin<K> {
-    fn begin(&mut self, cx: &mut Cx<'_, K>) {
+impl<K: BenOrFaultModel> BenOrProcess<K> {
+    fn start_round(&mut self, cx: &mut Cx<'_, K>) {
         cx.cite(REPORT);
         self.round += 1;
         self.votes = self.votes.split_off(&self.round);
-        self.step = Step::Reports;
+        self.step = RoundStage::Reports;
         cx.broadcast(Message::Report(self.round, self.estimate));
     }
 
-    /// What a traitor can say out of turn to a process in this state. A vote that comes before the
-    /// process counts such votes is only remembered, so that it can come as well when it is
-    /// counted.
-    pub(super) fn audible(&self, domain: Domain) -> Vec<Message> {
-        let mut words: Vec<Message> = domain.values().map(Message::Decided).collect();
+    /// Returns the unsolicited messages worth sending by a Byzantine process to a process in this
+    /// state. Early votes are omitted: they are only buffered, so sending them when they are
+    /// counted has the same effect.
+    pub(super) fn relevant_messages(&self, domain: Domain) -> Vec<Message> {
+        let mut messages: Vec<Message> = domain.values().map(Message::Decided).collect();
         let round = self.round;
         match self.step {
-            Step::Reports => {
-                words.extend(domain.values().map(|value| Message::Report(round, value)))
+            RoundStage::Reports => {
+                messages.extend(domain.values().map(|value| Message::Report(round, value)))
             }
-            Step::Proposals => {
+            RoundStage::Proposals => {
                 let values = domain.values().map(Some).chain([None]);
-                words.extend(values.map(|value| Message::Proposal(round, value)));
+                messages.extend(values.map(|value| Message::Proposal(round, value)));
             }
-            Step::Idle | Step::Done => {}
+            RoundStage::Idle | RoundStage::Done => {}
         }
-        words
+        messages
     }
 
-    /// Takes every step for which enough has come.
+    /// Advances through the report and proposal steps of Ben-Or's rounds for as long as a quorum of
+    /// their messages has arrived.
     fn advance(&mut self, cx: &mut Cx<'_, K>) {
         loop {
             let moved = match self.step {
-                Step::Reports => self.count_reports(cx),
-                Step::Proposals => self.count_proposals(cx),
-                Step::Idle | Step::Done => false,
+                RoundStage::Reports => self.count_reports(cx),
+                RoundStage::Proposals => self.count_proposals(cx),
+                RoundStage::Idle | RoundStage::Done => false,
             };
             if !moved {
                 return;
@@ -202,18 +211,19 @@ impl<K: Kind> LocalCoin<K> {
         }
     }
 
-    /// One vote for each process: its own, or what stands for it once it has decided.
-    fn with_standing<T: Copy>(
+    /// Returns `votes`, plus an implied vote for each process that has announced a decision and has
+    /// no vote there.
+    fn with_implied_votes<T: Copy>(
         &self,
         votes: impl Iterator<Item = (Process, T)>,
-        standing: impl Fn(Value) -> T,
+        implied: impl Fn(Value) -> T,
         cx: &Cx<'_, K>,
     ) -> BTreeMap<Process, T> {
         let mut all: BTreeMap<Process, T> = votes.collect();
-        for (who, value) in &self.told {
-            all.entry(*who).or_insert_with(|| {
-                cx.cite(STANDS);
-                standing(*value)
+        for (sender, value) in &self.announced {
+            all.entry(*sender).or_insert_with(|| {
+                cx.cite(IMPLIED_VOTES);
+                implied(*value)
             });
         }
         all
@@ -222,19 +232,19 @@ impl<K: Kind> LocalCoin<K> {
     fn count_reports(&mut self, cx: &mut Cx<'_, K>) -> bool {
         let (n, f) = (cx.group.size(), usize::from(cx.group.f));
         let Some(votes) = self.votes.get(&self.round) else { return false };
-        let came = votes.reports.iter().map(|(who, value)| (*who, *value));
-        let reports = self.with_standing(came, |value| value, cx);
+        let arrived = votes.reports.iter().map(|(sender, value)| (*sender, *value));
+        let reports = self.with_implied_votes(arrived, |value| value, cx);
         if reports.len() + f < n || !votes.reports.contains_key(&cx.me) {
             return false;
         }
-        let received = if cx.is_flawed(OF_RECEIVED) { reports.len() } else { n };
-        let (value, most) = leading(counts(reports.into_values()));
-        let half = if K::LIARS { received + f } else { received };
-        let named = 2 * most > half || cx.is_flawed(AT_LEAST) && 2 * most == half;
-        let proposal = named.then_some(value);
+        let received = if cx.has_mutation(MAJORITY_OF_RECEIVED) { reports.len() } else { n };
+        let (value, most) = most_frequent(counts(reports.into_values()));
+        let half = if K::BYZANTINE { received + f } else { received };
+        let has_majority = 2 * most > half || cx.has_mutation(AT_LEAST) && 2 * most == half;
+        let proposal = has_majority.then_some(value);
         cx.cite(if proposal.is_some() { PROPOSE } else { ABSTAIN });
-        self.step = Step::Proposals;
-        // They have led to what they can lead to.
+        self.step = RoundStage::Proposals;
+        // The reports have been counted and can have no further effect.
         if let Some(votes) = self.votes.get_mut(&self.round) {
             votes.reports.clear();
         }
@@ -245,48 +255,49 @@ impl<K: Kind> LocalCoin<K> {
     fn count_proposals(&mut self, cx: &mut Cx<'_, K>) -> bool {
         let (n, f) = (cx.group.size(), usize::from(cx.group.f));
         let Some(votes) = self.votes.get(&self.round) else { return false };
-        let came = votes.proposals.iter().map(|(who, value)| (*who, *value));
-        let proposals = self.with_standing(came, Some, cx);
+        let arrived = votes.proposals.iter().map(|(sender, value)| (*sender, *value));
+        let proposals = self.with_implied_votes(arrived, Some, cx);
         if proposals.len() + f < n || !votes.proposals.contains_key(&cx.me) {
             return false;
         }
-        let (value, most) = leading(counts(proposals.into_values().flatten()));
-        let counted = most + usize::from(cx.is_flawed(EASILY) && most > 0);
-        let enough = if K::LIARS { 2 * counted > n + f } else { counted > f };
+        let (value, most) = most_frequent(counts(proposals.into_values().flatten()));
+        let counted = most + usize::from(cx.has_mutation(DECIDE_AT_ONE_LESS) && most > 0);
+        let enough = if K::BYZANTINE { 2 * counted > n + f } else { counted > f };
         if enough {
             cx.cite(DECIDE);
             self.decide(value, cx);
             return false;
         }
-        let doubted = if K::LIARS { f } else { 0 };
-        self.estimate = if most > doubted && !cx.is_flawed(FORGETS) {
+        let max_lies = if K::BYZANTINE { f } else { 0 };
+        self.estimate = if most > max_lies && !cx.has_mutation(TOSSES_ANYWAY) {
             cx.cite(ADOPT);
             value
         } else {
             cx.cite(TOSS);
-            match cx.is_flawed(COMMON) {
+            match cx.has_mutation(COMMON_COIN) {
                 true => Value(u16::from(cx.common_coin(self.round.0.into()))),
                 false => Value(cx.choose(2) as u16),
             }
         };
         if 2 * f >= n {
-            // Such a group may find its own words enough: without a pause its rounds take no time.
-            self.step = Step::Idle;
+            // With n <= 2f a process may form a quorum alone. Without a pause, its rounds would
+            // take no time.
+            self.step = RoundStage::Idle;
             cx.set_timer(NextRound, cx.config.delay_ticks);
             return false;
         }
-        self.begin(cx);
+        self.start_round(cx);
         true
     }
 
     fn decide(&mut self, value: Value, cx: &mut Cx<'_, K>) {
-        self.step = Step::Done;
+        self.step = RoundStage::Done;
         self.estimate = value;
         self.votes.clear();
-        self.told.clear();
+        self.announced.clear();
         cx.cancel_timer(NextRound);
         cx.output(value);
-        if cx.is_flawed(SILENT) {
+        if cx.has_mutation(SILENT) {
             return;
         }
         for other in cx.group.others(cx.me) {
@@ -294,24 +305,24 @@ impl<K: Kind> LocalCoin<K> {
         }
     }
 
-    /// True if reports of a round, of those that are open, are still counted.
-    fn counts_reports(&self, round: Round) -> bool {
-        round > self.round || self.step == Step::Reports
+    /// Returns true if reports for `round`, which must not be a past round, can still be counted.
+    fn accepts_reports(&self, round: Round) -> bool {
+        round > self.round || self.step == RoundStage::Reports
     }
 
     fn on_decided(&mut self, from: Process, value: Value, cx: &mut Cx<'_, K>) {
-        self.told.entry(from).or_insert(value);
-        let tellers = self.told.values().filter(|told| **told == value).count();
-        let doubts = K::LIARS && !cx.is_flawed(ANY_TELLER);
-        let needed = if doubts { usize::from(cx.group.f) + 1 } else { 1 };
-        if tellers >= needed {
-            cx.cite(TOLD);
+        self.announced.entry(from).or_insert(value);
+        let announcers = self.announced.values().filter(|decision| **decision == value).count();
+        let distrusts = K::BYZANTINE && !cx.has_mutation(BELIEVES_ONE);
+        let needed = if distrusts { usize::from(cx.group.f) + 1 } else { 1 };
+        if announcers >= needed {
+            cx.cite(LEARN_DECISION);
             self.decide(value, cx);
         }
     }
 }
 
-impl<K: Kind> Protocol for LocalCoin<K> {
+impl<K: BenOrFaultModel> Protocol for BenOrProcess<K> {
     type Problem = Consensus;
     type Config = Config;
     type Message = Message;
@@ -320,7 +331,7 @@ impl<K: Kind> Protocol for LocalCoin<K> {
 
     const ROUND_INVARIANT: bool = true;
 
-    const PAST: bool = true;
+    const HAS_OBSOLETE_MESSAGES: bool = true;
 
     fn domain(config: &Config) -> Domain {
         config.domain
@@ -333,33 +344,33 @@ impl<K: Kind> Protocol for LocalCoin<K> {
     fn start(_: &mut Cx<'_, K>) -> Self {
         Self {
             round: Round(0),
-            step: Step::Idle,
+            step: RoundStage::Idle,
             estimate: Value::DEFAULT,
             votes: BTreeMap::new(),
-            told: BTreeMap::new(),
+            announced: BTreeMap::new(),
             kind: PhantomData,
         }
     }
 
     fn on_input(&mut self, input: Value, cx: &mut Cx<'_, K>) {
-        if self.round.0 > 0 || self.step != Step::Idle || !cx.config.domain.contains(input) {
+        if self.round.0 > 0 || self.step != RoundStage::Idle || !cx.config.domain.contains(input) {
             return;
         }
         self.estimate = input;
-        self.begin(cx);
+        self.start_round(cx);
     }
 
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_, K>) {
-        if self.step == Step::Done || from.0 >= cx.group.n {
+        if self.step == RoundStage::Done || from.0 >= cx.group.n {
             return;
         }
         let first = self.round.max(Round::FIRST);
-        let open = first..=first + K::AHEAD;
+        let open = first..=first + K::MAX_ROUNDS_AHEAD;
         let domain = cx.config.domain;
         match message {
             Message::Report(round, value)
                 if open.contains(&round)
-                    && self.counts_reports(round)
+                    && self.accepts_reports(round)
                     && domain.contains(value) =>
             {
                 let votes = self.votes.entry(round).or_default();
@@ -378,26 +389,26 @@ impl<K: Kind> Protocol for LocalCoin<K> {
     }
 
     fn on_timer(&mut self, NextRound: NextRound, cx: &mut Cx<'_, K>) {
-        if self.step == Step::Idle && self.round.0 > 0 {
-            self.begin(cx);
+        if self.step == RoundStage::Idle && self.round.0 > 0 {
+            self.start_round(cx);
             self.advance(cx);
         }
     }
 
-    fn is_past(&self, from: Process, message: &Message) -> bool {
+    fn is_obsolete(&self, from: Process, message: &Message) -> bool {
         let votes = |round: &Round| self.votes.get(round);
-        self.step == Step::Done
+        self.step == RoundStage::Done
             || match message {
                 Message::Report(round, _) => {
                     *round < self.round
-                        || !self.counts_reports(*round)
+                        || !self.accepts_reports(*round)
                         || votes(round).is_some_and(|votes| votes.reports.contains_key(&from))
                 }
                 Message::Proposal(round, _) => {
                     *round < self.round
                         || votes(round).is_some_and(|votes| votes.proposals.contains_key(&from))
                 }
-                Message::Decided(_) => self.told.contains_key(&from),
+                Message::Decided(_) => self.announced.contains_key(&from),
             }
     }
 
@@ -410,22 +421,27 @@ impl<K: Kind> Protocol for LocalCoin<K> {
     }
 
     fn lies<'a>(
-        liar: Turncoat<'a, Self>,
+        traitor: ByzantineContext<'a, Self>,
         to: Process,
         honest: Option<&Message>,
-    ) -> Vocabulary<'a, Message> {
-        K::lies(liar, to, honest)
+    ) -> LieSpace<'a, Message> {
+        K::lies(traitor, to, honest)
     }
 
-    fn calm_ticks(group: Group, config: &Self::Config) -> u64 {
-        calm_ticks(group, config)
+    fn recovery_ticks(group: Group, config: &Self::Config) -> u64 {
+        recovery_ticks(group, config)
     }
 
     fn cost(group: Group, _: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
         cost(group, inputs).filter(|_| (K::describe().bound.admits)(group))
     }
 
-    fn tail(group: Group, _: &Config, inputs: &[Option<Value>], round: u32) -> Option<Tail> {
+    fn tail(
+        group: Group,
+        _: &Config,
+        inputs: &[Option<Value>],
+        round: u32,
+    ) -> Option<TailProbability> {
         Some(tail(group, inputs, round)).filter(|_| (K::describe().bound.admits)(group))
     }
 }

@@ -1,51 +1,54 @@
-//! Ben-Or's consensus by local coins, for traitors.
+//! Ben-Or's randomised consensus with local coins, for Byzantine faults.
 //!
 //! Problem: consensus on two values. Source: Ben-Or 1983, protocol B.
 //! Resilience: asynchronous, n > 5f traitors, unsigned messages.
 //!
 //! More than (n+f)/2 equal reports include those of more than half of the correct processes, so
-//! correct processes propose only one value in a round. Whoever sees more than (n+f)/2 proposals
-//! decides; all others see f+1 of them, one of a correct process at least, and take its value.
+//! correct processes propose at most one value in a round. A process that sees more than (n+f)/2
+//! proposals decides. Every other process sees f+1 of them, at least one from a correct process,
+//! and adopts the value.
 //!
-//! What differs: whoever decides says so once and stops. Its word then stands for its reports and
-//! proposals wherever those are missing: else the others, who wait for n-f, could wait for ever
-//! while fewer than f+1 have told. This is safe, since a value that a correct process decided is
-//! the only one that can be decided, and such votes are for no other.
+//! What differs: a process that decides announces it once and halts. The announcement then counts
+//! as its missing reports and proposals. Otherwise the others, which wait for n-f messages, could
+//! block while fewer than f+1 have announced. This is safe, because the implied votes are for the
+//! only value that can still be decided.
 
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Description, Faults, Links, Process, Protocol, Round, Search, Timing, Turncoat,
-    Vocabulary,
+    Bound, ByzantineContext, Claim, DefaultSearch, Description, Faults, LieSpace, Links, Process,
+    Protocol, Round, Timing,
 };
 
-use crate::consensus::ben_or::{self, Kind, LocalCoin, Message};
+use crate::consensus::ben_or::{self, BenOrFaultModel, BenOrProcess, Message};
 
-/// Processes may lie.
+/// Selects the Byzantine-tolerant variant of Ben-Or's protocol.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Lies;
+pub struct ByzantineFaults;
 
-impl Kind for Lies {
-    const LIARS: bool = true;
-    /// A liar may speak of any round. Whom all others have left that far behind without deciding
-    /// would have seen more coins disagree than ever will.
-    const AHEAD: u32 = 4_096;
+impl BenOrFaultModel for ByzantineFaults {
+    const BYZANTINE: bool = true;
+    /// The number of future rounds for which messages are buffered. It bounds the buffer, since a
+    /// Byzantine process may name any round. The probability that a correct process falls this far
+    /// behind while no process decides is negligible.
+    const MAX_ROUNDS_AHEAD: u32 = 4_096;
 
     fn describe() -> Description {
         Description {
             title: "local coins against traitors: simple, and only for n > 5f",
             source: "Ben-Or 1983, protocol B",
-            notes: "As ben-or, with thresholds that no f traitors can reach or prevent: (n+f)/2 \
-                for a proposal and a decision, f+1 to adopt. With n = 5f a traitor among the n-f \
-                heard leaves 3f of 4f reports, which is not more than (n+f)/2 = 3f: all correct \
-                processes may agree and still toss coins, so that the other value can win. The \
-                bound is the protocol's, not the problem's: mmr does with n > 3f.",
+            notes: "The same as ben-or, with thresholds that f traitors can neither reach nor \
+                block: (n+f)/2 to propose and to decide, f+1 to adopt.\n\n\
+                With n = 5f, traitors among the n-f heard leave 3f of 4f reports, which is not \
+                more than (n+f)/2 = 3f. So all correct processes may agree and still toss coins, \
+                and the other value can win. The bound belongs to the protocol, not to the \
+                problem: mmr needs only n > 3f.",
             timing: Timing::Asynchronous,
             faults: Faults::Byzantine,
-            default_search: Some(Search {
+            default_search: Some(DefaultSearch {
                 inputs: "0,0,0,0,0,1",
-                last_lies: true,
-                ..Search::ROUND
+                only_last_is_byzantine: true,
+                ..DefaultSearch::ROUND
             }),
             bound: BOUND,
             rounds: "1 if all agree, else 2^(n-1) + 1 expected at most",
@@ -57,29 +60,33 @@ impl Kind for Lies {
         }
     }
 
-    /// Every word of the round at hand; out of turn, whatever its receiver would count.
+    /// Returns the messages that a Byzantine process may send: in place of an honest message, any
+    /// message of the same round; unsolicited, only those that the receiver would count.
     fn lies<'a>(
-        liar: Turncoat<'a, BenOrByzantine>,
+        traitor: ByzantineContext<'a, BenOrByzantine>,
         _: Process,
         honest: Option<&Message>,
-    ) -> Vocabulary<'a, Message> {
+    ) -> LieSpace<'a, Message> {
         let round = match honest {
             Some(Message::Report(round, _) | Message::Proposal(round, _)) => *round,
-            Some(Message::Decided(_)) => Round(liar.state.round().max(1)),
-            None => return Vocabulary::one_of(liar.state.audible(liar.config.domain)),
+            Some(Message::Decided(_)) => Round(traitor.state.round().max(1)),
+            None => {
+                return LieSpace::one_of(traitor.state.relevant_messages(traitor.config.domain));
+            }
         };
-        let mut words: Vec<Message> = liar.config.domain.values().map(Message::Decided).collect();
-        for value in liar.config.domain.values() {
-            words.push(Message::Report(round, value));
-            words.push(Message::Proposal(round, Some(value)));
+        let mut messages: Vec<Message> =
+            traitor.config.domain.values().map(Message::Decided).collect();
+        for value in traitor.config.domain.values() {
+            messages.push(Message::Report(round, value));
+            messages.push(Message::Proposal(round, Some(value)));
         }
-        words.push(Message::Proposal(round, None));
-        Vocabulary::one_of(words)
+        messages.push(Message::Proposal(round, None));
+        LieSpace::one_of(messages)
     }
 }
 
-/// The form for traitors.
-pub type BenOrByzantine = LocalCoin<Lies>;
+/// Ben-Or's protocol for Byzantine faults.
+pub type BenOrByzantine = BenOrProcess<ByzantineFaults>;
 
 const BOUND: Bound =
     Bound { text: "n > 5f", admits: &|group| u32::from(group.n) > 5 * u32::from(group.f) };

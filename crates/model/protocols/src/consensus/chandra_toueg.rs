@@ -1,17 +1,16 @@
-//! Consensus by a rotating coordinator and a failure detector that may err.
+//! Chandra-Toueg consensus: a rotating coordinator and an unreliable failure detector.
 //!
-//! Problem: consensus. Source: Chandra, Toueg 1996, 6.2, with a detector of class ◇P, which is
-//! more than the ◇S that it needs.
-//! Resilience: n > 2f crashes. Safe whatever the detector says and however late messages come;
-//! decides once the detector stops to suspect some correct process.
+//! Problem: consensus. Source: Chandra, Toueg 1996, 6.2, with a detector of class ◇P, although ◇S
+//! would suffice. Resilience: n > 2f crashes. Safe under any detector output and any delays;
+//! terminates once some correct process is no longer suspected.
 //!
-//! A coordinator asks a majority for their estimates and proposes the latest. It decides once a
-//! majority has adopted the proposal. Every later coordinator asks a majority too, and the two
-//! share a process: so the latest estimate that it hears is the decided one.
+//! A coordinator collects estimates from a majority and proposes the most recent one. It decides
+//! once a majority has adopted the proposal. Every later coordinator also hears from a majority,
+//! and the two majorities intersect, so the most recent estimate that it sees is the decided value.
 //!
-//! What differs: a process that has nothing to propose takes up the first estimate it hears, so
-//! that it can coordinate. Whoever decides falls silent, since its decision has gone to all: so
-//! does its part, the detector.
+//! What differs: a process without an input adopts the first estimate that it receives, so that it
+//! can act as coordinator. A process that decides halts, together with its failure detector, since
+//! it has sent the decision to all.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -19,18 +18,18 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Data, Description, Domain, Faults, Flaw, Group, Links, Part, Process,
-    Protocol, Round, Search, Setup, Timing, Value, mutants, rules,
+    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
+    Mutation, Process, Protocol, Round, Setup, SubProtocol, Timing, Value, mutants, rules,
 };
 use quorate_problems::Consensus;
 
 use crate::ballot::majority;
-use crate::detector::heartbeat::{self, Heartbeat};
+use crate::detector::heartbeat::{self, HeartbeatDetector};
 
 rules! {
     ESTIMATE = "P1": "send the estimate, and the round of its last update, to the coordinator";
-    PROPOSE = "P2": "the coordinator proposes to all the estimate of a majority that was updated \
-        last";
+    PROPOSE = "P2": "the coordinator has estimates from a majority: it proposes the most recently \
+        updated one to all";
     ACK = "P3a": "the proposal arrives: take it as the estimate, and acknowledge it to the \
         coordinator";
     NACK = "P3b": "the coordinator is suspected before that: refuse, and go to the next round";
@@ -49,42 +48,43 @@ mutants! {
     UNDATED = "undated" breaks ACK: "takes the proposal, and not the round of its update", "";
     ACKS_ONLY = "waits-for-acks" breaks FAIL: "waits for a majority of acknowledgements, whatever \
         the refusals", "";
-    NO_RELAY = "keeps-it-to-itself" breaks DELIVER: "decides what it hears was decided, and passes \
-        it on to nobody", "";
+    NO_RELAY = "keeps-it-to-itself" breaks DELIVER: "decides on learning the decision, and does \
+        not relay it", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of Chandra-Toueg consensus.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
     /// The coordinator of round 1.
-    pub first: Process,
-    /// How the failure detector is set.
+    pub first_coordinator: Process,
+    /// The configuration of the heartbeat failure detector.
     pub detector: heartbeat::Config,
 }
 
-/// What is sent.
+/// A message of Chandra-Toueg consensus.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// The estimate in a round, and the round of its last update.
+    /// A process's message to the coordinator: the round, the sender's estimate, and the round in
+    /// which that estimate was last updated.
     Estimate(Round, Value, Round),
-    /// What the coordinator proposes in a round.
+    /// The coordinator's proposal in a round.
     Propose(Round, Value),
-    /// True if the proposal of a round was taken.
+    /// The reply to a round's coordinator: true for ack, false for nack.
     Reply(Round, bool),
-    /// What was decided.
+    /// Announces the value that the sender has decided.
     Decided(Value),
-    /// The sender is alive.
+    /// A heartbeat of the failure detector.
     Alive(heartbeat::Message),
 }
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
-            Self::Estimate(round, value, updated) => {
-                format!("est {round}: {} of {updated}", name(*value))
+            Self::Estimate(round, value, timestamp) => {
+                format!("estimate {round}: {} (round {timestamp})", name(*value))
             }
             Self::Propose(round, value) => format!("propose {round}: {}", name(*value)),
             Self::Reply(round, true) => format!("ack {round}"),
@@ -95,80 +95,84 @@ impl quorate_kernel::Message for Message {
     }
 }
 
-/// What came in one round.
+/// The estimates, proposal and acknowledgements that a Chandra-Toueg process has received for one
+/// round.
 #[derive(Clone, Default, Data)]
-pub struct Came {
+pub struct RoundMessages {
     /// Estimates, by sender: the round of the last update, and the value.
     estimates: BTreeMap<Process, (Round, Value)>,
     proposal: Option<Value>,
     replies: BTreeMap<Process, bool>,
 }
 
-/// What the process waits for.
+/// The phase of a Chandra-Toueg round that a process is in.
 #[derive(Clone, Copy, Data)]
 pub enum Phase {
-    /// Something to propose.
+    /// The process has no estimate yet, and waits for its input or for a value from another
+    /// process.
     Idle,
-    /// As the coordinator, estimates.
+    /// Coordinator only: waiting for estimates from a majority.
     Estimates,
-    /// The proposal.
+    /// The process is waiting for the proposal of the round's coordinator.
     Proposal,
-    /// As the coordinator, replies.
+    /// Coordinator only: waiting for acks or nacks from a majority.
     Replies,
-    /// Nothing: it has decided.
+    /// The process has decided and halted.
     Done,
 }
 
-/// One process.
+/// The state of one process of Chandra-Toueg consensus.
 #[derive(Clone, Data)]
 pub struct ChandraToueg {
     round: Round,
     phase: Phase,
     estimate: Value,
-    /// In which round the estimate was updated last.
-    updated: Round,
-    /// What came in this round and in later ones.
-    came: BTreeMap<Round, Came>,
-    /// It becomes perfect: it errs less often each time it has erred.
-    detector: Heartbeat,
+    /// The round in which the estimate was last adopted from a coordinator's proposal; 0 if it
+    /// never was.
+    timestamp: Round,
+    /// The messages received for the current round and later ones.
+    received: BTreeMap<Round, RoundMessages>,
+    /// The eventually perfect failure detector. Each false suspicion increases its timeout.
+    detector: HeartbeatDetector,
 }
 
 type Cx<'a> = Context<'a, ChandraToueg>;
 
-/// Runs a handler of the failure detector.
-fn detect(cx: &mut Cx<'_>, handler: impl FnOnce(&mut Context<'_, Heartbeat>)) {
-    let part = Part {
+/// Runs a handler of the heartbeat failure detector, as a sub-protocol of Chandra-Toueg consensus.
+fn with_detector(cx: &mut Cx<'_>, handler: impl FnOnce(&mut Context<'_, HeartbeatDetector>)) {
+    let part = SubProtocol {
         config: &cx.config.detector,
         stable: &|_| (),
         record: &|()| (),
         message: &Message::Alive,
         timer: &|timer| timer,
     };
-    // It is asked whom it suspects, so it need not be heard when that changes.
+    // The detector is polled, so its outputs (changes of suspicion) are discarded.
     cx.part(&part, RULES.len(), handler);
 }
 
 fn coordinator(round: Round, cx: &Cx<'_>) -> Process {
     let n = u32::from(cx.group.n);
-    Process(((u32::from(cx.config.first.0) + (round - 1).0 % n) % n) as u16)
+    Process(((u32::from(cx.config.first_coordinator.0) + (round - 1).0 % n) % n) as u16)
 }
 
-/// A majority, unless that is what is wrong.
-fn quorum(half: Flaw, cx: &Cx<'_>) -> usize {
-    if cx.is_flawed(half) { (cx.group.size() / 2).max(1) } else { majority(cx.group) }
+/// Returns the quorum size: a majority, or n/2 if the mutation `half` is active.
+fn quorum(half: Mutation, cx: &Cx<'_>) -> usize {
+    if cx.has_mutation(half) { (cx.group.size() / 2).max(1) } else { majority(cx.group) }
 }
 
 impl ChandraToueg {
-    fn begin(&mut self, cx: &mut Cx<'_>) {
+    fn start_round(&mut self, cx: &mut Cx<'_>) {
         cx.cite(ESTIMATE);
         self.round += 1;
-        self.came = self.came.split_off(&self.round);
-        let leads = coordinator(self.round, cx);
-        self.phase = if leads == cx.me { Phase::Estimates } else { Phase::Proposal };
-        cx.send(leads, Message::Estimate(self.round, self.estimate, self.updated));
+        self.received = self.received.split_off(&self.round);
+        let leader = coordinator(self.round, cx);
+        self.phase = if leader == cx.me { Phase::Estimates } else { Phase::Proposal };
+        cx.send(leader, Message::Estimate(self.round, self.estimate, self.timestamp));
     }
 
-    /// Takes every step for which enough has come.
+    /// Advances through the phases of Chandra-Toueg's rounds until the process has to wait for a
+    /// message or a suspicion.
     fn advance(&mut self, cx: &mut Cx<'_>) {
         while match self.phase {
             Phase::Estimates => self.propose(cx),
@@ -179,14 +183,14 @@ impl ChandraToueg {
     }
 
     fn propose(&mut self, cx: &mut Cx<'_>) -> bool {
-        let Some(came) = self.came.get(&self.round) else { return false };
-        if came.estimates.len() < quorum(FEW_ESTIMATES, cx) {
+        let Some(received) = self.received.get(&self.round) else { return false };
+        if received.estimates.len() < quorum(FEW_ESTIMATES, cx) {
             return false;
         }
-        let estimates = came.estimates.values();
-        let latest = match cx.is_flawed(EARLIEST) {
-            true => estimates.min_by_key(|(updated, _)| *updated),
-            false => estimates.max_by_key(|(updated, _)| *updated),
+        let estimates = received.estimates.values();
+        let latest = match cx.has_mutation(EARLIEST) {
+            true => estimates.min_by_key(|(timestamp, _)| *timestamp),
+            false => estimates.max_by_key(|(timestamp, _)| *timestamp),
         };
         let Some((_, value)) = latest.copied() else { return false };
         cx.cite(PROPOSE);
@@ -196,68 +200,68 @@ impl ChandraToueg {
     }
 
     fn reply(&mut self, cx: &mut Cx<'_>) -> bool {
-        let leads = coordinator(self.round, cx);
-        let proposal = self.came.get(&self.round).and_then(|came| came.proposal);
+        let leader = coordinator(self.round, cx);
+        let proposal = self.received.get(&self.round).and_then(|received| received.proposal);
         if let Some(value) = proposal {
             cx.cite(ACK);
             self.estimate = value;
-            self.updated = if cx.is_flawed(UNDATED) { Round(0) } else { self.round };
-        } else if self.detector.suspects(leads) {
+            self.timestamp = if cx.has_mutation(UNDATED) { Round(0) } else { self.round };
+        } else if self.detector.suspects(leader) {
             cx.cite(NACK);
         } else {
             return false;
         }
-        cx.send(leads, Message::Reply(self.round, proposal.is_some()));
-        if leads == cx.me {
+        cx.send(leader, Message::Reply(self.round, proposal.is_some()));
+        if leader == cx.me {
             self.phase = Phase::Replies
         } else {
-            self.begin(cx)
+            self.start_round(cx)
         }
         true
     }
 
     fn conclude(&mut self, cx: &mut Cx<'_>) -> bool {
-        let Some(came) = self.came.get(&self.round) else { return false };
+        let Some(received) = self.received.get(&self.round) else { return false };
         let enough = quorum(FEW_ACKS, cx);
-        let taken = came.replies.values().filter(|taken| **taken).count();
-        let counted = if cx.is_flawed(ACKS_ONLY) { taken } else { came.replies.len() };
+        let acked = received.replies.values().filter(|acked| **acked).count();
+        let counted = if cx.has_mutation(ACKS_ONLY) { acked } else { received.replies.len() };
         if counted < enough {
             return false;
         }
-        if taken >= enough {
+        if acked >= enough {
             cx.cite(DECIDE);
             self.decide(self.estimate, cx);
             return false;
         }
         cx.cite(FAIL);
-        self.begin(cx);
+        self.start_round(cx);
         true
     }
 
     fn decide(&mut self, value: Value, cx: &mut Cx<'_>) {
-        let told = self.phase != Phase::Replies;
-        if !told || !cx.is_flawed(NO_RELAY) {
+        let learned = self.phase != Phase::Replies;
+        if !learned || !cx.has_mutation(NO_RELAY) {
             for other in cx.group.others(cx.me) {
                 cx.send(other, Message::Decided(value));
             }
         }
         self.phase = Phase::Done;
         self.estimate = value;
-        self.came.clear();
-        detect(cx, |cx| self.detector.stop(cx));
+        self.received.clear();
+        with_detector(cx, |cx| self.detector.stop(cx));
         cx.output(value);
     }
 
-    /// What came in a round that is not over; `None` if it is.
-    fn open(&mut self, round: Round) -> Option<&mut Came> {
-        (round >= self.round.max(Round::FIRST)).then(|| self.came.entry(round).or_default())
+    /// Returns the messages of `round`, or `None` if that round is over.
+    fn round_messages(&mut self, round: Round) -> Option<&mut RoundMessages> {
+        (round >= self.round.max(Round::FIRST)).then(|| self.received.entry(round).or_default())
     }
 
-    /// Who has nothing to propose takes up the first estimate it hears.
-    fn take_up(&mut self, value: Value, cx: &mut Cx<'_>) {
+    /// Adopts `value` as the estimate and starts round 1, if the process has no estimate yet.
+    fn adopt_if_idle(&mut self, value: Value, cx: &mut Cx<'_>) {
         if self.phase == Phase::Idle {
             self.estimate = value;
-            self.begin(cx);
+            self.start_round(cx);
         }
     }
 }
@@ -280,21 +284,21 @@ impl Protocol for ChandraToueg {
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        let detector = Heartbeat::new(&cx.config.detector, cx.group);
-        detect(cx, |cx| detector.begin(cx));
+        let detector = HeartbeatDetector::new(&cx.config.detector, cx.group);
+        with_detector(cx, |cx| detector.start_monitoring(cx));
         Self {
             round: Round(0),
             phase: Phase::Idle,
             estimate: Value::DEFAULT,
-            updated: Round(0),
-            came: BTreeMap::new(),
+            timestamp: Round(0),
+            received: BTreeMap::new(),
             detector,
         }
     }
 
     fn on_input(&mut self, input: Value, cx: &mut Cx<'_>) {
         if cx.config.domain.contains(input) {
-            self.take_up(input, cx);
+            self.adopt_if_idle(input, cx);
             self.advance(cx);
         }
     }
@@ -305,28 +309,30 @@ impl Protocol for ChandraToueg {
         }
         let domain = cx.config.domain;
         match message {
-            Message::Estimate(round, value, updated) if domain.contains(value) => {
-                let Some(came) = self.open(round) else { return };
-                came.estimates.entry(from).or_insert((updated, value));
-                self.take_up(value, cx);
+            Message::Estimate(round, value, timestamp) if domain.contains(value) => {
+                let Some(received) = self.round_messages(round) else { return };
+                received.estimates.entry(from).or_insert((timestamp, value));
+                self.adopt_if_idle(value, cx);
             }
             Message::Propose(round, value) if domain.contains(value) => {
                 if coordinator(round, cx) != from {
                     return;
                 }
-                let Some(came) = self.open(round) else { return };
-                came.proposal.get_or_insert(value);
-                self.take_up(value, cx);
+                let Some(received) = self.round_messages(round) else { return };
+                received.proposal.get_or_insert(value);
+                self.adopt_if_idle(value, cx);
             }
-            Message::Reply(round, taken) => {
-                let Some(came) = self.open(round) else { return };
-                came.replies.entry(from).or_insert(taken);
+            Message::Reply(round, acked) => {
+                let Some(received) = self.round_messages(round) else { return };
+                received.replies.entry(from).or_insert(acked);
             }
             Message::Decided(value) if domain.contains(value) => {
                 cx.cite(DELIVER);
                 self.decide(value, cx);
             }
-            Message::Alive(beat) => detect(cx, |cx| self.detector.on_message(from, beat, cx)),
+            Message::Alive(heartbeat) => {
+                with_detector(cx, |cx| self.detector.on_message(from, heartbeat, cx))
+            }
             _ => return,
         }
         self.advance(cx);
@@ -334,7 +340,7 @@ impl Protocol for ChandraToueg {
 
     fn on_timer(&mut self, timer: heartbeat::Timer, cx: &mut Cx<'_>) {
         if self.phase != Phase::Done {
-            detect(cx, |cx| self.detector.on_timer(timer, cx));
+            with_detector(cx, |cx| self.detector.on_timer(timer, cx));
             self.advance(cx);
         }
     }
@@ -342,35 +348,40 @@ impl Protocol for ChandraToueg {
     fn describe() -> Description {
         Description {
             aliases: &["rotating-coordinator"],
-            title: "coordinators take turns, and a detector that may err says when",
+            title: "a rotating coordinator and an unreliable failure detector",
             source: "Chandra, Toueg 1996, 6.2",
-            notes: "Once a majority has acknowledged a proposal, every later coordinator finds it \
-                in any majority's estimates, as the one updated last: it is locked, and no mistake \
-                of the detector can undo that. Mistakes cost rounds only: with n <= 2f, or without \
-                any bound on time, it blocks and is not wrong. The coordinator must wait for a \
-                majority of replies of either kind: waiting for acknowledgements alone blocks on a \
-                refusal. Processes that have acknowledged go on to the next round at once; what \
-                they send there depends on the schedule. So do the heartbeats, which end with the \
-                decision: both are not in the count of messages. --set period=TICKS is how often \
-                one tells that one is alive, timeout=TICKS how long another is waited for at \
-                first, patience=TICKS how much longer after each mistake.",
+            notes: "Once a majority has acknowledged a proposal, the value is locked: every later \
+                coordinator finds it as the most recent estimate in any majority. No mistake of \
+                the detector can undo that; mistakes only cost rounds. With n <= 2f, or with \
+                unbounded delays, the protocol blocks but stays safe.\n\n\
+                The coordinator must wait for a majority of replies of either kind: waiting for \
+                acknowledgements alone blocks on a refusal.\n\n\
+                Processes that have acknowledged start the next round at once. The message count \
+                omits what they send there and the heartbeats, which end with the decision, \
+                because both depend on the schedule.\n\n\
+                --set period=TICKS sets the heartbeat interval, timeout=TICKS the initial timeout, \
+                and patience=TICKS its increase after each false suspicion.",
             timing: Timing::Partial,
             faults: Faults::Crash,
-            default_search: Some(Search { rounds: Some(2), timers: 1, ..Search::WHOLE }),
+            default_search: Some(DefaultSearch {
+                rounds: Some(2),
+                timers: 1,
+                ..DefaultSearch::WHOLE
+            }),
             bound: Bound::HALF,
             rounds: "4 delays",
             messages: "(n-1)(n+3) of round 1 and the decision; later rounds and heartbeats not \
                 counted",
             special: Some("coordinator"),
             mutants: MUTANTS.to_vec(),
-            rules: [RULES.to_vec(), Heartbeat::describe().rules].concat(),
+            rules: [RULES.to_vec(), HeartbeatDetector::describe().rules].concat(),
             claims: claims(),
             ..Description::new("chandra-toueg")
         }
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], &["period", "timeout", "patience"])?;
+        setup.check_known_with(&[], &["period", "timeout", "patience"])?;
         let delay = setup.delay_ticks;
         let ticks = |key, default| setup.number(key, default, 1, 1 << 40);
         let timeout_ticks = ticks("timeout", (2 * delay).saturating_add(1))?;
@@ -378,25 +389,27 @@ impl Protocol for ChandraToueg {
             domain: setup.domain,
             period_ticks: ticks("period", delay.max(1))?,
             delay_ticks: delay,
-            // The detector suspects one tick after its time.
-            patience_ticks: timeout_ticks - 1,
-            step_ticks: ticks("patience", delay.max(1))?,
+            // The detector suspects a process one tick after its timeout expires.
+            initial_timeout_ticks: timeout_ticks - 1,
+            timeout_increment_ticks: ticks("patience", delay.max(1))?,
         };
-        Ok(Config { domain: setup.domain, first: setup.special, detector })
+        Ok(Config { domain: setup.domain, first_coordinator: setup.special, detector })
     }
 
-    /// Every process coordinates once more, each after the longest timeout.
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
+    /// Returns the time to decide after the last fault, in ticks: enough for every process to have
+    /// one more turn as coordinator, each after the longest timeout.
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
         let detector = &config.detector;
-        let turn = detector.patience_ticks
+        let turn = detector.initial_timeout_ticks
             + 1
-            + (GROWN + 8) * (detector.step_ticks + detector.period_ticks);
+            + (MAX_TIMEOUT_GROWTH + 8) * (detector.timeout_increment_ticks + detector.period_ticks);
         (2 + u64::from(group.n)) * turn
     }
 }
 
-/// What a timeout may have grown to before time was bounded, in delays.
-const GROWN: u64 = 64;
+/// The assumed limit on the number of times that the failure detector has increased its timeout
+/// before GST.
+const MAX_TIMEOUT_GROWTH: u64 = 64;
 
 fn claims() -> Vec<Claim> {
     let safe = |requirement| {

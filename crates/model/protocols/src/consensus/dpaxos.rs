@@ -1,16 +1,17 @@
-//! DPaxos: a leader accepts in a small quorum near by, which it declares first.
+//! DPaxos: a leader replicates to a small nearby quorum, which it declares in advance as its
+//! intent.
 //!
 //! Problem: consensus. Source: Nawab, Agrawal, El Abbadi 2018; repaired: Whittaker et al. 2021.
-//! Resilience: safe with any number of crashes and restarts, lost and repeated messages; decides
-//! while nobody that has led is down.
+//! Resilience: safe with any number of crashes and restarts, and with lost and duplicated messages;
+//! terminates while no former leader is down.
 //!
-//! A ballot's intent names the acceptors that can choose a value in it. Each acceptor that promises
-//! a ballot stores its intent. Two majorities share an acceptor, so a later leader hears of every
-//! ballot that may have chosen something, and then asks its acceptors as well.
+//! A ballot's intent names the acceptors that can choose a value in that ballot. Each acceptor that
+//! promises a ballot stores its intent. Two majorities intersect, so a later leader learns of every
+//! ballot that may have chosen a value, and then also queries that ballot's acceptors.
 //!
-//! What differs: the quorum of a ballot is a single acceptor, the process after the proposer. As
-//! published, intents are forgotten once a new leader is elected; here the value is accepted first,
-//! since until then only the old quorum has it.
+//! What differs: a ballot's replication quorum is a single acceptor, the process after the
+//! proposer. The paper garbage-collects intents as soon as a new leader is elected. Here the leader
+//! first gets the value accepted, because until then only the old quorum has it.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -18,8 +19,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Process,
-    ProcessSet, Protocol, Request, Search, Setup, Stable, Timing, Value, mutants, rules,
+    Bound, Claim, Context, Cost, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
+    Process, ProcessSet, Protocol, Request, Setup, Stable, Timing, Value, mutants, rules,
 };
 use quorate_problems::Consensus;
 
@@ -37,28 +38,30 @@ rules! {
     CHOSEN = "4": "the ballot's quorum accepted the value: it is chosen; decide it, and tell all";
     FORGET = "3": "the value is accepted in the new quorum: all may forget the intents of smaller \
         ballots";
-    TOLD = "told": "another process has learned which value is chosen: decide it";
+    LEARN_DECISION = "told": "another process has learned which value is chosen: decide it";
     RETRY = "retry": "no decision after a random time: try again with a larger ballot";
 }
 
 mutants! {
-    EARLY = "forgets-when-elected" breaks FORGET: "has intents forgotten once it is elected, \
-        before it has accepted the value", "Nawab, Agrawal, El Abbadi 2018; found by Whittaker \
-        et al. 2021";
-    UNASKED = "asks-only-majority" breaks EXPAND: "does not wait for those who are named in the \
-        intents", "";
+    FORGETS_WHEN_ELECTED = "forgets-when-elected" breaks FORGET: "has intents forgotten once it is \
+        elected, before it has accepted the value",
+        "Nawab, Agrawal, El Abbadi 2018; found by Whittaker et al. 2021";
+    ASKS_ONLY_MAJORITY = "asks-only-majority" breaks EXPAND: "does not wait for those who are \
+        named in the intents", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of DPaxos.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
-    /// How long to wait for answers before trying again.
-    pub patience_ticks: u64,
+    /// The shortest time, in ticks, after which an undecided process retries with a higher ballot.
+    /// Each wait is a random multiple of it, from 1 to 2n.
+    pub retry_timeout_ticks: u64,
 }
 
-/// What survives.
+/// The state of a DPaxos process that survives a crash: its promise, last vote, known intents and
+/// own proposal.
 #[derive(Clone, Default, Data)]
 pub struct Durable {
     promised: Ballot,
@@ -66,19 +69,21 @@ pub struct Durable {
     /// The processes that may have accepted a value alone, each with the last ballot for which it
     /// was named in an intent.
     intents: BTreeMap<Process, Ballot>,
-    own: Option<Value>,
+    proposal: Option<Value>,
 }
 
-/// A change of what survives.
+/// A disk record of DPaxos: one update to the state in stable storage.
 #[derive(Clone, Data)]
 pub enum Record {
-    /// It was given this to propose.
+    /// Disk record that stores the value that this process was asked to propose.
     Proposal(Value),
-    /// It promised, and stored the intent: who will accept in the ballot.
+    /// Disk record that stores a promise for a ballot, with the ballot's intent: the acceptor that
+    /// forms its replication quorum.
     Promised(Ballot, Process),
-    /// It accepted.
+    /// Disk record that stores that this acceptor accepted a value in a ballot.
     Accepted(Ballot, Value),
-    /// It forgot the intents of all ballots before this one.
+    /// Disk record that discards the intents (declared replication quorums) of all ballots below
+    /// the given one.
     Forgotten(Ballot),
 }
 
@@ -87,35 +92,38 @@ impl Stable for Durable {
 
     fn apply(&mut self, record: &Record) {
         match *record {
-            Record::Proposal(value) => self.own = Some(value),
-            Record::Promised(ballot, near) => {
+            Record::Proposal(value) => self.proposal = Some(value),
+            Record::Promised(ballot, acceptor) => {
                 self.promised = ballot;
-                self.intents.insert(near, ballot);
+                self.intents.insert(acceptor, ballot);
             }
             Record::Accepted(ballot, value) => {
                 self.promised = ballot;
                 self.accepted = Some((ballot, value));
             }
-            Record::Forgotten(ballot) => self.intents.retain(|_, named| *named >= ballot),
+            Record::Forgotten(ballot) => {
+                self.intents.retain(|_, intent_ballot| *intent_ballot >= ballot)
+            }
         }
     }
 }
 
-/// What is sent.
+/// A message of DPaxos.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// Phase 1a.
+    /// Phase 1a: requests promises for a ballot.
     Prepare(Ballot),
-    /// Phase 1b, with all who are named in the intents of smaller ballots.
+    /// Phase 1b: a promise, the last vote, and the acceptors named in the intents of lower ballots.
     Promise(Ballot, Option<Vote>, ProcessSet),
-    /// To the ballot's quorum: accept this.
+    /// Phase 2a: asks the ballot's replication quorum to accept a value.
     Accept(Ballot, Value),
-    /// It is accepted.
+    /// Phase 2b: the sender has accepted the value in the ballot.
     Accepted(Ballot, Value),
-    /// The intents of all smaller ballots are of no use any more.
+    /// Allows the receiver to discard the intents (declared replication quorums) of all ballots
+    /// below this one.
     Forget(Ballot),
-    /// What was chosen.
+    /// Announces the value that has been chosen.
     Decided(Value),
 }
 
@@ -123,13 +131,14 @@ impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
             Self::Prepare(ballot) => format!("prepare {ballot}"),
-            Self::Promise(ballot, vote, named) => {
-                let vote = vote.map(|(at, value)| format!(", {at} had {}", name(value)));
-                let named: Vec<String> = named.iter().map(|p| format!("{p}")).collect();
-                let ask = if named.is_empty() {
+            Self::Promise(ballot, vote, intent_acceptors) => {
+                let vote = vote.map(|(at, value)| format!(" (accepted {at}: {})", name(value)));
+                let intent_acceptors: Vec<String> =
+                    intent_acceptors.iter().map(|p| format!("{p}")).collect();
+                let ask = if intent_acceptors.is_empty() {
                     String::new()
                 } else {
-                    format!(", ask {}", named.join(" "))
+                    format!(", intents {}", intent_acceptors.join(" "))
                 };
                 format!("promise {ballot}{}{ask}", vote.unwrap_or_default())
             }
@@ -141,23 +150,26 @@ impl quorate_kernel::Message for Message {
     }
 }
 
-/// The one timer: try again.
+/// The timer that makes a proposer retry with a higher ballot.
 #[derive(Clone, Copy, Data)]
 pub struct Retry;
 
-/// An election: who has promised, and what was reported.
+/// The proposer's state in phase 1: the acceptors that have promised, and the votes and intents
+/// that they reported.
 #[derive(Clone, Default, Data)]
 pub struct Election {
     from: ProcessSet,
     best: Option<Vote>,
-    /// All who are named in the intents that were reported.
-    named: ProcessSet,
+    /// The acceptors that must promise besides a majority: those named in the reported intents, and
+    /// the acceptor that forms this ballot's own replication quorum.
+    intent_acceptors: ProcessSet,
 }
 
-/// Proposer and acceptor in one; the acceptor has no state but the durable one.
+/// A DPaxos process, which is both proposer and acceptor. The acceptor's state is entirely in
+/// stable storage.
 #[derive(Clone, Data)]
 pub struct Dpaxos {
-    /// The own ballot under way, or the last one.
+    /// The current or most recent ballot of this proposer.
     ballot: Ballot,
     election: Option<Election>,
     decided: Option<Value>,
@@ -165,8 +177,8 @@ pub struct Dpaxos {
 
 type Cx<'a> = Context<'a, Dpaxos>;
 
-/// The process that can choose a value in a ballot.
-fn near(ballot: Ballot, group: Group) -> Process {
+/// Returns the single acceptor that forms the ballot's replication quorum.
+fn replication_acceptor(ballot: Ballot, group: Group) -> Process {
     Process((ballot.proposer.0 + 1) % group.n.max(1))
 }
 
@@ -175,17 +187,17 @@ impl Dpaxos {
         cx.cite(PREPARE);
         let last = cx.stable().promised.round.max(self.ballot.round);
         self.ballot = Ballot { round: last + 1, proposer: cx.me };
-        // The promise to oneself makes sure that the ballot is not used again after a restart.
-        cx.persist(Record::Promised(self.ballot, near(self.ballot, cx.group)));
+        // Persisting its own promise keeps the proposer from reusing the ballot after a restart.
+        cx.persist(Record::Promised(self.ballot, replication_acceptor(self.ballot, cx.group)));
         self.election = Some(Election::default());
         cx.broadcast(Message::Prepare(self.ballot));
         self.retry_later(cx);
     }
 
-    /// Patience, and a random time on top, so that two proposers part in the end.
+    /// Sets the retry timer with a random backoff, so that duelling proposers eventually separate.
     fn retry_later(&mut self, cx: &mut Cx<'_>) {
         let steps = u64::from(cx.choose(2 * u32::from(cx.group.n)));
-        cx.set_timer(Retry, cx.config.patience_ticks * (1 + steps));
+        cx.set_timer(Retry, cx.config.retry_timeout_ticks * (1 + steps));
     }
 
     fn on_prepare(&mut self, ballot: Ballot, cx: &mut Cx<'_>) {
@@ -195,36 +207,42 @@ impl Dpaxos {
         }
         cx.cite(PROMISE);
         if ballot > promised {
-            cx.persist(Record::Promised(ballot, near(ballot, cx.group)));
+            cx.persist(Record::Promised(ballot, replication_acceptor(ballot, cx.group)));
         }
         let stable = cx.stable();
         let smaller = stable.intents.iter().filter(|(_, named_for)| **named_for < ballot);
-        let named = smaller.map(|(who, _)| *who).collect();
-        let promise = Message::Promise(ballot, stable.accepted, named);
+        let intent_acceptors = smaller.map(|(sender, _)| *sender).collect();
+        let promise = Message::Promise(ballot, stable.accepted, intent_acceptors);
         cx.send(ballot.proposer, promise);
     }
 
-    fn on_promise(&mut self, who: Process, vote: Option<Vote>, named: ProcessSet, cx: &mut Cx<'_>) {
+    fn on_promise(
+        &mut self,
+        sender: Process,
+        vote: Option<Vote>,
+        intent_acceptors: ProcessSet,
+        cx: &mut Cx<'_>,
+    ) {
         let Some(election) = &mut self.election else { return };
-        election.from.insert(who);
+        election.from.insert(sender);
         election.best = election.best.max(vote);
-        for p in named.iter().chain([near(self.ballot, cx.group)]) {
-            election.named.insert(p);
+        for p in intent_acceptors.iter().chain([replication_acceptor(self.ballot, cx.group)]) {
+            election.intent_acceptors.insert(p);
         }
-        let all = election.named.iter().all(|p| election.from.contains(p));
-        let asked = all || cx.is_flawed(UNASKED);
-        if election.from.len() < majority(cx.group) || !asked {
+        let all = election.intent_acceptors.iter().all(|p| election.from.contains(p));
+        let intents_covered = all || cx.has_mutation(ASKS_ONLY_MAJORITY);
+        if election.from.len() < majority(cx.group) || !intents_covered {
             return;
         }
         let reported = election.best.map(|(_, value)| value);
         self.election = None;
-        // Nothing was begun, and nothing is ours to propose.
-        let Some(value) = reported.or(cx.stable().own) else { return };
+        // No vote was reported and this process has no input, so there is nothing to propose.
+        let Some(value) = reported.or(cx.stable().proposal) else { return };
         cx.cite(EXPAND);
-        if cx.is_flawed(EARLY) {
+        if cx.has_mutation(FORGETS_WHEN_ELECTED) {
             self.forget(cx);
         }
-        cx.send(near(self.ballot, cx.group), Message::Accept(self.ballot, value));
+        cx.send(replication_acceptor(self.ballot, cx.group), Message::Accept(self.ballot, value));
     }
 
     fn forget(&self, cx: &mut Cx<'_>) {
@@ -246,7 +264,7 @@ impl Dpaxos {
             return;
         }
         cx.cite(CHOSEN);
-        if !cx.is_flawed(EARLY) {
+        if !cx.has_mutation(FORGETS_WHEN_ELECTED) {
             self.forget(cx);
         }
         for other in cx.group.others(cx.me) {
@@ -285,7 +303,7 @@ impl Protocol for Dpaxos {
     }
 
     fn on_input(&mut self, input: Value, cx: &mut Cx<'_>) {
-        if cx.stable().own.is_some() {
+        if cx.stable().proposal.is_some() {
             return;
         }
         cx.persist(Record::Proposal(input));
@@ -297,8 +315,8 @@ impl Protocol for Dpaxos {
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
         match message {
             Message::Prepare(ballot) => self.on_prepare(ballot, cx),
-            Message::Promise(ballot, vote, named) if ballot == self.ballot => {
-                self.on_promise(from, vote, named, cx);
+            Message::Promise(ballot, vote, intent_acceptors) if ballot == self.ballot => {
+                self.on_promise(from, vote, intent_acceptors, cx);
             }
             Message::Promise(..) => {}
             Message::Accept(ballot, value) => Self::on_accept(ballot, value, cx),
@@ -306,7 +324,7 @@ impl Protocol for Dpaxos {
             Message::Forget(ballot) => cx.persist(Record::Forgotten(ballot)),
             Message::Decided(value) => {
                 if self.decided.is_none() {
-                    cx.cite(TOLD);
+                    cx.cite(LEARN_DECISION);
                     self.decide(value, cx);
                 }
             }
@@ -324,15 +342,16 @@ impl Protocol for Dpaxos {
         Description {
             title: "a leader declares who will accept, and later leaders ask them",
             source: "Nawab, Agrawal, El Abbadi 2018; repaired: Whittaker et al. 2021",
-            notes: "In Paxos a majority accepts. Here one near process is enough, and a new leader \
-                pays for it: it has to hear from everybody who may have accepted alone. If one of \
-                them is down, nothing is decided until it is back. Intents are kept until nobody \
-                needs them. The paper forgets them one message too early.",
+            notes: "In Paxos a majority must accept. Here one nearby process is enough, and a new \
+                leader pays for it: it must hear from every process that may have accepted alone. \
+                If one of them is down, nothing is decided until it restarts.\n\n\
+                Intents must be kept until no leader needs them. The paper discards them one \
+                message too early.",
             timing: Timing::Partial,
             links: Links::Lossy,
             restarts: true,
             faults: Faults::Crash,
-            default_search: Some(Search { inputs: "0,1,-", ..Search::WHOLE }),
+            default_search: Some(DefaultSearch { inputs: "0,1,-", ..DefaultSearch::WHOLE }),
             bound: Bound::NO_FAULT,
             rounds: "5 delays",
             messages: "4(n-1) + 2",
@@ -344,31 +363,34 @@ impl Protocol for Dpaxos {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], &["patience"])?;
-        let patience_ticks = setup.number("patience", 6 * setup.delay_ticks, 1, 1 << 40)?;
-        Ok(Config { domain: setup.domain, patience_ticks })
+        setup.check_known_with(&[], &["patience"])?;
+        let retry_timeout_ticks = setup.number("patience", 6 * setup.delay_ticks, 1, 1 << 40)?;
+        Ok(Config { domain: setup.domain, retry_timeout_ticks })
     }
 
-    /// One after the other, so that later leaders find what earlier ones began.
+    /// Turns the inputs into proposal requests two message delays apart, so that later leaders find
+    /// the ballots of earlier ones.
     fn requests(setup: &Setup, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        let all = Request::at_once(inputs.iter().copied()).into_iter().zip(0..);
-        let after = |(request, place): (Request<Value>, u64)| Request {
-            at_ticks: place * 2 * setup.delay_ticks,
+        let all = Request::at_start(inputs.iter().copied()).into_iter().zip(0..);
+        let after = |(request, position): (Request<Value>, u64)| Request {
+            at_ticks: position * 2 * setup.delay_ticks,
             ..request
         };
         all.map(after).collect()
     }
 
-    /// Each try is left alone with a chance of more than a half: after thirty, somebody was.
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        30 * config.patience_ticks * (1 + 2 * u64::from(group.n))
+    /// Returns the time to decide after the last fault, in ticks: enough for thirty ballots, each
+    /// of which is uncontended with probability above 1/2.
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        30 * config.retry_timeout_ticks * (1 + 2 * u64::from(group.n))
     }
 
-    /// Exact where one process proposes: two would duel.
+    /// Returns the message delays and messages of a failure-free run if exactly one process
+    /// proposes, and otherwise `None`, since two proposers could duel.
     fn cost(group: Group, _: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
         let others = u64::from(group.n) - 1;
-        let alone = inputs.iter().flatten().count() == 1;
-        alone.then_some(match others {
+        let single_proposer = inputs.iter().flatten().count() == 1;
+        single_proposer.then_some(match others {
             0 => Cost { rounds: 0, messages: 0 },
             _ => Cost { rounds: 5, messages: 4 * others + 2 },
         })

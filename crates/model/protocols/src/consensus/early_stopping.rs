@@ -1,14 +1,14 @@
-//! Early stopping: as many rounds as there are failures, not as there might be; uniform.
+//! Early-stopping uniform consensus: the number of rounds depends on the actual failures, not on f.
 //!
 //! Problem: uniform consensus under crash failures, any f < n, synchronous, no signatures.
 //! Source: Dolev, Reischuk, Strong 1990; Charron-Bost, Schiper 2004; Raynal 2002.
 //!
-//! If a process hears from as many processes in a round as in the round before, nobody it knew of
-//! has failed in between, so it has missed nothing: its estimate is the smallest that is left.
-//! It must say so to all before it decides, or it takes the knowledge with it when it crashes.
+//! If a process hears from as many processes as in the previous round, none of them has failed in
+//! between, so it has missed no value: its estimate is the smallest that remains. It must announce
+//! this to all before it decides. Otherwise it could decide and crash without passing the value on.
 //!
-//! What differs: nothing. A process decides in the step in which it receives, after the sending
-//! of the same round, so whoever crashes while it sends does not decide.
+//! What differs: nothing. A process decides in the receive step, after the send step of the same
+//! round, so a process that crashes while sending does not decide.
 
 pub mod early_deciding;
 
@@ -17,8 +17,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Message,
-    Outgoing, Process, Renamed, Renaming, Rounds, Setup, Value, View, Vocabulary, mutants, rules,
+    Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox,
+    LieSpace, Message, Outgoing, Process, Renamed, Renaming, Rounds, Setup, Value, View, mutants,
+    rules,
 };
 use quorate_problems::Consensus;
 
@@ -32,37 +33,37 @@ rules! {
 }
 
 mutants! {
-    AT_ONCE = "decides-before-telling" breaks DECIDE: "decides as soon as it knows, before it has \
-        told anybody", "";
-    QUIET = "quiet-round" breaks KNOW: "takes its estimate for final once a round did not change \
-        it, instead of counting who was heard", "";
+    DECIDES_BEFORE_TELLING = "decides-before-telling" breaks DECIDE: "decides as soon as it knows, \
+        before it has told anybody", "";
+    QUIET_ROUND = "quiet-round" breaks KNOW: "takes its estimate for final once a round did not \
+        change it, instead of counting who was heard", "";
     HEARD_LESS = "one-more-silent" breaks KNOW: "takes its estimate for final even if one process \
         fewer was heard than in the round before", "";
     EARLY = "one-round-early" breaks DEADLINE: "decides at the end of round f at the latest", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of early-stopping consensus.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
 }
 
-/// How far a process has come.
+/// The status of a process's estimate: open, final, or final and announced.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub(crate) enum Stage {
-    /// The estimate may still change.
+pub(crate) enum DecisionStage {
+    /// The process's estimate of the decision may still change.
     #[default]
     Open,
-    /// The estimate is final, and all must be told.
+    /// The process's estimate is final and has yet to be announced to the others.
     Final,
-    /// All have been told.
+    /// The process has decided and sends nothing more.
     Halted,
 }
 
-impl Renamed for Stage {}
+impl Renamed for DecisionStage {}
 
-impl Bits for Stage {
+impl Bits for DecisionStage {
     fn bits(&self, _: Domain) -> u32 {
         2
     }
@@ -73,27 +74,29 @@ impl Bits for Stage {
     }
 }
 
-/// The state of one process; `UNIFORM` if it tells that its estimate is final before it decides,
-/// and not after.
+/// The state of one process of early-stopping consensus. If `UNIFORM`, it announces its final
+/// estimate before deciding; otherwise afterwards.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Early<const UNIFORM: bool> {
-    /// The smallest value known; ⊥, which is larger than all, if none is.
+pub struct EarlyConsensus<const UNIFORM: bool> {
+    /// The smallest value known, or ⊥ (larger than every value) if none is known.
     estimate: Value,
-    /// From how many processes something came in the round before.
+    /// The number of processes heard from in the previous round; n before round 1, and 0 once the
+    /// estimate is known to be final.
     heard: u16,
-    stage: Stage,
+    stage: DecisionStage,
 }
 
-/// Decides one round after it knows, once all have been told.
-pub type EarlyStopping = Early<true>;
+/// Early-stopping uniform consensus: a process announces that its estimate is final and then
+/// decides, one round after it knows this. It decides at the end of round f+1 at the latest.
+pub type EarlyStopping = EarlyConsensus<true>;
 
-impl<const UNIFORM: bool> Renamed for Early<UNIFORM> {
+impl<const UNIFORM: bool> Renamed for EarlyConsensus<UNIFORM> {
     fn rename(&mut self, by: &Renaming) {
         self.estimate.rename(by);
     }
 }
 
-impl<const UNIFORM: bool> Bits for Early<UNIFORM> {
+impl<const UNIFORM: bool> Bits for EarlyConsensus<UNIFORM> {
     fn bits(&self, domain: Domain) -> u32 {
         self.estimate.bits(domain) + self.heard.bits(domain) + self.stage.bits(domain)
     }
@@ -110,7 +113,7 @@ impl<const UNIFORM: bool> Bits for Early<UNIFORM> {
     }
 }
 
-impl<const UNIFORM: bool> quorate_kernel::Fields for Early<UNIFORM> {
+impl<const UNIFORM: bool> quorate_kernel::Fields for EarlyConsensus<UNIFORM> {
     fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn core::fmt::Debug)) {
         each("estimate", &self.estimate);
         each("heard", &self.heard);
@@ -118,50 +121,51 @@ impl<const UNIFORM: bool> quorate_kernel::Fields for Early<UNIFORM> {
     }
 }
 
-/// An estimate, and whether its sender knows that it is final.
+/// A message of early-stopping consensus: the sender's estimate, and whether the sender knows that
+/// it is final.
 #[derive(Clone, Copy, Data)]
 #[data(except(Message))]
-pub struct Estimate {
+pub struct EstimateMessage {
     value: Value,
-    last: bool,
+    is_final: bool,
 }
 
-impl Message for Estimate {
+impl Message for EstimateMessage {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
-        format!("{}{}", name(self.value), if self.last { "!" } else { "" })
+        format!("{}{}", name(self.value), if self.is_final { "!" } else { "" })
     }
 }
 
-impl<const UNIFORM: bool> Early<UNIFORM> {
+impl<const UNIFORM: bool> EarlyConsensus<UNIFORM> {
     fn value(&self) -> Value {
         if self.estimate.is_bottom() { Value::DEFAULT } else { self.estimate }
     }
 
-    /// Learns what came; true if the estimate is now known to be final.
-    fn learn(&mut self, inbox: &Inbox<'_, Estimate>, view: &View<'_, Config>) -> bool {
-        let (mut heard, mut told, before) = (0, false, self.estimate);
+    /// Merges the received estimates. Returns true if the estimate is now known to be final.
+    fn learn(&mut self, inbox: &Inbox<'_, EstimateMessage>, view: &View<'_, Config>) -> bool {
+        let (mut heard, mut sender_is_final, before) = (0, false, self.estimate);
         for (_, estimate) in inbox.iter() {
             heard += 1;
-            told |= estimate.last;
+            sender_is_final |= estimate.is_final;
             if view.config.domain.contains(estimate.value) && estimate.value < self.estimate {
                 view.cite(LEARN);
                 self.estimate = estimate.value;
             }
         }
-        let less = u16::from(view.is_flawed(HEARD_LESS));
-        let knows = match view.is_flawed(QUIET) {
-            true => told || self.estimate == before,
-            false => told || heard + less >= self.heard,
+        let less = u16::from(view.has_mutation(HEARD_LESS));
+        let is_final = match view.has_mutation(QUIET_ROUND) {
+            true => sender_is_final || self.estimate == before,
+            false => sender_is_final || heard + less >= self.heard,
         };
         self.heard = heard;
-        knows
+        is_final
     }
 }
 
-impl<const UNIFORM: bool> Rounds for Early<UNIFORM> {
+impl<const UNIFORM: bool> Rounds for EarlyConsensus<UNIFORM> {
     type Problem = Consensus;
     type Config = Config;
-    type Message = Estimate;
+    type Message = EstimateMessage;
 
     const ANONYMOUS: bool = true;
 
@@ -175,51 +179,54 @@ impl<const UNIFORM: bool> Rounds for Early<UNIFORM> {
 
     fn start(input: Option<Value>, view: &View<'_, Config>) -> Self {
         let estimate = input.unwrap_or(Value::BOTTOM);
-        Self { estimate, heard: view.group.n, stage: Stage::Open }
+        Self { estimate, heard: view.group.n, stage: DecisionStage::Open }
     }
 
-    fn send(&self, _: u16, view: &View<'_, Config>) -> Outgoing<Estimate> {
-        if self.stage == Stage::Halted {
+    fn send(&self, _: u16, view: &View<'_, Config>) -> Outgoing<EstimateMessage> {
+        if self.stage == DecisionStage::Halted {
             return Outgoing::Nothing;
         }
         view.cite(SEND);
-        Outgoing::All(Estimate { value: self.estimate, last: self.stage == Stage::Final })
+        Outgoing::All(EstimateMessage {
+            value: self.estimate,
+            is_final: self.stage == DecisionStage::Final,
+        })
     }
 
     fn receive(
         &mut self,
         round: u16,
-        inbox: &Inbox<'_, Estimate>,
+        inbox: &Inbox<'_, EstimateMessage>,
         view: &View<'_, Config>,
     ) -> Option<Value> {
         match self.stage {
-            Stage::Halted => return None,
-            Stage::Final => {
-                self.stage = Stage::Halted;
-                if UNIFORM && !view.is_flawed(AT_ONCE) {
+            DecisionStage::Halted => return None,
+            DecisionStage::Final => {
+                self.stage = DecisionStage::Halted;
+                if UNIFORM && !view.has_mutation(DECIDES_BEFORE_TELLING) {
                     view.cite(DECIDE);
                     return Some(self.value());
                 }
                 return None;
             }
-            Stage::Open => {}
+            DecisionStage::Open => {}
         }
         if self.learn(inbox, view) {
             view.cite(KNOW);
-            self.stage = Stage::Final;
-            // From here on it is only told, not asked how many were heard.
+            self.stage = DecisionStage::Final;
+            // The count is not read again, so it is reset to a canonical value.
             self.heard = 0;
-            if !UNIFORM || view.is_flawed(AT_ONCE) {
+            if !UNIFORM || view.has_mutation(DECIDES_BEFORE_TELLING) {
                 view.cite(DECIDE);
                 return Some(self.value());
             }
         }
-        let early = view.is_flawed(EARLY) && round + 1 == view.last;
+        let early = view.has_mutation(EARLY) && round + 1 == view.last;
         if round < view.last && !early {
             return None;
         }
         view.cite(DEADLINE);
-        self.stage = Stage::Halted;
+        self.stage = DecisionStage::Halted;
         Some(self.value())
     }
 
@@ -228,15 +235,19 @@ impl<const UNIFORM: bool> Rounds for Early<UNIFORM> {
         early.min(group.f.saturating_add(1))
     }
 
-    fn alike(_: Process, _: Process, _: Group, _: &Config) -> bool {
+    fn are_symmetric(_: Process, _: Process, _: Group, _: &Config) -> bool {
         true
     }
 
-    fn vocabulary<'a>(liar: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Estimate> {
-        let digits = [u32::from(liar.config.domain.size), 2].into();
-        Vocabulary::odometer(digits, |reading| Estimate {
-            value: Value(reading[0] as u16),
-            last: reading[1] == 1,
+    fn lies<'a>(
+        traitor: ByzantineView<'a, Self>,
+        _: u16,
+        _: Process,
+    ) -> LieSpace<'a, EstimateMessage> {
+        let digits = [u32::from(traitor.config.domain.size), 2].into();
+        LieSpace::mixed_radix(digits, |lie_index| EstimateMessage {
+            value: Value(lie_index[0] as u16),
+            is_final: lie_index[1] == 1,
         })
     }
 
@@ -245,7 +256,7 @@ impl<const UNIFORM: bool> Rounds for Early<UNIFORM> {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only(&[])?;
+        setup.check_known(&[])?;
         Ok(Config { domain: setup.domain })
     }
 
@@ -255,8 +266,8 @@ impl<const UNIFORM: bool> Rounds for Early<UNIFORM> {
     }
 }
 
-/// What both forms cost without failures: everybody tells its proposal and then, knowing that
-/// nobody failed, the minimum, unless the run is over.
+/// Returns the number of messages in a failure-free run of either variant. Every process broadcasts
+/// its proposal and then, if f > 0, the minimum.
 pub(crate) fn messages(group: Group) -> u64 {
     let n = u64::from(group.n);
     let exchanges = u64::from(group.f).saturating_add(1).min(2);
@@ -267,13 +278,13 @@ pub(crate) fn describe() -> Description {
     Description {
         title: "uniform consensus in f'+2 rounds if only f' processes fail",
         source: "Dolev, Reischuk, Strong 1990; Charron-Bost, Schiper 2004; Raynal 2002",
-        notes: "\"f+1 rounds are needed\" is about the worst case: if f' of the f processes \
-            that may fail do, everybody decides by round min(f'+2, f+1). The literature calls \
-            that bound tight, and it is for f' < f-1 only: for deciding, f'+1 rounds are \
-            possible if f' is f-1, so that this algorithm is one round from the optimum there. \
-            A process counts the messages it receives, its own included, and it must tell all \
-            that its estimate is final before it decides: early-deciding does it after, and is \
-            not uniform.",
+        notes: "The lower bound of f+1 rounds is about the worst case. If only f' processes \
+            actually fail, every process decides by round min(f'+2, f+1). The literature calls \
+            that bound tight, but it is tight only for f' < f-1. If f' is f-1, deciding in f'+1 \
+            rounds is possible, so this algorithm is one round from the optimum there.\n\n\
+            A process counts the messages it receives, including its own. It must announce that \
+            its estimate is final before it decides. early-deciding announces it afterwards, and \
+            is not uniform.",
         faults: Faults::Crash,
         bound: Bound::ANY,
         rounds: "min(f'+2, f+1)",

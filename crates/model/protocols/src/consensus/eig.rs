@@ -1,27 +1,29 @@
-//! Exponential information gathering: who said that who said what, and majorities from the leaves.
+//! Exponential information gathering (EIG): processes relay values along all paths of a tree, then
+//! resolve it by recursive majority.
 //!
 //! Problem: consensus with up to f < n/3 traitors, synchronous, no signatures.
 //! Source: Lynch 1996, 6.3.2 (EIGByz); Bar-Noy, Dolev, Dwork, Strong 1987.
 //!
-//! Every path of f+1 distinct processes has a correct one on it, and what a correct process says
-//! comes out the same at all correct processes. So at f+1 levels no path escapes, and the root is
-//! the same everywhere.
+//! Every path of f+1 distinct processes contains a correct one, and a node labelled with a correct
+//! process resolves to the same value at all correct processes. So every path from the root to a
+//! leaf contains such a common node, and the root is common too.
 //!
-//! What differs: only the newest level is kept, since the inner nodes are computed from the
-//! leaves and what was once received for them is not used again.
+//! What differs: only the deepest level of the tree is stored, since inner nodes are recomputed
+//! from the leaves and their received values are not used again.
 
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Message,
-    Outgoing, Process, Renamed, Renaming, Rounds, Setup, Value, View, Vocabulary, mutants, rules,
+    Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox,
+    LieSpace, Message, Outgoing, Process, Renamed, Renaming, Rounds, Setup, Value, View, mutants,
+    rules,
 };
 use quorate_problems::Consensus;
 
+use crate::eig_tree::{EigPaths, EigTreeLevel, check_tree_size, level_lies, max_depth};
 use crate::tally::majority;
-use crate::tree::{Level, Paths, affordable, deepest, levels};
 
 rules! {
     RELAY = "1": "in round k send the values of all paths of length k-1 without oneself to all";
@@ -31,37 +33,39 @@ rules! {
 }
 
 mutants! {
-    OWN_WORD = "own-word" breaks RESOLVE: "takes its own word for what others said, and asks \
-        nobody else", "";
+    OWN_WORD = "own-word" breaks RESOLVE: "trusts its own record of what others said, instead of \
+        the majority of the relayed values", "";
     ONE_VOTE = "any-child" breaks RESOLVE: "a node takes the largest value of any child", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of EIG.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
 }
 
-/// The state of one process.
+/// The state of one process of EIG.
 #[derive(Clone, Data)]
 pub struct Eig {
-    /// The values of all paths whose length is the number of rounds gone.
+    /// The deepest level of the EIG tree: a value for each path whose length is the number of
+    /// completed rounds.
     leaves: Arc<[Value]>,
 }
 
-/// The values of all paths of one length that avoid the sender, as one message.
+/// One level of the sender's EIG tree: the values of all paths of one length that do not contain
+/// the sender.
 #[derive(Clone, Data)]
 #[data(except(Bits, Renamed, Message))]
-pub struct Batch(Level);
+pub struct EigLevelMessage(EigTreeLevel);
 
-impl Renamed for Batch {
+impl Renamed for EigLevelMessage {
     fn rename(&mut self, by: &Renaming) {
         self.0.rename(by);
     }
 }
 
-impl Bits for Batch {
+impl Bits for EigLevelMessage {
     fn bits(&self, domain: Domain) -> u32 {
         self.0.bits(domain)
     }
@@ -71,7 +75,7 @@ impl Bits for Batch {
     }
 }
 
-impl Message for Batch {
+impl Message for EigLevelMessage {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         self.0.label(name)
     }
@@ -85,22 +89,23 @@ impl Message for Batch {
     }
 }
 
-/// The paths that are as long as `rounds`.
-fn paths(group: Group, rounds: u16) -> Paths {
-    Paths::new(group.n, None, rounds)
+/// Returns the labels of the EIG tree's nodes at depth `rounds`: all sequences of that many
+/// distinct processes.
+fn paths(group: Group, rounds: u16) -> EigPaths {
+    EigPaths::new(group.n, None, rounds)
 }
 
-/// After how many rounds there is no longer path to ask for.
+/// Returns the depth of the EIG tree: the last round, capped at the length of the longest path.
 fn depth(group: Group, last: u16) -> u16 {
-    last.min(deepest(group.n, None))
+    last.min(max_depth(group.n, None))
 }
 
 impl Eig {
-    fn gather(&mut self, round: u16, inbox: &Inbox<'_, Batch>, view: &View<'_, Config>) {
+    fn gather(&mut self, round: u16, inbox: &Inbox<'_, EigLevelMessage>, view: &View<'_, Config>) {
         view.cite(GATHER);
         let before = paths(view.group, round - 1);
         let known = &self.leaves;
-        let said = |path: &[Process], j: Process| {
+        let relayed = |path: &[Process], j: Process| {
             let heard = if j == view.me {
                 known.get(before.rank(path)).copied()
             } else {
@@ -109,22 +114,28 @@ impl Eig {
             };
             heard.unwrap_or(Value::DEFAULT)
         };
-        let level = before.grow(said);
+        let level = before.next_level(relayed);
         self.leaves = level;
     }
 
-    /// Of every node the value of the child that is oneself, or of the first if one is on the path.
-    fn own_word(&self, values: &[Value], length: u16, view: &View<'_, Config>) -> Vec<Value> {
+    /// Resolves each node to the child labelled with this process, or to its first child if this
+    /// process is on the path. Only the `own-word` mutant does this.
+    fn own_relayed_values(
+        &self,
+        values: &[Value],
+        length: u16,
+        view: &View<'_, Config>,
+    ) -> Vec<Value> {
         let nodes = paths(view.group, length);
         let (below, mut own) = (paths(view.group, length + 1), Vec::new());
-        nodes.each(&mut |path| {
+        nodes.for_each(&mut |path| {
             let mut child = path.to_vec();
             child.push(view.me);
-            let place = match path.contains(&view.me) {
+            let index = match path.contains(&view.me) {
                 true => own.len() * nodes.branching(length),
                 false => below.rank(&child),
             };
-            own.push(values.get(place).copied().unwrap_or(Value::DEFAULT));
+            own.push(values.get(index).copied().unwrap_or(Value::DEFAULT));
         });
         own
     }
@@ -135,16 +146,16 @@ impl Eig {
             let children = paths(view.group, length).branching(length).max(1);
             let of_children = |chunk: &[Value]| {
                 let known = chunk.iter().copied();
-                match view.is_flawed(ONE_VOTE) {
+                match view.has_mutation(ONE_VOTE) {
                     true => known.max(),
                     false => majority(known),
                 }
             };
-            let settle = |chunk: &[Value]| of_children(chunk).unwrap_or(Value::DEFAULT);
-            let own = view.is_flawed(OWN_WORD) && length > 0;
+            let resolve = |chunk: &[Value]| of_children(chunk).unwrap_or(Value::DEFAULT);
+            let own = view.has_mutation(OWN_WORD) && length > 0;
             values = match own {
-                true => self.own_word(&values, length, view),
-                false => values.chunks(children).map(settle).collect(),
+                true => self.own_relayed_values(&values, length, view),
+                false => values.chunks(children).map(resolve).collect(),
             };
         }
         values.first().copied().unwrap_or(Value::DEFAULT)
@@ -154,7 +165,7 @@ impl Eig {
 impl Rounds for Eig {
     type Problem = Consensus;
     type Config = Config;
-    type Message = Batch;
+    type Message = EigLevelMessage;
 
     fn rounds(group: Group, _: &Config) -> u16 {
         group.f.saturating_add(1)
@@ -168,7 +179,7 @@ impl Rounds for Eig {
         Self { leaves: [input.unwrap_or(Value::DEFAULT)].into() }
     }
 
-    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<Batch> {
+    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<EigLevelMessage> {
         if round > depth(view.group, view.last) {
             return Outgoing::Nothing;
         }
@@ -176,14 +187,14 @@ impl Rounds for Eig {
         let all = paths(view.group, round - 1);
         let mine = all.without(view.me);
         let mut values = Vec::new();
-        mine.each(&mut |path| values.extend(self.leaves.get(all.rank(path))));
-        Outgoing::All(Batch(Level { paths: mine, values: values.into() }))
+        mine.for_each(&mut |path| values.extend(self.leaves.get(all.rank(path))));
+        Outgoing::All(EigLevelMessage(EigTreeLevel { paths: mine, values: values.into() }))
     }
 
     fn receive(
         &mut self,
         round: u16,
-        inbox: &Inbox<'_, Batch>,
+        inbox: &Inbox<'_, EigLevelMessage>,
         view: &View<'_, Config>,
     ) -> Option<Value> {
         if round <= depth(view.group, view.last) {
@@ -197,28 +208,33 @@ impl Rounds for Eig {
         Some(self.root(view))
     }
 
-    fn alike(_: Process, _: Process, _: Group, _: &Config) -> bool {
+    fn are_symmetric(_: Process, _: Process, _: Group, _: &Config) -> bool {
         true
     }
 
-    fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, _: Process) -> Vocabulary<'a, Batch> {
-        if round > depth(liar.group, liar.last) {
-            return Vocabulary::none();
+    fn lies<'a>(
+        traitor: ByzantineView<'a, Self>,
+        round: u16,
+        _: Process,
+    ) -> LieSpace<'a, EigLevelMessage> {
+        if round > depth(traitor.group, traitor.last) {
+            return LieSpace::none();
         }
-        let said = paths(liar.group, round - 1).without(liar.me);
-        levels(said, liar.config.domain, |_| true, Batch)
+        let relayed_paths = paths(traitor.group, round - 1).without(traitor.me);
+        level_lies(relayed_paths, traitor.config.domain, |_| true, EigLevelMessage)
     }
 
     fn describe() -> Description {
         Description {
-            title: "who said that who said what, and majorities from the leaves up",
+            title: "relay all values in a tree, then take majorities from the leaves",
             source: "Lynch 1996, 6.3.2; Bar-Noy, Dolev, Dwork, Strong 1987",
-            notes: "om for all processes at once, in consensus form: as fast as possible, f+1 \
-                rounds, and exponential in what it sends. It differs from n runs of om in two \
-                ways: a process also relays to those who are on the path already, and at an inner \
-                node it asks the others what it said itself, where om takes its own word for it. A \
-                missing or unreadable value counts as the default at every level; leaving it out \
-                of the majority instead is a mistake.",
+            notes: "This is om for all processes at once, as a consensus protocol. It takes the \
+                optimal f+1 rounds, but its messages grow exponentially.\n\n\
+                It differs from n runs of om in two ways. A process also relays to processes that \
+                are already on the path. And at an inner node it uses the others' reports of what \
+                it said itself, where om uses its own value.\n\n\
+                A missing or undecodable value counts as the default at every level. Leaving it \
+                out of the majority instead is a mistake.",
             faults: Faults::Byzantine,
             bound: Bound::THIRD,
             rounds: "f+1",
@@ -231,8 +247,8 @@ impl Rounds for Eig {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only(&[])?;
-        affordable(setup.group, None, 1)?;
+        setup.check_known(&[])?;
+        check_tree_size(setup.group, None, 1)?;
         Ok(Config { domain: setup.domain })
     }
 

@@ -1,10 +1,10 @@
-//! FloodSet: f+1 rounds of telling everybody everything.
+//! FloodSet: every process floods the values that it knows for f+1 rounds.
 //!
 //! Problem: consensus under crash failures, any f < n, synchronous, no signatures.
 //! Source: Lynch 1996, 6.2.1; Coulouris et al. 2012, 15.5.2.
 //!
-//! Among f+1 rounds there is one in which nobody crashes; after it all live processes know the
-//! same set, and it never changes again.
+//! Among f+1 rounds there is one in which no process crashes. After it, all live processes know the
+//! same set, which never changes again.
 //!
 //! What differs: a process sends only what it has not sent before (`send=new`), which costs at
 //! most 2n(n-1) messages for two values; `send=all` is the printed form, (f+1)n(n-1). Taking the
@@ -15,8 +15,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Message,
-    Outgoing, Parameter, Process, Renamed, Renaming, Rounds, Setup, Value, View, Vocabulary,
+    Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox,
+    LieSpace, Message, Outgoing, Parameter, Process, Renamed, Renaming, Rounds, Setup, Value, View,
     mutants, rules,
 };
 use quorate_problems::Consensus;
@@ -32,40 +32,41 @@ mutants! {
         fills Values(r+1) in round r", "Coulouris et al. 2012, figure 15.17";
     OWN_ONLY = "own-value-only" breaks FLOOD: "sends its own proposal and passes on nothing that \
         it learns", "";
-    QUIET = "quiet-round" breaks DECIDE: "decides after the first round that brought nothing new, \
-        as if nobody could know more", "";
+    QUIET_ROUND = "quiet-round" breaks DECIDE: "decides after the first round that brought nothing \
+        new, as if nobody could know more", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of FloodSet.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
-    /// True to send the whole set in every round, as the printed form does.
+    /// True if a process sends its whole set of known values in every round, as in the textbook,
+    /// instead of only the new ones.
     pub send_all: bool,
 }
 
-/// The state of one process.
+/// The state of one process of FloodSet.
 #[derive(Clone, Data)]
 pub struct FloodSet {
-    /// W: every value seen.
+    /// The set of all proposed values that this process has seen: W in Lynch's notation.
     seen: BTreeSet<Value>,
-    /// Those of W that have been sent.
+    /// The known values that this process has already broadcast.
     sent: BTreeSet<Value>,
 }
 
-/// Some values.
+/// A FloodSet message: a set of proposed values.
 #[derive(Clone, Data)]
 #[data(except(Bits, Renamed, Message))]
-pub struct Values(pub BTreeSet<Value>);
+pub struct ValueSetMessage(pub BTreeSet<Value>);
 
-impl Renamed for Values {
+impl Renamed for ValueSetMessage {
     fn rename(&mut self, by: &Renaming) {
         self.0.rename(by);
     }
 }
 
-impl Bits for Values {
+impl Bits for ValueSetMessage {
     fn bits(&self, domain: Domain) -> u32 {
         self.0.len() as u32 * domain.width()
     }
@@ -80,7 +81,7 @@ impl Bits for Values {
     }
 }
 
-impl Message for Values {
+impl Message for ValueSetMessage {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         let values: Vec<String> = self.0.iter().map(|value| name(*value)).collect();
         values.join(",")
@@ -98,7 +99,7 @@ impl Message for Values {
 impl Rounds for FloodSet {
     type Problem = Consensus;
     type Config = Config;
-    type Message = Values;
+    type Message = ValueSetMessage;
 
     const ANONYMOUS: bool = true;
 
@@ -114,38 +115,38 @@ impl Rounds for FloodSet {
         Self { seen: input.into_iter().collect(), sent: BTreeSet::new() }
     }
 
-    fn send(&self, _: u16, view: &View<'_, Config>) -> Outgoing<Values> {
+    fn send(&self, _: u16, view: &View<'_, Config>) -> Outgoing<ValueSetMessage> {
         let new: BTreeSet<Value> = if view.config.send_all {
             self.seen.clone()
         } else {
             self.seen.difference(&self.sent).copied().collect()
         };
-        let learnt = view.is_flawed(OWN_ONLY) && !self.sent.is_empty();
-        if new.is_empty() || learnt {
+        let suppressed = view.has_mutation(OWN_ONLY) && !self.sent.is_empty();
+        if new.is_empty() || suppressed {
             return Outgoing::Nothing;
         }
         view.cite(FLOOD);
-        Outgoing::All(Values(new))
+        Outgoing::All(ValueSetMessage(new))
     }
 
     fn receive(
         &mut self,
         round: u16,
-        inbox: &Inbox<'_, Values>,
+        inbox: &Inbox<'_, ValueSetMessage>,
         view: &View<'_, Config>,
     ) -> Option<Value> {
         let before = self.seen.len();
         self.sent = self.seen.clone();
         for (_, values) in inbox.iter() {
-            let readable = values.0.iter().filter(|value| view.config.domain.contains(**value));
-            for value in readable {
+            let valid = values.0.iter().filter(|value| view.config.domain.contains(**value));
+            for value in valid {
                 if self.seen.insert(*value) {
                     view.cite(LEARN);
                 }
             }
         }
-        let quiet = view.is_flawed(QUIET) && self.seen.len() == before;
-        let early = view.is_flawed(EARLY) && round + 1 == view.last;
+        let quiet = view.has_mutation(QUIET_ROUND) && self.seen.len() == before;
+        let early = view.has_mutation(EARLY) && round + 1 == view.last;
         if round < view.last && !quiet && !early {
             return None;
         }
@@ -153,31 +154,36 @@ impl Rounds for FloodSet {
         Some(self.seen.first().copied().unwrap_or(Value::DEFAULT))
     }
 
-    fn alike(_: Process, _: Process, _: Group, _: &Config) -> bool {
+    fn are_symmetric(_: Process, _: Process, _: Group, _: &Config) -> bool {
         true
     }
 
-    fn vocabulary<'a>(liar: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Values> {
-        let domain = liar.config.domain;
+    fn lies<'a>(
+        traitor: ByzantineView<'a, Self>,
+        _: u16,
+        _: Process,
+    ) -> LieSpace<'a, ValueSetMessage> {
+        let domain = traitor.config.domain;
         let digits = domain.values().map(|_| 2).collect();
-        Vocabulary::odometer(digits, move |reading| {
-            let chosen = domain.values().zip(reading).filter(|(_, in_set)| **in_set == 1);
-            Values(chosen.map(|(value, _)| value).collect())
+        LieSpace::mixed_radix(digits, move |lie_index| {
+            let chosen = domain.values().zip(lie_index).filter(|(_, in_set)| **in_set == 1);
+            ValueSetMessage(chosen.map(|(value, _)| value).collect())
         })
         .with_silence()
     }
 
     fn describe() -> Description {
         Description {
-            title: "f+1 rounds of telling everybody everything",
+            title: "flood all known values for f+1 rounds, then take the minimum",
             source: "Lynch 1996, 6.2.1; Coulouris et al. 2012, 15.5.2",
             notes: "Coulouris et al. state integrity as \"if all correct processes propose v, v is \
-                decided\", and their own algorithm, which takes the minimum, breaks it: a process \
-                that proposed the minimum and crashed in the last round has still been heard. What \
-                holds is validity-proposed and validity-all. Their printed code also stops one \
-                round early: it fills Values(r+1) in round r and takes the minimum of Values(f+1). \
-                It stands lost messages too, for those that lose none: a process that loses what \
-                it sends may itself decide something else.",
+                decided\". Their own algorithm, which takes the minimum, breaks it: a process that \
+                proposed the minimum and crashed in the last round has still been heard. What \
+                holds is validity-proposed and validity-all.\n\n\
+                Their printed code also stops one round early: it fills Values(r+1) in round r and \
+                takes the minimum of Values(f+1).\n\n\
+                It also tolerates omission faults, but not uniformly: a process whose messages are \
+                lost may itself decide another value.",
             faults: Faults::Crash,
             bound: Bound::ANY,
             rounds: "f+1",
@@ -192,8 +198,8 @@ impl Rounds for FloodSet {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only(&[SEND])?;
-        Ok(Config { domain: setup.domain, send_all: setup.word(&SEND)? == "all" })
+        setup.check_known(&[SEND])?;
+        Ok(Config { domain: setup.domain, send_all: setup.choice(&SEND)? == "all" })
     }
 
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
@@ -203,7 +209,8 @@ impl Rounds for FloodSet {
         let messages = match distinct.len() {
             _ if config.send_all => rounds * exchange,
             1 => exchange,
-            // Whoever learns something new in round 1 passes it on in round 2, and all do.
+            // With distinct inputs, every process learns a new value in round 1 and relays it in
+            // round 2.
             _ => rounds.min(2) * exchange,
         };
         Some(Cost { rounds, messages })
@@ -212,7 +219,7 @@ impl Rounds for FloodSet {
 
 const SEND: Parameter = Parameter {
     key: "send",
-    words: &["new", "all"],
+    values: &["new", "all"],
     text: "what to send in a round: the values not sent before, or the whole set",
 };
 
@@ -228,7 +235,7 @@ fn claims() -> Vec<Claim> {
         claim("validity-proposed"),
         claim("termination"),
         claim("deadline"),
-        // A lost message is to the others what a crash in the middle of sending is.
+        // To the other processes, an omission looks like a crash in the middle of a broadcast.
         omission("agreement"),
         omission("validity-all"),
         omission("validity-proposed"),

@@ -1,12 +1,12 @@
-//! Lattice agreement in rounds, for values that go on coming.
+//! Generalised lattice agreement: processes decide growing sets over a stream of proposed values.
 //!
-//! Problem: lattice agreement. Source: Di Luna, Anceaume, Querzoni 2020, without liars; repaired:
-//! Rodriguez 2026. Resilience: n > 2f crashes.
+//! Problem: lattice agreement. Source: Di Luna, Anceaume, Querzoni 2020, without Byzantine faults;
+//! repaired: Rodriguez 2026. Resilience: n > 2f crashes.
 //!
-//! A process tells all the value that it adds in a round, and then proposes the set of all values
-//! that it knows. Acceptors keep the largest set that they accepted, and accept only sets that
-//! contain it. Two majorities share an acceptor, so of two sets that are accepted one contains the
-//! other. Whoever is refused learns what it lacks, and asks again.
+//! In each round, a process discloses its new values to all, and then proposes the set of all
+//! values that it knows. An acceptor stores the largest set that it has accepted, and accepts only
+//! supersets of it. Two majorities intersect, so any two accepted sets are ordered by inclusion. A
+//! rejected proposer learns the missing values and proposes again.
 //!
 //! A proposal or a refusal is held back until each of its values was disclosed to the receiver.
 //! The published error is in this check: it has to be made value by value. Termination needs the
@@ -23,8 +23,8 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Process, ProcessSet, Protocol,
-    Request, Search, Setup, Timing, Value, mutants, rules,
+    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Process,
+    ProcessSet, Protocol, Request, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::LatticeAgreement;
 
@@ -46,39 +46,39 @@ mutants! {
     ONE_ROUND = "one-round" breaks ACCEPT: "looks only at sets whose values were all added in the \
         same round", "Di Luna, Anceaume, Querzoni 2020; found by Rodriguez 2026";
     ANY_SET = "accepts-any" breaks ACCEPT: "accepts a set that lacks values of the last one", "";
-    ANY_REFUSAL = "trusts-refusal" breaks REFINE: "adds the values of a refusal at once, although \
-        a crash may have lost their disclosure", "";
+    TRUSTS_REFUSAL = "trusts-refusal" breaks REFINE: "adds the values of a refusal at once, \
+        although a crash may have lost their disclosure", "";
     LAST_ARRIVED = "holds-last-arrived" breaks ACCEPT: "holds back only the proposal of a process \
         that arrived last, although it may be an older one", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of lattice agreement.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
     /// The number of values that each process proposes, one after the other.
-    pub times: u16,
+    pub proposals_per_process: u16,
 }
 
-/// A set of values.
-pub type Set = BTreeSet<Value>;
+/// A set of proposed values: an element of the lattice, which is ordered by inclusion.
+pub type ValueSet = BTreeSet<Value>;
 
-/// What is sent.
+/// A message of lattice agreement.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// What a process adds in a round.
-    Add(u32, Process, Set),
-    /// A proposal, with its number among those of the sender.
-    Propose(u32, Set),
-    /// That one is accepted.
+    /// Discloses the values that a process adds in a round.
+    Disclose(u32, Process, ValueSet),
+    /// A proposed set, with the sender's sequence number for the proposal.
+    Propose(u32, ValueSet),
+    /// Accepts the proposal with this sequence number.
     Accept(u32),
-    /// It is refused, since the acceptor has this set.
-    Refuse(u32, Set),
+    /// Rejects the proposal with this sequence number, and reports the acceptor's set.
+    Refuse(u32, ValueSet),
 }
 
-fn show(set: &Set, name: &dyn Fn(Value) -> String) -> String {
+fn show(set: &ValueSet, name: &dyn Fn(Value) -> String) -> String {
     let values: Vec<String> = set.iter().map(|value| name(*value)).collect();
     format!("{{{}}}", values.join(", "))
 }
@@ -86,8 +86,8 @@ fn show(set: &Set, name: &dyn Fn(Value) -> String) -> String {
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
-            Self::Add(round, whose, values) => {
-                format!("{whose} adds {} in {round}", show(values, name))
+            Self::Disclose(round, origin, values) => {
+                format!("{origin} adds {} in {round}", show(values, name))
             }
             Self::Propose(_, set) => format!("propose {}", show(set, name)),
             Self::Accept(_) => "accept".into(),
@@ -96,107 +96,114 @@ impl quorate_kernel::Message for Message {
     }
 }
 
-/// What a process does in its round.
+/// The phase of a proposer within a round of lattice agreement.
 #[derive(Clone, Default, Data)]
-pub enum Stage {
-    /// Nothing: the round is over, or none has begun.
+pub enum ProposerPhase {
+    /// The proposer has no round in progress.
     #[default]
     Idle,
-    /// It waits for what the others add.
-    Adding,
-    /// It proposes a set: who has accepted that.
-    Proposing(Set, ProcessSet),
+    /// The proposer is waiting until n-f processes have disclosed the values that they add in this
+    /// round.
+    Disclosing,
+    /// Waiting for a majority to accept the set. Holds the acceptors that have done so.
+    Proposing(ValueSet, ProcessSet),
 }
 
-/// Proposer and acceptor in one.
+/// A process of lattice agreement, which is both proposer and acceptor.
 #[derive(Clone, Default, Data)]
-pub struct Lattice {
-    /// The round, from 1.
+pub struct LatticeAgreementProcess {
+    /// The proposer's current round of lattice agreement, from 1; 0 before the first.
     round: u32,
-    stage: Stage,
-    /// The own values that wait for the next round.
-    waiting: Set,
-    /// What was added in each round, by process.
-    added: BTreeMap<u32, BTreeMap<Process, Set>>,
-    /// The number of proposals so far.
+    stage: ProposerPhase,
+    /// The local inputs to be disclosed in the next round.
+    waiting: ValueSet,
+    /// The values disclosed in each round, by process.
+    disclosed: BTreeMap<u32, BTreeMap<Process, ValueSet>>,
+    /// The number of proposals that this process has made, which is the sequence number of its
+    /// latest one.
     number: u32,
-    /// The last set accepted.
-    accepted: Set,
-    /// The newest proposal of each process with a value that is not known yet.
-    later: BTreeMap<Process, (u32, Set)>,
-    /// The refusals of the current proposal that have a value that is not known yet.
-    refusals: BTreeSet<Set>,
+    /// The acceptor's set: the values of all proposals that it has accepted or refused. It accepts
+    /// only supersets of it.
+    accepted: ValueSet,
+    /// For each process, the newest of its proposals that are held back here because they contain a
+    /// value not yet disclosed to this process.
+    deferred_proposals: BTreeMap<Process, (u32, ValueSet)>,
+    /// The rejections of the current proposal that contain a value not yet disclosed here.
+    refusals: BTreeSet<ValueSet>,
 }
 
-type Cx<'a> = Context<'a, Lattice>;
+type Cx<'a> = Context<'a, LatticeAgreementProcess>;
 
-impl Lattice {
-    /// Begins the next round if there is something to add, or another process has begun it.
-    fn begin(&mut self, cx: &mut Cx<'_>) {
+impl LatticeAgreementProcess {
+    /// Starts the next round if this process has values to disclose or another process has started
+    /// it.
+    fn start_round(&mut self, cx: &mut Cx<'_>) {
         let next = self.round + 1;
-        let called = !self.waiting.is_empty() || self.added.contains_key(&next);
-        if self.stage == Stage::Idle && called {
+        let needed = !self.waiting.is_empty() || self.disclosed.contains_key(&next);
+        if self.stage == ProposerPhase::Idle && needed {
             cx.cite(DISCLOSE);
             self.round = next;
-            self.stage = Stage::Adding;
-            cx.broadcast(Message::Add(next, cx.me, core::mem::take(&mut self.waiting)));
+            self.stage = ProposerPhase::Disclosing;
+            cx.broadcast(Message::Disclose(next, cx.me, core::mem::take(&mut self.waiting)));
         }
     }
 
-    fn on_add(&mut self, (round, whose): (u32, Process), values: Set, cx: &mut Cx<'_>) {
-        let all = self.added.entry(round).or_default();
-        if all.contains_key(&whose) {
+    fn on_disclose(&mut self, (round, origin): (u32, Process), values: ValueSet, cx: &mut Cx<'_>) {
+        let all = self.disclosed.entry(round).or_default();
+        if all.contains_key(&origin) {
             return;
         }
-        all.insert(whose, values.clone());
-        if whose != cx.me {
+        all.insert(origin, values.clone());
+        if origin != cx.me {
             cx.cite(DISCLOSE);
-            for other in cx.group.others(cx.me).filter(|other| *other != whose) {
-                cx.send(other, Message::Add(round, whose, values.clone()));
+            for other in cx.group.others(cx.me).filter(|other| *other != origin) {
+                cx.send(other, Message::Disclose(round, origin, values.clone()));
             }
         }
-        for (from, (number, set)) in core::mem::take(&mut self.later) {
+        for (from, (number, set)) in core::mem::take(&mut self.deferred_proposals) {
             self.on_propose(from, number, set, cx);
         }
         self.refine(cx);
-        self.begin(cx);
-        let all = &self.added[&round];
+        self.start_round(cx);
+        let all = &self.disclosed[&round];
         let enough = cx.group.size() - usize::from(cx.group.f);
         let ready = round == self.round && all.len() >= enough && all.contains_key(&cx.me);
-        if ready && self.stage == Stage::Adding {
-            let known = self.added.values().flat_map(BTreeMap::values).flatten().copied();
+        if ready && self.stage == ProposerPhase::Disclosing {
+            let known = self.disclosed.values().flat_map(BTreeMap::values).flatten().copied();
             self.propose(known.collect(), cx);
         }
     }
 
-    fn propose(&mut self, set: Set, cx: &mut Cx<'_>) {
+    fn propose(&mut self, set: ValueSet, cx: &mut Cx<'_>) {
         cx.cite(PROPOSE);
         self.number += 1;
         self.refusals.clear();
         cx.broadcast(Message::Propose(self.number, set.clone()));
-        self.stage = Stage::Proposing(set, ProcessSet::new());
+        self.stage = ProposerPhase::Proposing(set, ProcessSet::new());
     }
 
-    /// True if nobody can have invented a value of the set.
-    fn is_known(&self, set: &Set, cx: &Cx<'_>) -> bool {
-        let mut rounds = self.added.values().map(|all| all.values().flatten().copied().collect());
-        if cx.is_flawed(ONE_ROUND) {
-            return rounds.any(|added: Set| set.is_subset(&added));
+    /// Returns true if every value of the set has been disclosed to this process.
+    fn is_disclosed(&self, set: &ValueSet, cx: &Cx<'_>) -> bool {
+        let mut rounds =
+            self.disclosed.values().map(|all| all.values().flatten().copied().collect());
+        if cx.has_mutation(ONE_ROUND) {
+            return rounds.any(|disclosed: ValueSet| set.is_subset(&disclosed));
         }
-        let known: Set = rounds.flat_map(|added: Set| added).collect();
+        let known: ValueSet = rounds.flat_map(|disclosed: ValueSet| disclosed).collect();
         set.is_subset(&known)
     }
 
-    fn on_propose(&mut self, from: Process, number: u32, set: Set, cx: &mut Cx<'_>) {
-        if !self.is_known(&set, cx) {
+    fn on_propose(&mut self, from: Process, number: u32, set: ValueSet, cx: &mut Cx<'_>) {
+        if !self.is_disclosed(&set, cx) {
             // Links may reorder messages, and the proposer counts only answers to its newest set.
-            let is_newest = self.later.get(&from).is_none_or(|(held, _)| *held < number);
-            if is_newest || cx.is_flawed(LAST_ARRIVED) {
-                self.later.insert(from, (number, set));
+            let is_newest =
+                self.deferred_proposals.get(&from).is_none_or(|(held, _)| *held < number);
+            if is_newest || cx.has_mutation(LAST_ARRIVED) {
+                self.deferred_proposals.insert(from, (number, set));
             }
             return;
         }
-        if self.accepted.is_subset(&set) || cx.is_flawed(ANY_SET) {
+        if self.accepted.is_subset(&set) || cx.has_mutation(ANY_SET) {
             cx.cite(ACCEPT);
             self.accepted = set;
             return cx.send(from, Message::Accept(number));
@@ -207,38 +214,40 @@ impl Lattice {
     }
 
     fn on_accept(&mut self, from: Process, cx: &mut Cx<'_>) {
-        let Stage::Proposing(set, accepted_by) = &mut self.stage else { return };
+        let ProposerPhase::Proposing(set, accepted_by) = &mut self.stage else { return };
         accepted_by.insert(from);
         if accepted_by.len() >= majority(cx.group) {
             cx.cite(DECIDE);
             cx.output(core::mem::take(set));
-            self.stage = Stage::Idle;
+            self.stage = ProposerPhase::Idle;
             self.refusals.clear();
-            self.begin(cx);
+            self.start_round(cx);
         }
     }
 
-    fn on_refuse(&mut self, more: Set, cx: &mut Cx<'_>) {
-        if matches!(self.stage, Stage::Proposing(..)) {
+    fn on_refuse(&mut self, more: ValueSet, cx: &mut Cx<'_>) {
+        if matches!(self.stage, ProposerPhase::Proposing(..)) {
             self.refusals.insert(more);
             self.refine(cx);
         }
     }
 
-    /// Proposes a larger set if all values of some refusal are known.
+    /// Re-proposes the current set joined with the set that some acceptor sent in its refusal, once
+    /// all values of that refusal have been disclosed to this process.
     ///
     /// A correct acceptor has relayed each value of its refusal, so that refusal does not wait for
     /// ever.
     fn refine(&mut self, cx: &mut Cx<'_>) {
-        let Stage::Proposing(set, _) = &self.stage else { return };
-        let is_safe = |more: &&Set| self.is_known(more, cx) || cx.is_flawed(ANY_REFUSAL);
+        let ProposerPhase::Proposing(set, _) = &self.stage else { return };
+        let is_safe =
+            |more: &&ValueSet| self.is_disclosed(more, cx) || cx.has_mutation(TRUSTS_REFUSAL);
         let Some(more) = self.refusals.iter().find(is_safe) else { return };
         cx.cite(REFINE);
         self.propose(set | more, cx);
     }
 }
 
-impl Protocol for Lattice {
+impl Protocol for LatticeAgreementProcess {
     type Problem = LatticeAgreement;
     type Config = Config;
     type Message = Message;
@@ -259,12 +268,14 @@ impl Protocol for Lattice {
 
     fn on_input(&mut self, value: Value, cx: &mut Cx<'_>) {
         self.waiting.insert(value);
-        self.begin(cx);
+        self.start_round(cx);
     }
 
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
         match message {
-            Message::Add(round, whose, values) => self.on_add((round, whose), values, cx),
+            Message::Disclose(round, origin, values) => {
+                self.on_disclose((round, origin), values, cx)
+            }
             Message::Propose(number, set) => self.on_propose(from, number, set, cx),
             Message::Accept(number) if number == self.number => self.on_accept(from, cx),
             Message::Refuse(number, set) if number == self.number => self.on_refuse(set, cx),
@@ -281,16 +292,16 @@ impl Protocol for Lattice {
             aliases: &["generalized-lattice-agreement"],
             title: "decide growing sets, of which one always contains the other",
             source: "Di Luna, Anceaume, Querzoni 2020; repaired: Rodriguez 2026",
-            notes: "It needs no bound on delays and no luck, although consensus does: the \
-                processes need not decide the same. That is enough for counters, sets and \
-                snapshots, where the order of changes does not matter. With --set each=TIMES each \
-                process proposes as many values, one after the other: its input first, then the \
-                values that follow it. The mutants trusts-refusal and holds-last-arrived were \
-                errors of this implementation. The Quint specification of the published repair has \
-                neither.",
+            notes: "Unlike consensus, it needs neither bounded delays nor randomisation, because \
+                the processes need not decide the same set. That is enough for counters, sets and \
+                snapshots, where the order of updates does not matter.\n\n\
+                With --set each=TIMES, each process proposes that many values in turn: first its \
+                input, then the values that follow it.\n\n\
+                The mutants trusts-refusal and holds-last-arrived were errors of this \
+                implementation. The Quint specification of the published repair has neither.",
             timing: Timing::Asynchronous,
             faults: Faults::Crash,
-            default_search: Some(Search::NONE),
+            default_search: Some(DefaultSearch::NONE),
             bound: Bound::HALF,
             rounds: "3 delays, and 2 for each refusal",
             mutants: MUTANTS.to_vec(),
@@ -301,24 +312,27 @@ impl Protocol for Lattice {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], &["each"])?;
-        let times = setup.number("each", 1, 1, 1 << 10)? as u16;
-        Ok(Config { domain: setup.domain, times })
+        setup.check_known_with(&[], &["each"])?;
+        let proposals_per_process = setup.number("each", 1, 1, 1 << 10)? as u16;
+        Ok(Config { domain: setup.domain, proposals_per_process })
     }
 
     fn requests(setup: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
         let size = setup.domain.size.max(1);
-        let all = (0..config.times).flat_map(|time| {
+        let all = (0..config.proposals_per_process).flat_map(|time| {
             let next = |value: Value| Value((value.0 + time) % size);
-            let asked = Request::at_once(inputs.iter().map(|input| input.map(next)));
+            let requests = Request::at_start(inputs.iter().map(|input| input.map(next)));
             let at_ticks = u64::from(time) * setup.delay_ticks;
-            asked.into_iter().map(move |one| Request { at_ticks, ..one })
+            requests.into_iter().map(move |one| Request { at_ticks, ..one })
         });
         all.collect()
     }
 
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        Setup::DELAY_TICKS * (4 + 2 * u64::from(group.n)) * 2 * u64::from(config.times + 1)
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        Setup::DELAY_TICKS
+            * (4 + 2 * u64::from(group.n))
+            * 2
+            * u64::from(config.proposals_per_process + 1)
     }
 }
 

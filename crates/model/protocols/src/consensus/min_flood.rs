@@ -1,10 +1,11 @@
-//! MinFlood: tell the smallest value known, and again only when it shrinks.
+//! MinFlood: every process broadcasts the smallest value that it knows, and again whenever that
+//! value decreases.
 //!
 //! Problem: consensus under crash failures, any f < n, synchronous, no signatures.
 //! Source: after Lynch 1996, 6.2.2 (OptFloodSet).
 //!
-//! Of the set that FloodSet gathers only the minimum is ever used, so only the minimum is sent:
-//! one value a message, and at most one message to each for every value that can be smaller.
+//! FloodSet uses only the minimum of the set that it gathers, so it is enough to send the minimum.
+//! Each message carries one value, and a process sends each value at most once.
 //!
 //! What differs: Lynch's OptFloodSet sends the first two values seen and decides a fixed default
 //! if it saw two. Deciding the minimum of those two instead is wrong; following the minimum from
@@ -14,8 +15,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Outgoing, Process,
-    Rounds, Setup, Value, View, Vocabulary, mutants, rules,
+    Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, LieSpace,
+    Outgoing, Process, Rounds, Setup, Value, View, mutants, rules,
 };
 use quorate_problems::Consensus;
 
@@ -29,24 +30,25 @@ mutants! {
     EARLY = "one-round-early" breaks DECIDE: "decides after round f", "";
     OWN_ONLY = "own-value-only" breaks FLOOD: "sends its own proposal and passes on nothing that \
         it learns", "";
-    QUIET = "quiet-round" breaks LEARN: "learns nothing more once a round has brought nothing \
-        smaller", "";
+    QUIET_ROUND = "quiet-round" breaks LEARN: "learns nothing more once a round has brought \
+        nothing smaller", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of MinFlood.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
 }
 
-/// The state of one process.
+/// The state of one process of MinFlood.
 #[derive(Clone, Data)]
 pub struct MinFlood {
-    /// The smallest value known; ⊥, which is larger than all, if none is.
+    /// The smallest proposal that this process knows, or ⊥ (larger than every value) if it knows
+    /// none.
     smallest: Value,
-    /// True if it has not been sent yet.
-    news: bool,
+    /// True if the smallest value that this process knows has not been broadcast yet.
+    unsent: bool,
 }
 
 impl Rounds for MinFlood {
@@ -65,11 +67,11 @@ impl Rounds for MinFlood {
     }
 
     fn start(input: Option<Value>, _: &View<'_, Config>) -> Self {
-        Self { smallest: input.unwrap_or(Value::BOTTOM), news: input.is_some() }
+        Self { smallest: input.unwrap_or(Value::BOTTOM), unsent: input.is_some() }
     }
 
     fn send(&self, _: u16, view: &View<'_, Config>) -> Outgoing<Value> {
-        if !self.news {
+        if !self.unsent {
             return Outgoing::Nothing;
         }
         view.cite(FLOOD);
@@ -82,18 +84,18 @@ impl Rounds for MinFlood {
         inbox: &Inbox<'_, Value>,
         view: &View<'_, Config>,
     ) -> Option<Value> {
-        let readable = inbox.iter().map(|(_, value)| *value);
-        let heard = readable.filter(|value| view.config.domain.contains(*value)).min();
-        let settled = view.is_flawed(QUIET) && round > 1 && !self.news;
-        self.news = heard.is_some_and(|value| value < self.smallest) && !settled;
-        if let Some(value) = heard.filter(|_| self.news) {
+        let received = inbox.iter().map(|(_, value)| *value);
+        let heard = received.filter(|value| view.config.domain.contains(*value)).min();
+        let stopped_learning = view.has_mutation(QUIET_ROUND) && round > 1 && !self.unsent;
+        self.unsent = heard.is_some_and(|value| value < self.smallest) && !stopped_learning;
+        if let Some(value) = heard.filter(|_| self.unsent) {
             view.cite(LEARN);
             self.smallest = value;
         }
-        if view.is_flawed(OWN_ONLY) {
-            self.news = false;
+        if view.has_mutation(OWN_ONLY) {
+            self.unsent = false;
         }
-        let early = view.is_flawed(EARLY) && round + 1 == view.last;
+        let early = view.has_mutation(EARLY) && round + 1 == view.last;
         if round < view.last && !early {
             return None;
         }
@@ -101,24 +103,26 @@ impl Rounds for MinFlood {
         Some(if self.smallest.is_bottom() { Value::DEFAULT } else { self.smallest })
     }
 
-    fn alike(_: Process, _: Process, _: Group, _: &Config) -> bool {
+    fn are_symmetric(_: Process, _: Process, _: Group, _: &Config) -> bool {
         true
     }
 
-    fn vocabulary<'a>(liar: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Value> {
-        Vocabulary::one_of(liar.config.domain.values().collect())
+    fn lies<'a>(traitor: ByzantineView<'a, Self>, _: u16, _: Process) -> LieSpace<'a, Value> {
+        LieSpace::one_of(traitor.config.domain.values().collect())
     }
 
     fn describe() -> Description {
         Description {
-            title: "f+1 rounds of telling the smallest value known",
+            title: "flood the smallest known value for f+1 rounds",
             source: "after Lynch 1996, 6.2.2",
-            notes: "Lynch's OptFloodSet sends the own value and then the first different one, and \
-                decides a fixed default if it saw two; that default may have been proposed by \
-                nobody. To decide the smaller of the two instead is wrong: at n = 4, f = 2 with \
-                proposals 1 2 2 3, p0 crashes in round 1 having reached p1, p1 in round 2 having \
-                reached p2, and p2 decides 1 but p3 decides 2. Following the minimum from the \
-                start is right. Like flood-set it keeps validity-proposed but not integrity.",
+            notes: "Lynch's OptFloodSet sends a process's own value and then the first different \
+                one. It decides a fixed default if it saw two values, although no process may have \
+                proposed that default.\n\n\
+                Deciding the smaller of the two instead is wrong. Take n = 4, f = 2 and proposals \
+                1 2 2 3. p0 crashes in round 1 after reaching p1, and p1 crashes in round 2 after \
+                reaching p2. Then p2 decides 1 but p3 decides 2.\n\n\
+                Tracking the minimum from the start is correct. Like flood-set, it satisfies \
+                validity-proposed but not integrity.",
             faults: Faults::Crash,
             bound: Bound::ANY,
             rounds: "f+1",
@@ -131,7 +135,7 @@ impl Rounds for MinFlood {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only(&[])?;
+        setup.check_known(&[])?;
         Ok(Config { domain: setup.domain })
     }
 
@@ -140,7 +144,8 @@ impl Rounds for MinFlood {
         let others = u64::from(group.n).saturating_sub(1);
         let proposals = inputs.iter().flatten();
         let smallest = proposals.clone().min();
-        // Whoever has something to tell in round 1; and in round 2 whoever learnt of the minimum.
+        // Every process with an input sends in round 1. Those that then learn the minimum send in
+        // round 2.
         let first = proposals.clone().count() as u64;
         let holders = proposals.filter(|value| Some(*value) == smallest).count() as u64;
         let learners = match smallest {

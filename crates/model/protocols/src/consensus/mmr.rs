@@ -1,35 +1,35 @@
-//! Signature-free binary consensus by a common coin.
+//! Signature-free binary Byzantine consensus with a common coin (Mostéfaoui, Moumen, Raynal).
 //!
 //! Problem: consensus on two values. Source: Mostéfaoui, Moumen, Raynal 2014, with the repair of
 //! its termination (MacBrough 2018; Cachin, Zanolini 2020).
 //! Resilience: asynchronous, n > 3f traitors, unsigned messages, a common coin.
 //!
-//! A value counts only if f+1 processes sent it, so a correct one proposed it. Each process waits
-//! for n-f answers. Two such sets share a correct process, so whoever sees one value alone sees the
-//! same one. It decides if the coin shows this value. Everybody who saw both values takes that of
-//! the coin, so all agree once the coin falls right: after two tosses on average.
+//! A value counts only if f+1 processes sent it, so a correct process proposed it. Each process
+//! waits for n-f votes. Two such sets share a correct process, so all processes that see a single
+//! value see the same one. Such a process decides if the coin shows that value. A process that sees
+//! both values adopts the coin, so all agree once the coin matches: after two tosses on average.
 //!
-//! What differs: between AUX and the coin each process confirms the set of values that it holds,
-//! and waits for n-f such sets: else an adversary that sees the coin early keeps the processes
-//! apart for ever. `--set conf=no` runs it as published. A process that decides says so once and
-//! begins no further round; its word stands for its messages of all later rounds.
+//! What differs: between AUX and the coin, each process confirms its set of values and waits for
+//! n-f such sets. Otherwise an adversary that learns the coin early can prevent agreement for ever.
+//! `--set conf=no` runs the published protocol. A process that decides announces it once and starts
+//! no further round; the announcement counts as its messages in all later rounds.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use crate::chance::{at_most, exactly, power, unanimous};
+use crate::tail_probability::{at_most, exactly, power, unanimous};
 use alloc::format;
 use alloc::string::String;
 use quorate_kernel::{
-    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Links, Parameter, Process,
-    ProcessSet, Protocol, Round, Search, Setup, Tail, Timing, Turncoat, Value, Vocabulary, mutants,
-    rules,
+    Bound, ByzantineContext, Claim, Context, Data, DefaultSearch, Description, Domain, Faults,
+    Group, LieSpace, Links, Parameter, Process, ProcessSet, Protocol, Round, Setup,
+    TailProbability, Timing, Value, mutants, rules,
 };
 use quorate_problems::Consensus;
 
 pub(crate) mod message;
 
-pub use self::message::{Message, Pair};
+pub use self::message::{BinarySet, Message};
 
 rules! {
     BVAL = "1": "send BVAL of the estimate to all";
@@ -37,12 +37,13 @@ rules! {
     BIN = "3": "2f+1 sent BVAL of one value: the value is valid, since a correct process holds it";
     AUX = "4": "send AUX of the first valid value to all";
     CONF = "5": "with n-f AUX of valid values, send CONF of the set of these values to all";
-    ONE = "6a": "with n-f CONF of valid sets, ask for the coin; one value in them all: estimate it";
+    SINGLE_VALUE = "6a": "with n-f CONF of valid sets, ask for the coin; if they all hold one \
+        value, adopt it as the estimate";
     DECIDE = "6b": "the coin shows that one value: decide it, and tell all by TERM";
-    COIN = "6c": "both values are in the sets: estimate what the coin shows";
-    TOLD = "7": "f+1 told the same decision: decide it, and tell all by TERM";
-    HALT = "8": "2f+1 told the same decision, so that everybody will hear of it: halt";
-    STANDS = "9": "TERM stands for the BVAL, AUX and CONF of its sender in later rounds";
+    COIN = "6c": "both values are in the sets: adopt the coin as the estimate";
+    LEARN_DECISION = "7": "f+1 announced the same decision: decide it, and tell all by TERM";
+    HALT = "8": "2f+1 announced the same decision, so all will learn it: halt";
+    IMPLIED_VOTES = "9": "TERM counts as the BVAL, AUX and CONF of its sender in later rounds";
 }
 
 mutants! {
@@ -51,50 +52,54 @@ mutants! {
     UNCONFIRMED = "no-conf" breaks CONF: "asks for the coin with n-f AUX, as published: not live \
         if an adversary learns the coin early", "Mostéfaoui, Moumen, Raynal 2014; broken by \
         Tholoniat, Gramoli 2019";
-    FEW = "one-vote-fewer" breaks ONE: "asks for the coin with n-f-1 votes", "";
+    ONE_VOTE_FEWER = "one-vote-fewer" breaks SINGLE_VALUE: "asks for the coin with n-f-1 votes", "";
     ANY_COIN = "ignores-coin" breaks DECIDE: "decides the only value, whatever the coin shows",
         "";
     ONE_COIN = "same-coin" breaks COIN: "uses the coin of the first round in every round", "";
-    BELIEVES = "believes-one" breaks TOLD: "decides what a single process tells", "";
+    BELIEVES_ONE = "believes-one" breaks LEARN_DECISION: "decides what a single process tells", "";
     HALTS = "halts-at-once" breaks HALT: "halts once it has decided", "";
-    BOTH = "aux-of-estimate" breaks AUX: "sends AUX of its estimate, valid or not", "";
+    AUX_OF_ESTIMATE = "aux-of-estimate" breaks AUX: "sends AUX of its estimate, valid or not", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of Mostéfaoui-Moumen-Raynal (MMR) randomised binary consensus.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// The two values.
+    /// The values that may be proposed: 0 and 1.
     pub domain: Domain,
-    /// True if sets are confirmed before the coin is tossed.
+    /// True if processes exchange their sets of valid values (CONF messages) before they toss the
+    /// common coin.
     pub confirm: bool,
-    /// The usual delay of a message.
+    /// The usual delay of a message, in ticks.
     pub delay_ticks: u64,
 }
 
-/// One round: how far it is, and what came that still matters. What was counted is forgotten once
-/// it has led to something, so that no two states differ in what can change nothing any more.
+/// A process's state for one round of MMR randomised consensus. Messages are discarded once they
+/// have had their effect, so that the model checker does not distinguish equivalent states.
 #[derive(Clone, Default, Data)]
-pub struct Tally {
-    /// The senders of BVAL of 0, and those of 1; nobody once the value is valid.
+pub struct MmrRoundState {
+    /// The senders of BVAL(0) and of BVAL(1). A set is cleared once its value is valid.
     bval: (ProcessSet, ProcessSet),
-    /// Of which values BVAL was sent.
-    said: Pair,
-    /// The valid values.
-    bin: Pair,
-    /// The value that was valid first, until AUX was sent.
+    /// The values for which this process has sent BVAL.
+    bval_sent: BinarySet,
+    /// The valid values of this round: those for which 2f+1 processes sent BVAL or implied it by a
+    /// decision announcement (TERM).
+    bin_values: BinarySet,
+    /// The first value that became valid in this round, by BVAL from 2f+1 processes. It is cleared
+    /// when this process sends it in AUX.
     first: Option<Value>,
-    /// Nobody's once CONF was sent.
+    /// The AUX value received from each process. It is cleared when CONF is sent.
     aux: BTreeMap<Process, Value>,
-    conf: BTreeMap<Process, Pair>,
-    /// True if CONF was sent.
-    confirmed: bool,
-    /// True if AUX was sent.
-    spoke: bool,
-    /// True if the coin was asked for: what is left to do is to pass on BVAL.
-    over: bool,
+    conf: BTreeMap<Process, BinarySet>,
+    /// True if this process has broadcast its CONF message (its set of valid values) in this round.
+    conf_sent: bool,
+    /// True if this process has broadcast its AUX message (its first valid value) in this round.
+    aux_sent: bool,
+    /// True once this process has requested the round's common coin. After that, the round only
+    /// relays BVAL messages.
+    coin_requested: bool,
 }
 
-impl Tally {
+impl MmrRoundState {
     fn bval_of(&self, value: Value) -> &ProcessSet {
         if value == Value(0) { &self.bval.0 } else { &self.bval.1 }
     }
@@ -103,14 +108,14 @@ impl Tally {
         if value == Value(0) { &mut self.bval.0 } else { &mut self.bval.1 }
     }
 
-    /// True if no further BVAL of a value changes anything.
+    /// Returns true if further BVAL messages for `value` can have no effect.
     fn is_done_with(&self, value: Value) -> bool {
-        self.bin.contains(value) || self.over && self.said.contains(value)
+        self.bin_values.contains(value) || self.coin_requested && self.bval_sent.contains(value)
     }
 
-    /// The coin is asked for: what is left to do is to pass on BVAL.
+    /// Marks the coin as requested, and discards all state that relaying BVAL does not need.
     fn close(&mut self) {
-        self.over = true;
+        self.coin_requested = true;
         self.first = None;
         self.aux.clear();
         self.conf.clear();
@@ -121,15 +126,15 @@ impl Tally {
         }
     }
 
-    fn hear(&mut self, from: Process, words: &Message) {
-        match *words {
+    fn record(&mut self, from: Process, message: &Message) {
+        match *message {
             Message::Bval(_, value) if !self.is_done_with(value) => {
                 self.bval_mut(value).insert(from);
             }
-            Message::Aux(_, value) if !self.confirmed && !self.over => {
+            Message::Aux(_, value) if !self.conf_sent && !self.coin_requested => {
                 self.aux.entry(from).or_insert(value);
             }
-            Message::Conf(_, values) if !self.over => {
+            Message::Conf(_, values) if !self.coin_requested => {
                 self.conf.entry(from).or_insert(values);
             }
             _ => {}
@@ -137,124 +142,142 @@ impl Tally {
     }
 }
 
-/// One process.
+/// The state of one process of Mostéfaoui-Moumen-Raynal (MMR) randomised binary consensus.
 #[derive(Clone, Data)]
-pub struct Mmr {
-    /// The round under way, or the last one; 0 before the input came.
+pub struct MmrConsensus {
+    /// The round that this process is in, or its last round once it has finished; 0 until its
+    /// proposal arrives.
     round: Round,
     estimate: Value,
-    /// Every round of which something came: the slow may need our BVAL of old ones.
-    rounds: BTreeMap<Round, Tally>,
-    /// The processes that decided, each with its last round and its value.
+    /// The state of every round with any message. Old rounds remain, because slow processes may
+    /// need their BVAL relayed.
+    rounds: BTreeMap<Round, MmrRoundState>,
+    /// The processes that announced a decision (TERM), each with its last round and its decided
+    /// value.
     terms: BTreeMap<Process, (Round, Value)>,
     decided: Option<Value>,
-    /// True if the last round is over.
-    resting: bool,
-    /// True if all will hear of the decision without us.
+    /// True once the process has decided and completed its last round.
+    finished_rounds: bool,
+    /// True once this process has stopped, because all correct processes are sure to learn the
+    /// decision without it.
     halted: bool,
 }
 
-type Cx<'a> = Context<'a, Mmr>;
+type Cx<'a> = Context<'a, MmrConsensus>;
 
-/// The number of rounds that ahead of the own one a message is kept: a liar may speak of any, and
-/// all others have left nobody that far behind without deciding, but with a chance of (3/4)^1024.
-const AHEAD: u32 = 1_024;
+/// The number of rounds beyond the current one for which messages are buffered. A Byzantine process
+/// may name any round, but a correct one falls this far behind without a decision only with
+/// probability (3/4)^1024.
+const MAX_ROUNDS_AHEAD: u32 = 1_024;
 
-impl Mmr {
-    fn begin(&mut self, cx: &mut Cx<'_>) {
+impl MmrConsensus {
+    fn start_round(&mut self, cx: &mut Cx<'_>) {
         self.round += 1;
         let (round, estimate) = (self.round, self.estimate);
-        let now = self.rounds.entry(round).or_default();
-        if !now.said.contains(estimate) {
+        let current = self.rounds.entry(round).or_default();
+        if !current.bval_sent.contains(estimate) {
             cx.cite(BVAL);
-            now.said = now.said.and(Pair::of(estimate));
+            current.bval_sent = current.bval_sent.union(BinarySet::singleton(estimate));
             cx.broadcast(Message::Bval(round, estimate));
         }
     }
 
-    /// What stands for the messages of those who had decided before `round`.
-    fn standing(&self, round: Round) -> impl Iterator<Item = (Process, Value)> + '_ {
+    /// Returns the votes implied by the TERM messages of processes that decided before `round`.
+    fn implied_votes(&self, round: Round) -> impl Iterator<Item = (Process, Value)> + '_ {
         let earlier = self.terms.iter().filter(move |(_, (last, _))| *last < round);
-        earlier.map(|(who, (_, value))| (*who, *value))
+        earlier.map(|(sender, (_, value))| (*sender, *value))
     }
 
-    /// Relays and counts the BVAL of one round.
+    /// Counts the BVAL messages of one round: relays a value that f+1 processes sent, and marks as
+    /// valid a value that 2f+1 sent.
     fn count_bval(&mut self, round: Round, cx: &mut Cx<'_>) {
         let f = usize::from(cx.group.f);
         for value in [Value(0), Value(1)] {
-            let Some(now) = self.rounds.get(&round) else { return };
-            if now.bin.contains(value) {
+            let Some(current) = self.rounds.get(&round) else { return };
+            if current.bin_values.contains(value) {
                 continue;
             }
-            let said = now.bval_of(value);
-            let standing =
-                self.standing(round).filter(|(who, v)| *v == value && !said.contains(*who)).count();
-            let count = said.len() + standing;
-            let Some(now) = self.rounds.get_mut(&round) else { return };
-            let relays = count > f || count == f && cx.is_flawed(AT_F);
-            let relays = relays && !now.said.contains(value);
-            let valid = count > 2 * f || count == 2 * f && cx.is_flawed(BIN_AT_2F);
-            if standing > 0 && (relays || valid) {
-                cx.cite(STANDS);
+            let senders = current.bval_of(value);
+            let implied_votes = self
+                .implied_votes(round)
+                .filter(|(sender, v)| *v == value && !senders.contains(*sender))
+                .count();
+            let count = senders.len() + implied_votes;
+            let Some(current) = self.rounds.get_mut(&round) else { return };
+            let relays = count > f || count == f && cx.has_mutation(AT_F);
+            let relays = relays && !current.bval_sent.contains(value);
+            let valid = count > 2 * f || count == 2 * f && cx.has_mutation(BIN_AT_2F);
+            if implied_votes > 0 && (relays || valid) {
+                cx.cite(IMPLIED_VOTES);
             }
             if relays {
                 cx.cite(RELAY);
-                now.said = now.said.and(Pair::of(value));
+                current.bval_sent = current.bval_sent.union(BinarySet::singleton(value));
                 cx.broadcast(Message::Bval(round, value));
             }
             if valid {
                 cx.cite(BIN);
-                now.bin = now.bin.and(Pair::of(value));
-                now.first = now.first.or(Some(value)).filter(|_| !now.spoke);
-                *now.bval_mut(value) = ProcessSet::new();
+                current.bin_values = current.bin_values.union(BinarySet::singleton(value));
+                current.first = current.first.or(Some(value)).filter(|_| !current.aux_sent);
+                *current.bval_mut(value) = ProcessSet::new();
             }
         }
     }
 
-    /// One vote for each process: its own, or what stands for it; those within the valid values
-    /// only.
-    fn votes(&self, own: &BTreeMap<Process, Pair>, valid: Pair) -> (usize, Pair) {
-        let standing = self.standing(self.round).filter(|(who, _)| !own.contains_key(who));
-        let all = own.values().copied().chain(standing.map(|(_, value)| Pair::of(value)));
-        all.filter(|vote| vote.is_within(valid))
-            .fold((0, Pair::default()), |(count, union), vote| (count + 1, union.and(vote)))
+    /// Counts the current round's votes (received, or implied by a decision announcement) that
+    /// contain only values in `valid`. Returns their number and the union of their values.
+    fn votes(&self, own: &BTreeMap<Process, BinarySet>, valid: BinarySet) -> (usize, BinarySet) {
+        let implied_votes =
+            self.implied_votes(self.round).filter(|(sender, _)| !own.contains_key(sender));
+        let all = own
+            .values()
+            .copied()
+            .chain(implied_votes.map(|(_, value)| BinarySet::singleton(value)));
+        all.filter(|vote| vote.is_subset(valid))
+            .fold((0, BinarySet::default()), |(count, union), vote| (count + 1, union.union(vote)))
     }
 
-    /// Takes every step of the round for which enough has come.
+    /// Takes every step of the round whose quorum of messages has arrived.
     fn advance(&mut self, cx: &mut Cx<'_>) {
-        while !self.halted && !self.resting && self.round.0 > 0 && self.step(cx) {}
+        while !self.halted && !self.finished_rounds && self.round.0 > 0 && self.step(cx) {}
     }
 
     fn step(&mut self, cx: &mut Cx<'_>) -> bool {
         let (n, f, round) = (cx.group.size(), usize::from(cx.group.f), self.round);
-        let Some(now) = self.rounds.get_mut(&round) else { return false };
-        let valid = now.bin;
-        if let Some(first) = now.first.take() {
+        let Some(current) = self.rounds.get_mut(&round) else { return false };
+        let valid = current.bin_values;
+        if let Some(first) = current.first.take() {
             cx.cite(AUX);
-            now.spoke = true;
-            let said = if cx.is_flawed(BOTH) { self.estimate } else { first };
-            cx.broadcast(Message::Aux(round, said));
+            current.aux_sent = true;
+            let aux_value = if cx.has_mutation(AUX_OF_ESTIMATE) { self.estimate } else { first };
+            cx.broadcast(Message::Aux(round, aux_value));
             return true;
         }
-        let Some(now) = self.rounds.get(&round).filter(|now| now.spoke) else { return false };
-        let confirms = cx.config.confirm && !cx.is_flawed(UNCONFIRMED);
-        let aux: BTreeMap<Process, Pair>;
-        let votes = if now.confirmed {
-            &now.conf
+        let Some(current) = self.rounds.get(&round).filter(|current| current.aux_sent) else {
+            return false;
+        };
+        let confirms = cx.config.confirm && !cx.has_mutation(UNCONFIRMED);
+        let aux: BTreeMap<Process, BinarySet>;
+        let votes = if current.conf_sent {
+            &current.conf
         } else {
-            aux = now.aux.iter().map(|(who, value)| (*who, Pair::of(*value))).collect();
+            aux = current
+                .aux
+                .iter()
+                .map(|(sender, value)| (*sender, BinarySet::singleton(*value)))
+                .collect();
             &aux
         };
         let (count, union) = self.votes(votes, valid);
-        let few = usize::from(cx.is_flawed(FEW));
+        let few = usize::from(cx.has_mutation(ONE_VOTE_FEWER));
         if count + f + few < n || union.is_empty() {
             return false;
         }
-        if confirms && !now.confirmed {
+        if confirms && !current.conf_sent {
             cx.cite(CONF);
-            let now = self.rounds.entry(round).or_default();
-            now.confirmed = true;
-            now.aux.clear();
+            let current = self.rounds.entry(round).or_default();
+            current.conf_sent = true;
+            current.aux.clear();
             cx.broadcast(Message::Conf(round, union));
             return true;
         }
@@ -262,26 +285,27 @@ impl Mmr {
         true
     }
 
-    fn toss(&mut self, values: Pair, cx: &mut Cx<'_>) {
+    fn toss(&mut self, values: BinarySet, cx: &mut Cx<'_>) {
         self.rounds.entry(self.round).or_default().close();
-        let toss = if cx.is_flawed(ONE_COIN) { 1 } else { self.round.0 };
+        let toss = if cx.has_mutation(ONE_COIN) { 1 } else { self.round.0 };
         let coin = Value(u16::from(cx.common_coin(toss.into())));
-        self.estimate = if values == Pair::BOTH {
+        self.estimate = if values == BinarySet::BOTH {
             cx.cite(COIN);
             coin
         } else {
-            cx.cite(ONE);
+            cx.cite(SINGLE_VALUE);
             Value(u16::from(values.one))
         };
-        let shown = values == Pair::of(coin) || values != Pair::BOTH && cx.is_flawed(ANY_COIN);
-        if shown && self.decided.is_none() {
+        let coin_matches = values == BinarySet::singleton(coin)
+            || values != BinarySet::BOTH && cx.has_mutation(ANY_COIN);
+        if coin_matches && self.decided.is_none() {
             cx.cite(DECIDE);
             self.decide(self.estimate, cx);
         }
         match self.decided {
-            Some(_) => self.resting = true,
+            Some(_) => self.finished_rounds = true,
             None => {
-                self.begin(cx);
+                self.start_round(cx);
                 self.count_bval(self.round, cx);
             }
         }
@@ -291,39 +315,41 @@ impl Mmr {
         self.decided = Some(value);
         cx.output(value);
         cx.broadcast(Message::Term(self.round, value));
-        self.halted |= cx.is_flawed(HALTS);
+        self.halted |= cx.has_mutation(HALTS);
     }
 
     fn on_term(&mut self, from: Process, last: Round, value: Value, cx: &mut Cx<'_>) {
         self.terms.entry(from).or_insert((last, value));
         let f = usize::from(cx.group.f);
-        let told = self.terms.values().filter(|(_, told)| *told == value).count();
-        let believed = told > f || cx.is_flawed(BELIEVES);
+        let announced = self.terms.values().filter(|(_, announced)| *announced == value).count();
+        let believed = announced > f || cx.has_mutation(BELIEVES_ONE);
         if believed && self.decided.is_none() {
-            cx.cite(TOLD);
+            cx.cite(LEARN_DECISION);
             self.decide(value, cx);
         }
-        if told > 2 * f && self.decided.is_some() {
+        if announced > 2 * f && self.decided.is_some() {
             cx.cite(HALT);
             self.halted = true;
             self.rounds.clear();
             self.terms.clear();
             return;
         }
-        let open: Vec<Round> = self.rounds.keys().copied().filter(|round| *round > last).collect();
-        for round in open {
+        let later_rounds: Vec<Round> =
+            self.rounds.keys().copied().filter(|round| *round > last).collect();
+        for round in later_rounds {
             self.count_bval(round, cx);
         }
     }
 
-    /// The round of a message, if it is one that a correct process could be in.
-    fn open(&mut self, round: Round) -> Option<&mut Tally> {
-        let within = Round::FIRST..=self.round + AHEAD;
+    /// Returns the state of `round`, creating it if necessary. Returns `None` for round 0 and for a
+    /// round more than `MAX_ROUNDS_AHEAD` beyond the current one.
+    fn round_state(&mut self, round: Round) -> Option<&mut MmrRoundState> {
+        let within = Round::FIRST..=self.round + MAX_ROUNDS_AHEAD;
         within.contains(&round).then(|| self.rounds.entry(round).or_default())
     }
 }
 
-impl Protocol for Mmr {
+impl Protocol for MmrConsensus {
     type Problem = Consensus;
     type Config = Config;
     type Message = Message;
@@ -332,7 +358,7 @@ impl Protocol for Mmr {
 
     const ROUND_INVARIANT: bool = true;
 
-    const PAST: bool = true;
+    const HAS_OBSOLETE_MESSAGES: bool = true;
 
     fn domain(config: &Config) -> Domain {
         config.domain
@@ -349,7 +375,7 @@ impl Protocol for Mmr {
             rounds: BTreeMap::new(),
             terms: BTreeMap::new(),
             decided: None,
-            resting: false,
+            finished_rounds: false,
             halted: false,
         }
     }
@@ -359,7 +385,7 @@ impl Protocol for Mmr {
             return;
         }
         self.estimate = input;
-        self.begin(cx);
+        self.start_round(cx);
         self.count_bval(Round::FIRST, cx);
         self.advance(cx);
     }
@@ -374,11 +400,11 @@ impl Protocol for Mmr {
                 if !domain.contains(value) => {}
             Message::Conf(_, values) if values.is_empty() => {}
             Message::Term(last, value) => self.on_term(from, last, value, cx),
-            // Whoever has decided counts no votes of later rounds.
-            Message::Aux(..) | Message::Conf(..) if self.resting => {}
+            // A process that has decided counts no votes of later rounds.
+            Message::Aux(..) | Message::Conf(..) if self.finished_rounds => {}
             Message::Bval(round, _) | Message::Aux(round, _) | Message::Conf(round, _) => {
-                let Some(now) = self.open(round) else { return };
-                now.hear(from, &message);
+                let Some(current) = self.round_state(round) else { return };
+                current.record(from, &message);
                 if let Message::Bval(..) = message {
                     self.count_bval(round, cx);
                 }
@@ -387,52 +413,60 @@ impl Protocol for Mmr {
         self.advance(cx);
     }
 
-    fn is_past(&self, from: Process, message: &Message) -> bool {
+    fn is_obsolete(&self, from: Process, message: &Message) -> bool {
         let known = |round: &Round| self.rounds.get(round);
         self.halted
             || match message {
-                Message::Bval(round, value) => known(round).is_some_and(|now| {
-                    now.is_done_with(*value) || now.bval_of(*value).contains(from)
+                Message::Bval(round, value) => known(round).is_some_and(|current| {
+                    current.is_done_with(*value) || current.bval_of(*value).contains(from)
                 }),
                 Message::Aux(round, _) => {
-                    let counted =
-                        |now: &Tally| now.confirmed || now.over || now.aux.contains_key(&from);
-                    self.resting || known(round).is_some_and(counted)
+                    let counted = |current: &MmrRoundState| {
+                        current.conf_sent
+                            || current.coin_requested
+                            || current.aux.contains_key(&from)
+                    };
+                    self.finished_rounds || known(round).is_some_and(counted)
                 }
                 Message::Conf(round, _) => {
-                    let counted = |now: &Tally| now.over || now.conf.contains_key(&from);
-                    self.resting || known(round).is_some_and(counted)
+                    let counted = |current: &MmrRoundState| {
+                        current.coin_requested || current.conf.contains_key(&from)
+                    };
+                    self.finished_rounds || known(round).is_some_and(counted)
                 }
                 Message::Term(..) => self.terms.contains_key(&from),
             }
     }
 
-    /// Every word of the round at hand; out of turn, whatever its receiver would count.
+    /// Returns the messages that a Byzantine process may send. An honest message may be replaced by
+    /// any message of the same round, and TERM by any message of the current or the next round.
+    /// Unsolicited messages are limited to those that the receiver would count.
     fn lies<'a>(
-        liar: Turncoat<'a, Self>,
+        traitor: ByzantineContext<'a, Self>,
         _: Process,
         honest: Option<&Message>,
-    ) -> Vocabulary<'a, Message> {
+    ) -> LieSpace<'a, Message> {
         let (round, ahead) = match honest {
             Some(Message::Bval(round, _) | Message::Aux(round, _) | Message::Conf(round, _)) => {
                 (*round, 1)
             }
-            // It says nothing more of later rounds unless it does so here.
-            Some(Message::Term(..)) => (liar.state.round.max(Round::FIRST), 2),
-            None => return Vocabulary::one_of(liar.state.audible(liar.last)),
+            // TERM is the last honest message, and thus the last opportunity to lie about later
+            // rounds.
+            Some(Message::Term(..)) => (traitor.state.round.max(Round::FIRST), 2),
+            None => return LieSpace::one_of(traitor.state.relevant_messages(traitor.last)),
         };
-        let word = move |digits: &[u32]| {
+        let lie_at = move |digits: &[u32]| {
             let round = round + digits[0];
             match digits[1] {
                 value @ 0..2 => Message::Bval(round, Value(value as u16)),
                 value @ 2..4 => Message::Aux(round, Value(value as u16 - 2)),
-                value @ 4..6 => Message::Conf(round, Pair::of(Value(value as u16 - 4))),
-                6 => Message::Conf(round, Pair::BOTH),
-                // It stands from the round after the one that it names.
+                value @ 4..6 => Message::Conf(round, BinarySet::singleton(Value(value as u16 - 4))),
+                6 => Message::Conf(round, BinarySet::BOTH),
+                // A TERM implies votes from the round after the one that it names.
                 value => Message::Term(round - 1, Value(u16::from(value == 8))),
             }
         };
-        Vocabulary::odometer([ahead, 9].into(), word)
+        LieSpace::mixed_radix([ahead, 9].into(), lie_at)
     }
 
     fn describe() -> Description {
@@ -441,22 +475,23 @@ impl Protocol for Mmr {
             title: "a common coin decides in four rounds expected, unsigned, n > 3f",
             source: "Mostéfaoui, Moumen, Raynal 2014; repaired: MacBrough 2018, Cachin, Zanolini \
                 2020",
-            notes: "As published the coin may be tossed while a slow process can still be given \
-                either value: an adversary that asks for the coin early gives it the one that the \
-                coin does not show, and the next round is as split as this one, for ever \
-                (Tholoniat, Gramoli 2019). CONF fixes the only value that anybody can hold alone \
-                before the first correct process tosses. CONF carries the values of the AUX that \
-                were counted, not all valid ones; a value held alone is kept even if the coin \
-                shows the other; every round has a coin of its own. The coin is given: shares of a \
-                threshold signature would cost n(n-1) messages more a round. With n = 3f silent \
-                traitors leave 2f to send BVAL, and nothing becomes valid.",
+            notes: "As published, the coin may be tossed while a slow process can still be led to \
+                either value. An adversary that learns the coin early gives that process the \
+                opposite value, so every round stays split (Tholoniat, Gramoli 2019).\n\n\
+                CONF fixes the only value that any process can hold alone before the first correct \
+                process tosses. CONF carries the values of the AUX messages that were counted, not \
+                all valid values. A value held alone is kept even if the coin shows the other one. \
+                Every round has its own coin.\n\n\
+                The coin is an oracle here: shares of a threshold signature would cost n(n-1) more \
+                messages a round. With n = 3f, silent traitors leave 2f processes to send BVAL, \
+                and no value becomes valid.",
             timing: Timing::Asynchronous,
             faults: Faults::Byzantine,
-            default_search: Some(Search {
+            default_search: Some(DefaultSearch {
                 inputs: "0,1,0,1",
-                last_lies: true,
+                only_last_is_byzantine: true,
                 lies: Some(1),
-                ..Search::ROUND
+                ..DefaultSearch::ROUND
             }),
             bound: Bound::THIRD,
             rounds: "2 expected if all agree, else 4 at most",
@@ -470,24 +505,32 @@ impl Protocol for Mmr {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only(&[CONFIRM])?;
+        setup.check_known(&[CONFIRM])?;
         if setup.domain != Domain::BINARY {
             let size = setup.domain.size;
             return Err(format!("a coin has two sides: mmr decides among 2 values, not {size}"));
         }
-        let confirm = setup.word(&CONFIRM)? == "yes";
+        let confirm = setup.choice(&CONFIRM)? == "yes";
         Ok(Config { domain: setup.domain, confirm, delay_ticks: setup.delay_ticks })
     }
 
-    /// Sixty-four rounds of five delays: all coins fail with a chance of 2^-58.
-    fn calm_ticks(_: Group, config: &Config) -> u64 {
+    /// Returns the time allowed for termination: 64 rounds of six message delays each. All 64 fail
+    /// to decide with probability about 2^-58 at most.
+    fn recovery_ticks(_: Group, config: &Config) -> u64 {
         64 * 6 * config.delay_ticks
     }
 
-    /// If all agree, the first round decides whose coin shows their value. Else at most one value
-    /// can be held alone in a round, and which is fixed before its coin: a coin that shows it
-    /// makes all agree, and a second one ends it. So `round` coins may show it once at most.
-    fn tail(group: Group, _: &Config, inputs: &[Option<Value>], round: u32) -> Option<Tail> {
+    /// Bounds the probability that a run is still undecided after `round` rounds.
+    ///
+    /// With unanimous inputs, the first round whose coin shows the input decides. Otherwise at most
+    /// one value can be held alone in a round, and it is fixed before the toss. One matching coin
+    /// makes all agree and a second one decides, so an undecided run has had at most one match.
+    fn tail(
+        group: Group,
+        _: &Config,
+        inputs: &[Option<Value>],
+        round: u32,
+    ) -> Option<TailProbability> {
         let half = power(0.5, round);
         let tail = match unanimous(inputs) {
             Some(_) => exactly(half),
@@ -497,34 +540,41 @@ impl Protocol for Mmr {
     }
 }
 
-impl Mmr {
-    /// What can be said out of turn to a process in this state, in rounds up to `last`. A vote that
-    /// comes before the process counts such votes is only remembered, so that it can come as well
-    /// when it is counted.
-    fn audible(&self, last: u32) -> Vec<Message> {
+impl MmrConsensus {
+    /// Returns the unsolicited messages, for rounds up to `last`, worth sending by a Byzantine
+    /// process to a process in this state. Early votes are omitted: they are only buffered, so
+    /// sending them when they are counted has the same effect.
+    fn relevant_messages(&self, last: u32) -> Vec<Message> {
         let values = [Value(0), Value(1)];
-        let now = self.rounds.get(&self.round).filter(|now| now.spoke && !self.resting);
-        let mut words = match now {
-            Some(now) if now.confirmed => {
-                let pairs = [Pair::of(Value(0)), Pair::of(Value(1)), Pair::BOTH];
+        let current = self
+            .rounds
+            .get(&self.round)
+            .filter(|current| current.aux_sent && !self.finished_rounds);
+        let mut messages = match current {
+            Some(current) if current.conf_sent => {
+                let pairs = [
+                    BinarySet::singleton(Value(0)),
+                    BinarySet::singleton(Value(1)),
+                    BinarySet::BOTH,
+                ];
                 pairs.map(|pair| Message::Conf(self.round, pair)).to_vec()
             }
             Some(_) => values.map(|value| Message::Aux(self.round, value)).to_vec(),
             None => Vec::new(),
         };
-        // Whoever decides before it begins has taken part in no round.
-        words.extend(values.map(|value| Message::Term(Round(0), value)));
+        // A process that decides before it starts names round 0 in its TERM.
+        messages.extend(values.map(|value| Message::Term(Round(0), value)));
         for round in (1..=self.round.0.max(1).saturating_add(1).min(last)).map(Round) {
-            words.extend(values.map(|value| Message::Bval(round, value)));
-            words.extend(values.map(|value| Message::Term(round, value)));
+            messages.extend(values.map(|value| Message::Bval(round, value)));
+            messages.extend(values.map(|value| Message::Term(round, value)));
         }
-        words
+        messages
     }
 }
 
 const CONFIRM: Parameter = Parameter {
     key: "conf",
-    words: &["yes", "no"],
+    values: &["yes", "no"],
     text: "whether sets are confirmed before the coin; no: as published, not live if the coin \
         leaks",
 };

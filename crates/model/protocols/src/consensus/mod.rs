@@ -1,4 +1,4 @@
-//! Protocols in which every process proposes and all decide one value.
+//! Consensus protocols: every process proposes a value, and all decide the same one.
 
 pub mod ben_or;
 pub mod ben_or_byzantine;

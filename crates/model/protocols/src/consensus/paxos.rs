@@ -1,25 +1,27 @@
-//! Paxos for one decision.
+//! Single-decree Paxos (the Synod protocol).
 //!
 //! Problem: consensus. Source: Lamport 1998; Lamport 2001, "Paxos made simple", 2.2 to 2.5.
-//! Resilience: safe with any number of crashes and restarts, lost and repeated messages, as long
-//! as disks remember; decides once a majority, n > 2f, is up and one proposer is left alone.
+//! Resilience: safe with any number of crashes and restarts, and with lost and duplicated messages,
+//! provided that stable storage survives; terminates once a majority (n > 2f) is up and one
+//! proposer runs uncontended.
 //!
 //! A value is chosen once a majority has accepted it in one ballot. A later proposer first asks a
-//! majority what they have accepted. Two majorities share a process, so it hears of the chosen
-//! value, and it must propose the value with the largest ballot that it hears: the same one again.
+//! majority what they have accepted. Two majorities intersect, so it learns of the chosen value. It
+//! must propose the value with the highest reported ballot, which is the chosen one.
 //!
-//! What differs: accepting a ballot raises the promise too, which the text leaves open and which
-//! is needed with three ballots or more; an acceptor that refuses says what it promised; whoever
-//! has nothing to propose asks, and then runs a ballot to finish what others began.
+//! What differs: accepting a ballot also raises the promise, which the paper leaves open and which
+//! is needed with three or more ballots. An acceptor that rejects a ballot reports its promise. A
+//! process without a proposal asks for the decision, and then runs a ballot to complete the ballots
+//! of others.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Parameter,
-    Process, ProcessSet, Protocol, Round, Search, Setup, Stable, Timing, Value, Weaker, mutants,
-    rules,
+    Bound, Claim, Context, Cost, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
+    Parameter, Process, ProcessSet, Protocol, Round, Setup, Stable, Timing, Value,
+    WeakerAssumption, mutants, rules,
 };
 use quorate_problems::Consensus;
 
@@ -37,75 +39,79 @@ rules! {
         promised one";
     CHOSEN = "learn": "a majority accepted a value in one ballot: it is chosen; decide it, and \
         tell all";
-    TOLD = "told": "another process has learned which value is chosen: decide it";
+    LEARN_DECISION = "told": "another process has learned which value is chosen: decide it";
     RETRY = "retry": "no decision after a random time: try again with a larger ballot";
     ASK = "ask": "a process without a proposal asks which value is chosen";
     ANSWER = "answer": "tell a process that asks which value is chosen";
 }
 
 mutants! {
-    HALF = "half-quorum" breaks CHOSEN, ACCEPT: "takes n/2 processes for a quorum", "";
-    OWN_VALUE = "ignores-report" breaks ACCEPT: "asks all to accept the own value, whatever was \
+    HALF_QUORUM = "half-quorum" breaks CHOSEN, ACCEPT: "takes n/2 processes for a quorum", "";
+    OWN_VALUE = "ignores-report" breaks ACCEPT: "asks all to accept its own value, whatever was \
         reported", "";
     LOWEST = "lowest-ballot" breaks ACCEPT: "takes the value of the smallest ballot reported", "";
     NO_PROMISE = "promise-not-stored" breaks PROMISE: "has forgotten its promise after a restart",
         "";
     NO_VOTE = "vote-not-stored" breaks ACCEPTED: "stores the ballot that it accepts, and not the \
         value", "";
-    LATE = "late-promise" breaks ACCEPT: "lets a promise that comes late change the value: it asks \
-        again, in the same ballot, for another one", "";
-    UNRAISED = "accept-raises-nothing" breaks ACCEPTED: "accepting a ballot does not raise the \
-        promise, as the text reads literally", "Lamport 2001, 2.2, read literally";
-    MIXED = "mixed-ballots" breaks CHOSEN: "counts acceptances of one value in different ballots \
-        together", "";
+    LATE_PROMISE = "late-promise" breaks ACCEPT: "lets a promise that comes late change the value: \
+        it asks again, in the same ballot, for another one", "";
+    ACCEPT_KEEPS_PROMISE = "accept-raises-nothing" breaks ACCEPTED: "accepting a ballot does not \
+        raise the promise, as the text reads literally", "Lamport 2001, 2.2, read literally";
+    MIXED_BALLOTS = "mixed-ballots" breaks CHOSEN: "counts acceptances of one value in different \
+        ballots together", "";
     ONE_BALLOT = "one-ballot" breaks PROMISE, ACCEPTED: "stores one ballot for the promise and the \
         vote, so that a promise makes an old vote look new", "Moraru, Andersen, Kaminsky 2013 \
         (Egalitarian Paxos); found by Sutra 2019";
-    UNREFUSED = "heeds-smaller" breaks ACCEPTED: "accepts a ballot although a larger one was \
+    HEEDS_SMALLER = "heeds-smaller" breaks ACCEPTED: "accepts a ballot although a larger one was \
         promised", "";
 }
 
-/// What was accepted, and in which ballot.
+/// An acceptor's vote: a ballot and the value accepted in it.
 pub type Vote = (Ballot, Value);
 
-/// The configuration; it never changes.
+/// The immutable configuration of single-decree Paxos.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
-    /// The process that proposes at once; the others wait their patience first.
+    /// The process that proposes immediately. The others first wait for their retry timeout.
     pub leader: Process,
-    /// True if all propose at once, leader or not.
+    /// True if every process proposes immediately, not only the leader.
     pub all_at_once: bool,
-    /// True if acceptors tell all, and not only the proposer, what they accepted.
+    /// True if acceptors send phase 2b messages to all processes, not only to the proposer.
     pub all_learn: bool,
-    /// How long to wait for answers before trying again: a ballot takes five delays.
-    pub patience_ticks: u64,
+    /// The time for which a proposer waits before it retries. It should exceed the five message
+    /// delays that a ballot takes.
+    pub retry_timeout_ticks: u64,
 }
 
-/// What survives: the acceptor's promise and vote, the proposer's last round and its proposal.
+/// The state in stable storage: the acceptor's promise and vote, and the proposer's last round and
+/// proposal.
 #[derive(Clone, Default, Data)]
 pub struct Durable {
-    /// No smaller ballot is heeded.
+    /// The highest ballot promised. The acceptor rejects lower ballots.
     pub promised: Ballot,
-    /// The last vote.
+    /// The acceptor's most recent vote.
     pub accepted: Option<Vote>,
-    /// The last round that was used.
+    /// The highest round that this proposer has used.
     pub round: Round,
-    /// What it was given to propose.
-    pub own: Option<Value>,
+    /// The value that this process was asked to propose.
+    pub proposal: Option<Value>,
 }
 
-/// A change of what survives.
+/// A disk record that updates a Paxos process's state in stable storage.
 #[derive(Clone, Data)]
 pub enum Record {
-    /// It was given this to propose.
+    /// Disk record that stores the value that this process was asked to propose.
     Proposal(Value),
-    /// It used this round.
+    /// Disk record that stores the round of the proposer's new ballot, so that the round is never
+    /// reused.
     Round(Round),
-    /// It promised.
+    /// Disk record that stores the acceptor's promise to reject lower ballots.
     Promised(Ballot),
-    /// It accepted.
+    /// Disk record that stores the acceptor's vote for a value in a ballot, which also raises the
+    /// promise.
     Accepted(Ballot, Value),
 }
 
@@ -114,7 +120,7 @@ impl Stable for Durable {
 
     fn apply(&mut self, record: &Record) {
         match *record {
-            Record::Proposal(value) => self.own = Some(value),
+            Record::Proposal(value) => self.proposal = Some(value),
             Record::Round(round) => self.round = round,
             Record::Promised(ballot) => self.promised = ballot,
             Record::Accepted(ballot, value) => {
@@ -125,23 +131,23 @@ impl Stable for Durable {
     }
 }
 
-/// What is sent.
+/// A message of single-decree Paxos.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// Phase 1a.
+    /// Phase 1a: requests promises for a ballot.
     Prepare(Ballot),
-    /// Phase 1b.
+    /// Phase 1b: a promise for the ballot, with the acceptor's most recent vote.
     Promise(Ballot, Option<Vote>),
-    /// Phase 2a.
+    /// Phase 2a: asks acceptors to accept a value in a ballot.
     Accept(Ballot, Value),
-    /// Phase 2b.
+    /// Phase 2b: the sender has accepted the value in the ballot.
     Accepted(Ballot, Value),
-    /// Refused: the ballot, and the larger one that was promised.
+    /// A rejection: the rejected ballot, and the higher ballot that the sender has promised.
     Nack(Ballot, Ballot),
-    /// What was chosen.
+    /// Message that tells another process which value is chosen.
     Decided(Value),
-    /// What was chosen?
+    /// Message that asks another process for the chosen value.
     Ask,
 }
 
@@ -151,67 +157,72 @@ impl quorate_kernel::Message for Message {
             Self::Prepare(ballot) => format!("prepare {ballot}"),
             Self::Promise(ballot, None) => format!("promise {ballot}"),
             Self::Promise(ballot, Some((at, value))) => {
-                format!("promise {ballot}, {at} had {}", name(*value))
+                format!("promise {ballot} (accepted {at}: {})", name(*value))
             }
             Self::Accept(ballot, value) => format!("accept {ballot}: {}", name(*value)),
             Self::Accepted(ballot, value) => format!("accepted {ballot}: {}", name(*value)),
-            Self::Nack(ballot, promised) => format!("not {ballot}, {promised}"),
+            Self::Nack(ballot, promised) => format!("reject {ballot} (promised {promised})"),
             Self::Decided(value) => format!("decided {}", name(*value)),
-            Self::Ask => "which?".into(),
+            Self::Ask => "decision request".into(),
         }
     }
 }
 
-/// The one timer: try again.
+/// The timer that makes a proposer retry with a higher ballot.
 #[derive(Clone, Copy, Data)]
 pub struct Retry;
 
-/// How far the own ballot is.
+/// The phase of the proposer's current ballot.
 #[derive(Clone, Data)]
 pub enum Phase {
-    /// No ballot is under way.
+    /// The proposer has no ballot under way.
     Idle,
-    /// Waiting for promises.
+    /// The proposer has sent Prepare (phase 1) and waits for a majority of promises.
     Preparing {
-        /// The processes that promised.
+        /// The acceptors that have promised the proposer's current ballot.
         from: ProcessSet,
-        /// The vote of the largest ballot reported.
+        /// Among the votes that acceptors reported in their promises, the one with the highest
+        /// ballot.
         best: Option<Vote>,
     },
-    /// Waiting for votes.
+    /// The proposer has sent Accept (phase 2) and waits for a majority of votes.
     Accepting,
 }
 
-/// Proposer, acceptor and learner in one; the acceptor has no state but the durable one.
+/// A Paxos process, which is proposer, acceptor and learner. The acceptor's state is entirely in
+/// stable storage.
 #[derive(Clone, Data)]
 pub struct Paxos {
     phase: Phase,
-    /// The own ballot under way, or the last one.
+    /// The current or most recent ballot of this proposer.
     ballot: Ballot,
-    /// The largest round that another's ballot was seen in.
-    seen: Round,
-    /// The processes that voted, by ballot.
+    /// The highest round that a rejection has reported, or that this process had promised when it
+    /// last started.
+    highest_round_seen: Round,
+    /// For each ballot, the acceptors whose votes (phase 2b messages) this process has received.
     votes: BTreeMap<Ballot, ProcessSet>,
-    /// True if it ran a ballot of its own since it last asked.
+    /// True if this process is to ask for the decision at its next timeout, provided that it has no
+    /// proposal. Such a process alternates between asking and running a ballot, and asks first.
     tried: bool,
     decided: Option<Value>,
 }
 
 type Cx<'a> = Context<'a, Paxos>;
 
-/// Two sets of so many share a process.
+/// Returns the quorum size: a majority, so that any two quorums intersect.
 fn quorum(cx: &Cx<'_>) -> usize {
-    if cx.is_flawed(HALF) { (cx.group.size() / 2).max(1) } else { majority(cx.group) }
+    if cx.has_mutation(HALF_QUORUM) { (cx.group.size() / 2).max(1) } else { majority(cx.group) }
 }
 
 impl Paxos {
     fn prepare(&mut self, cx: &mut Cx<'_>) {
         cx.cite(PREPARE);
-        let round = cx.stable().round.max(self.seen) + 1;
+        let round = cx.stable().round.max(self.highest_round_seen) + 1;
         cx.persist(Record::Round(round));
         self.ballot = Ballot { round, proposer: cx.me };
         if !cx.config.all_learn {
-            // Whether an older ballot still comes to something, the new one finds out.
+            // Votes of older ballots can be dropped: phase 1 of the new ballot discovers any chosen
+            // value.
             self.votes = self.votes.split_off(&self.ballot);
         }
         self.phase = Phase::Preparing { from: ProcessSet::new(), best: None };
@@ -219,77 +230,77 @@ impl Paxos {
         self.retry_later(cx);
     }
 
-    /// Patience, and a random time on top, so that two proposers part in the end.
+    /// Sets the retry timer with a random backoff, so that duelling proposers eventually separate.
     fn retry_later(&mut self, cx: &mut Cx<'_>) {
         let steps = u64::from(cx.choose(2 * u32::from(cx.group.n)));
-        cx.set_timer(Retry, cx.config.patience_ticks * (1 + steps));
+        cx.set_timer(Retry, cx.config.retry_timeout_ticks * (1 + steps));
     }
 
     fn on_prepare(&mut self, ballot: Ballot, cx: &mut Cx<'_>) {
         let Durable { promised, mut accepted, .. } = *cx.stable();
         if ballot < promised {
-            return self.refuse(ballot, promised, cx);
+            return self.reject(ballot, promised, cx);
         }
         cx.cite(PROMISE);
         if ballot > promised {
             cx.persist(Record::Promised(ballot));
         }
-        if cx.is_flawed(ONE_BALLOT) {
+        if cx.has_mutation(ONE_BALLOT) {
             accepted = accepted.map(|(_, value)| (promised, value));
         }
         cx.send(ballot.proposer, Message::Promise(ballot, accepted));
     }
 
-    fn on_promise(&mut self, who: Process, of: Ballot, vote: Option<Vote>, cx: &mut Cx<'_>) {
+    fn on_promise(&mut self, sender: Process, ballot: Ballot, vote: Option<Vote>, cx: &mut Cx<'_>) {
         let Phase::Preparing { from, best } = &mut self.phase else { return };
-        if self.ballot != of || !from.insert(who) {
+        if self.ballot != ballot || !from.insert(sender) {
             return;
         }
-        *best = match cx.is_flawed(LOWEST) {
+        *best = match cx.has_mutation(LOWEST) {
             true => (*best).into_iter().chain(vote).min(),
             false => (*best).max(vote),
         };
         if from.len() < quorum(cx) {
             return;
         }
-        let (reported, own) = (best.map(|(_, value)| value), cx.stable().own);
-        let chosen = if cx.is_flawed(OWN_VALUE) { own.or(reported) } else { reported.or(own) };
-        // Nothing was begun, and nothing is ours to propose.
+        let (reported, own) = (best.map(|(_, value)| value), cx.stable().proposal);
+        let chosen = if cx.has_mutation(OWN_VALUE) { own.or(reported) } else { reported.or(own) };
+        // No vote was reported and this process has no input, so there is nothing to propose.
         let Some(value) = chosen else { return self.phase = Phase::Idle };
         cx.cite(ACCEPT);
-        if !cx.is_flawed(LATE) {
+        if !cx.has_mutation(LATE_PROMISE) {
             self.phase = Phase::Accepting;
         }
-        cx.broadcast(Message::Accept(of, value));
+        cx.broadcast(Message::Accept(ballot, value));
     }
 
     fn on_accept(&mut self, ballot: Ballot, value: Value, cx: &mut Cx<'_>) {
         let promised = cx.stable().promised;
-        if ballot < promised && !cx.is_flawed(UNREFUSED) {
-            return self.refuse(ballot, promised, cx);
+        if ballot < promised && !cx.has_mutation(HEEDS_SMALLER) {
+            return self.reject(ballot, promised, cx);
         }
         cx.cite(ACCEPTED);
-        match cx.is_flawed(NO_VOTE) {
+        match cx.has_mutation(NO_VOTE) {
             true => cx.persist(Record::Promised(ballot)),
             false => cx.persist(Record::Accepted(ballot, value)),
         }
-        if cx.is_flawed(UNRAISED) {
+        if cx.has_mutation(ACCEPT_KEEPS_PROMISE) {
             cx.persist(Record::Promised(promised));
         }
-        let words = Message::Accepted(ballot, value);
-        if cx.config.all_learn { cx.broadcast(words) } else { cx.send(ballot.proposer, words) }
+        let message = Message::Accepted(ballot, value);
+        if cx.config.all_learn { cx.broadcast(message) } else { cx.send(ballot.proposer, message) }
     }
 
-    fn refuse(&mut self, ballot: Ballot, promised: Ballot, cx: &mut Cx<'_>) {
+    fn reject(&mut self, ballot: Ballot, promised: Ballot, cx: &mut Cx<'_>) {
         cx.cite(REFUSE);
         cx.send(ballot.proposer, Message::Nack(ballot, promised));
     }
 
-    fn on_accepted(&mut self, who: Process, ballot: Ballot, value: Value, cx: &mut Cx<'_>) {
+    fn on_accepted(&mut self, sender: Process, ballot: Ballot, value: Value, cx: &mut Cx<'_>) {
         let of_value = Ballot { round: Round(value.0.into()), proposer: Process(0) };
-        let counted = if cx.is_flawed(MIXED) { of_value } else { ballot };
+        let counted = if cx.has_mutation(MIXED_BALLOTS) { of_value } else { ballot };
         let voted = self.votes.entry(counted).or_default();
-        voted.insert(who);
+        voted.insert(sender);
         if self.decided.is_some() || voted.len() < quorum(cx) {
             return;
         }
@@ -311,7 +322,7 @@ impl Paxos {
     }
 
     fn on_nack(&mut self, ballot: Ballot, promised: Ballot, cx: &mut Cx<'_>) {
-        self.seen = self.seen.max(promised.round);
+        self.highest_round_seen = self.highest_round_seen.max(promised.round);
         if self.phase != Phase::Idle && ballot == self.ballot {
             self.phase = Phase::Idle;
             self.retry_later(cx);
@@ -333,18 +344,18 @@ impl Protocol for Paxos {
     }
 
     fn round(&self) -> u32 {
-        self.ballot.round.max(self.seen).0
+        self.ballot.round.max(self.highest_round_seen).0
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        if cx.is_flawed(NO_PROMISE) {
+        if cx.has_mutation(NO_PROMISE) {
             let voted = cx.stable().accepted.map(|(ballot, _)| ballot);
             cx.persist(Record::Promised(voted.unwrap_or_default()));
         }
         let mut new = Self {
             phase: Phase::Idle,
             ballot: Ballot::default(),
-            seen: cx.stable().promised.round,
+            highest_round_seen: cx.stable().promised.round,
             votes: BTreeMap::new(),
             tried: true,
             decided: None,
@@ -354,7 +365,7 @@ impl Protocol for Paxos {
     }
 
     fn on_input(&mut self, input: Value, cx: &mut Cx<'_>) {
-        if cx.stable().own.is_some() {
+        if cx.stable().proposal.is_some() {
             return;
         }
         cx.persist(Record::Proposal(input));
@@ -373,7 +384,7 @@ impl Protocol for Paxos {
             Message::Nack(ballot, promised) => self.on_nack(ballot, promised, cx),
             Message::Decided(value) => {
                 if self.decided.is_none() {
-                    cx.cite(TOLD);
+                    cx.cite(LEARN_DECISION);
                     self.decide(value, cx);
                 }
             }
@@ -390,7 +401,7 @@ impl Protocol for Paxos {
         if self.decided.is_some() {
             return;
         }
-        let asks = cx.stable().own.is_none() && self.tried;
+        let asks = cx.stable().proposal.is_none() && self.tried;
         self.tried = !asks;
         if asks {
             cx.cite(ASK);
@@ -409,22 +420,23 @@ impl Protocol for Paxos {
             aliases: &["synod", "single-decree-paxos"],
             title: "a majority promises, a majority accepts: one value is chosen",
             source: "Lamport 1998; Lamport 2001, 2.2 to 2.5",
-            notes: "Two proposers can each be refused for ever by turns, so that nothing is \
-                decided (set start=all and choose the schedule); what is chosen stays chosen \
-                whatever happens, as long as disks remember. The notes' \"up to n/2 failures\" \
-                must read: fewer than n/2. \"No coordinator\" means no fixed one: a leader only \
-                helps to end. Accepting raises the promise: the literal reading of the 2001 text, \
-                where it does not, loses agreement with three ballots. --set patience=TICKS sets \
-                how long a proposer waits.",
+            notes: "Two duelling proposers can pre-empt each other for ever, so that nothing is \
+                decided (set start=all and choose the schedule). A chosen value stays chosen \
+                whatever happens, provided that stable storage survives.\n\n\
+                Where lecture notes say \"up to n/2 failures\", read: fewer than n/2. \"No \
+                coordinator\" means no fixed one: a leader is needed only for termination.\n\n\
+                Accepting a ballot raises the promise. In the literal reading of the 2001 paper it \
+                does not, and agreement fails with three ballots.\n\n\
+                --set patience=TICKS sets how long a proposer waits before it retries.",
             fields: &["ballot", "promised", "accepted", "votes", "decided"],
             timing: Timing::Partial,
             links: Links::Lossy,
             restarts: true,
             faults: Faults::Crash,
-            default_search: Some(Search {
+            default_search: Some(DefaultSearch {
                 inputs: "0,1,-",
                 settings: &[("start", "all")],
-                ..Search::WHOLE
+                ..DefaultSearch::WHOLE
             }),
             bound: Bound::HALF,
             rounds: "5 delays",
@@ -439,20 +451,21 @@ impl Protocol for Paxos {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[START, LEARN], &["patience"])?;
-        let five_delays = 6 * setup.delay_ticks;
+        setup.check_known_with(&[START, LEARN], &["patience"])?;
+        let default_timeout = 6 * setup.delay_ticks;
         Ok(Config {
             domain: setup.domain,
             leader: setup.special,
-            all_at_once: setup.word(&START)? == "all",
-            all_learn: setup.word(&LEARN)? == "all",
-            patience_ticks: setup.number("patience", five_delays, 1, 1 << 40)?,
+            all_at_once: setup.choice(&START)? == "all",
+            all_learn: setup.choice(&LEARN)? == "all",
+            retry_timeout_ticks: setup.number("patience", default_timeout, 1, 1 << 40)?,
         })
     }
 
-    /// Each try is left alone with a chance of more than a half: after sixty, somebody was.
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        60 * config.patience_ticks * (1 + 2 * u64::from(group.n))
+    /// Returns the time allowed for termination: sixty ballots, each of which is uncontended with
+    /// probability above 1/2.
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        60 * config.retry_timeout_ticks * (1 + 2 * u64::from(group.n))
     }
 
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
@@ -471,14 +484,14 @@ impl Protocol for Paxos {
 
 const START: Parameter = Parameter {
     key: "start",
-    words: &["leader", "all"],
-    text: "who proposes at once: the leader, the others after their patience; or all, who duel",
+    values: &["leader", "all"],
+    text: "who proposes at once: the leader (the others after a timeout), or all (they duel)",
 };
 
 const LEARN: Parameter = Parameter {
     key: "learn",
-    words: &["proposer", "all"],
-    text: "whom acceptors tell what they accepted: the proposer, which tells all; or all",
+    values: &["proposer", "all"],
+    text: "who receives the acceptors' votes: the proposer, which then tells all; or all",
 };
 
 fn claims() -> Vec<Claim> {
@@ -488,7 +501,7 @@ fn claims() -> Vec<Claim> {
             .over(Links::Lossy)
             .with_restarts()
     };
-    let chosen = safe("uniform-agreement").breaks_under(&[(Weaker::Forgetful, (3, 1))]);
+    let chosen = safe("uniform-agreement").breaks_under(&[(WeakerAssumption::LossyDisks, (3, 1))]);
     let decided = Claim::new("termination", Faults::Crash, Bound::HALF)
         .timed(Timing::Partial)
         .over(Links::Lossy)

@@ -3,33 +3,36 @@
 //! Problem: binary consensus with up to f < n/3 traitors, synchronous, no signatures.
 //! Source: Berman, Garay, Perry 1989.
 //!
-//! Between the vote and the king there is a round that leaves at most one of 0 and 1 among the
-//! correct: 2 stands for "undecided". If a correct process ignores the king, n-f sent it its
-//! value in that round, f+1 of them correct, so everybody, the king too, has adopted it.
+//! An extra round between the vote and the king leaves at most one of 0 and 1 among the correct
+//! processes; 2 means "undecided". If a correct process ignores the king, n-f processes sent it its
+//! value in that round, f+1 of them correct. So every process, including the king, has adopted that
+//! value.
 //!
-//! What differs: nothing; lecture notes often leave the undecided silent in the second round,
-//! which is equally right and sends fewer messages. Binary as in the paper: turpin-coan lifts it
-//! to more values. A run that is longer than asked crowns the same f+1 kings again.
+//! What differs: nothing. Lecture notes often keep undecided processes silent in the second round,
+//! which is also correct and sends fewer messages. The protocol is binary, as in the paper;
+//! turpin-coan extends it to more values. A run with more rounds than needed cycles through the
+//! same f+1 kings.
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Flaw, Group, Inbox, Liar, Message,
-    Outgoing, Process, Renamed, Renaming, Rounds, Setup, Value, View, Vocabulary, mutants, rules,
+    Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox,
+    LieSpace, Message, Mutation, Outgoing, Process, Renamed, Renaming, Rounds, Setup, Value, View,
+    mutants, rules,
 };
 use quorate_problems::Consensus;
 
 pub use super::phase_king::Config;
-use super::phase_king::{king, reigns};
+use super::phase_king::{is_ever_king, king};
 
 rules! {
     VOTE = "1": "in the first round of a phase send V to all";
     PROPOSE = "2": "V = the value that came at least n-f times, 2 if none did";
     TELL = "3": "in the second round send V, be it 0, 1 or 2, to all";
     ADOPT = "4": "V = the smallest value that came more than f times, if one did";
-    REIGN = "5": "in the third round the king of the phase sends min(1, V) to all";
+    KING_SENDS = "5": "in the third round the king of the phase sends min(1, V) to all";
     KEEP = "6": "if V is not 2 and came at least n-f times, keep it";
     OBEY = "7": "else V = the king's value, 0 if it sent none";
     DECIDE = "8": "after f+1 phases decide V";
@@ -46,31 +49,32 @@ mutants! {
     KEEP_EASILY = "keep-at-one-less" breaks KEEP: "keeps V if it came n-f-1 times", "";
     KEEP_HARDLY = "keep-at-one-more" breaks KEEP: "keeps V only if it came n-f+1 times", "";
     EARLY = "one-phase-early" breaks DECIDE: "decides after f phases", "";
-    STUBBORN = "never-obeys" breaks OBEY: "keeps its V, whatever the king says", "";
-    ONE_KING = "one-king" breaks REIGN: "the first king reigns in every phase", "";
+    NEVER_OBEYS = "never-obeys" breaks OBEY: "keeps its V, whatever the king says", "";
+    ONE_KING = "one-king" breaks KING_SENDS: "the first king reigns in every phase", "";
 }
 
-/// 0, 1, or 2 for undecided.
+/// A process's preference V in three-round Phase King: 0, 1, or 2 for undecided.
 #[derive(Clone, Copy, Default, Data)]
 #[data(except(Bits, Renamed))]
-pub struct Ternary(u8);
+pub struct TernaryValue(u8);
 
-const UNDECIDED: Ternary = Ternary(2);
+const UNDECIDED: TernaryValue = TernaryValue(2);
 
-impl Ternary {
-    /// min(1, V), the paper's way to make a bit of it.
+impl TernaryValue {
+    /// Converts the preference V (0, 1, or 2 for undecided) to a bit by min(1, V), as the paper
+    /// does.
     fn bit(self) -> Value {
         Value(u16::from(self.0.min(1)))
     }
 
-    fn of(value: Value) -> Self {
+    fn from_value(value: Value) -> Self {
         Self(value.0.min(2) as u8)
     }
 }
 
-impl Renamed for Ternary {}
+impl Renamed for TernaryValue {}
 
-impl Bits for Ternary {
+impl Bits for TernaryValue {
     fn bits(&self, _: Domain) -> u32 {
         2
     }
@@ -80,17 +84,18 @@ impl Bits for Ternary {
     }
 }
 
-/// What is sent: a bit in the first and third round of a phase, one of three values in between.
+/// A message of three-round Phase King: a bit in the first and third round of a phase, and a
+/// ternary value in the second.
 #[derive(Clone, Copy, Data)]
 #[data(except(Bits, Renamed, Message))]
-pub enum Vote {
-    /// 0 or 1.
+pub enum PhaseKingMessage {
+    /// The value 0 or 1, sent in the first and third round of a phase.
     Binary(Value),
-    /// 0, 1 or 2.
-    Ternary(Ternary),
+    /// The value 0, 1 or 2 (undecided), sent in the second round of a phase.
+    Ternary(TernaryValue),
 }
 
-impl Renamed for Vote {
+impl Renamed for PhaseKingMessage {
     fn rename(&mut self, by: &Renaming) {
         if let Self::Binary(value) = self {
             value.rename(by);
@@ -98,10 +103,10 @@ impl Renamed for Vote {
     }
 }
 
-impl Bits for Vote {
+impl Bits for PhaseKingMessage {
     fn bits(&self, domain: Domain) -> u32 {
         match self {
-            // One bit, whatever the values of a protocol are that runs this one as its part.
+            // Always one bit, even inside an enclosing protocol with a larger domain.
             Self::Binary(value) => value.bits(Domain::BINARY),
             Self::Ternary(value) => value.bits(domain),
         }
@@ -115,7 +120,7 @@ impl Bits for Vote {
     }
 }
 
-impl Message for Vote {
+impl Message for PhaseKingMessage {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
             Self::Binary(value) => value.label(name),
@@ -124,21 +129,22 @@ impl Message for Vote {
     }
 }
 
-/// The state of one process.
+/// The state of one process of three-round Phase King.
 #[derive(Clone, Data)]
 pub struct PhaseKing3f {
-    v: Ternary,
-    /// True if enough sent V to keep it, between the second and the third round of a phase.
+    v: TernaryValue,
+    /// Between the second and third round of a phase, true if this process's preference had enough
+    /// votes for it to ignore the king's value.
     sure: bool,
 }
 
-/// How often each of 0, 1 and 2 came; garbage counts for nothing.
-fn tally(inbox: &Inbox<'_, Vote>, view: &View<'_, Config>) -> [u32; 3] {
+/// Counts the received votes for 0, 1 and 2 (undecided). Other values are ignored.
+fn tally(inbox: &Inbox<'_, PhaseKingMessage>, view: &View<'_, Config>) -> [u32; 3] {
     let mut counts = [0; 3];
     for (_, vote) in inbox.iter() {
         let at = match vote {
-            Vote::Binary(value) => usize::from(value.0),
-            Vote::Ternary(value) => usize::from(value.0),
+            PhaseKingMessage::Binary(value) => usize::from(value.0),
+            PhaseKingMessage::Ternary(value) => usize::from(value.0),
         };
         if let Some(count) = counts.get_mut(at) {
             *count += 1;
@@ -149,7 +155,7 @@ fn tally(inbox: &Inbox<'_, Vote>, view: &View<'_, Config>) -> [u32; 3] {
 }
 
 impl PhaseKing3f {
-    fn propose(&mut self, inbox: &Inbox<'_, Vote>, view: &View<'_, Config>) {
+    fn propose(&mut self, inbox: &Inbox<'_, PhaseKingMessage>, view: &View<'_, Config>) {
         let counts = tally(inbox, view);
         let quorum = u32::from(view.group.n.saturating_sub(view.group.f));
         view.cite(PROPOSE);
@@ -157,58 +163,64 @@ impl PhaseKing3f {
         self.v = UNDECIDED;
         for k in [0, 1] {
             if counts[k] >= quorum {
-                self.v = Ternary(k as u8);
+                self.v = TernaryValue(k as u8);
             }
         }
     }
 
-    fn adopt(&mut self, inbox: &Inbox<'_, Vote>, view: &View<'_, Config>) {
+    fn adopt(&mut self, inbox: &Inbox<'_, PhaseKingMessage>, view: &View<'_, Config>) {
         let counts = tally(inbox, view);
         let quorum = u32::from(view.group.n.saturating_sub(view.group.f));
         let tolerated = off_by_one(view.group.f.into(), ADOPT_EASILY, ADOPT_HARDLY, view);
         let quorum = off_by_one(quorum, KEEP_EASILY, KEEP_HARDLY, view);
         if let Some(k) = (0..3).find(|k| counts[*k] > tolerated) {
             view.cite(ADOPT);
-            self.v = Ternary(k as u8);
+            self.v = TernaryValue(k as u8);
         }
         let support = counts.get(usize::from(self.v.0)).copied().unwrap_or(0);
         self.sure = self.v < UNDECIDED && support >= quorum;
     }
 
-    fn follow(&mut self, king: Process, inbox: &Inbox<'_, Vote>, view: &View<'_, Config>) {
+    fn apply_king_value(
+        &mut self,
+        king: Process,
+        inbox: &Inbox<'_, PhaseKingMessage>,
+        view: &View<'_, Config>,
+    ) {
         if self.sure {
             view.cite(KEEP);
         } else if view.me == king {
-            self.v = Ternary::of(self.v.bit());
-        } else if !view.is_flawed(STUBBORN) {
+            self.v = TernaryValue::from_value(self.v.bit());
+        } else if !view.has_mutation(NEVER_OBEYS) {
             view.cite(OBEY);
             self.v = match inbox.from(king) {
-                Some(Vote::Binary(value)) if view.config.domain.contains(*value) => {
-                    Ternary::of(*value)
+                Some(PhaseKingMessage::Binary(value)) if view.config.domain.contains(*value) => {
+                    TernaryValue::from_value(*value)
                 }
-                _ => Ternary(0),
+                _ => TernaryValue(0),
             };
         }
         self.sure = false;
     }
 }
 
-/// A threshold, one less or one more if that is what is wrong.
-fn off_by_one(right: u32, less: Flaw, more: Flaw, view: &View<'_, Config>) -> u32 {
-    match (view.is_flawed(less), view.is_flawed(more)) {
-        (true, _) => right.saturating_sub(1),
-        (_, true) => right + 1,
-        _ => right,
+/// Returns the threshold, lowered by one if the mutation `less` is active or raised by one if
+/// `more` is.
+fn off_by_one(threshold: u32, less: Mutation, more: Mutation, view: &View<'_, Config>) -> u32 {
+    match (view.has_mutation(less), view.has_mutation(more)) {
+        (true, _) => threshold.saturating_sub(1),
+        (_, true) => threshold + 1,
+        _ => threshold,
     }
 }
 
-fn reigning(phase: u16, view: &View<'_, Config>) -> Process {
-    let phase = if view.is_flawed(ONE_KING) { 0 } else { phase };
+fn king_of_phase(phase: u16, view: &View<'_, Config>) -> Process {
+    let phase = if view.has_mutation(ONE_KING) { 0 } else { phase };
     king(phase, view.config.first_king, view.group)
 }
 
-/// The phase, from 0, and the round in it, from 0.
-fn place(round: u16) -> (u16, u16) {
+/// Splits a round number into its phase and its position in that phase, both from 0.
+fn phase_and_step(round: u16) -> (u16, u16) {
     let before = round.saturating_sub(1);
     (before / 3, before % 3)
 }
@@ -216,7 +228,7 @@ fn place(round: u16) -> (u16, u16) {
 impl Rounds for PhaseKing3f {
     type Problem = Consensus;
     type Config = Config;
-    type Message = Vote;
+    type Message = PhaseKingMessage;
 
     fn rounds(group: Group, _: &Config) -> u16 {
         group.f.saturating_add(1).saturating_mul(3)
@@ -227,22 +239,22 @@ impl Rounds for PhaseKing3f {
     }
 
     fn start(input: Option<Value>, _: &View<'_, Config>) -> Self {
-        Self { v: Ternary::of(input.unwrap_or(Value::DEFAULT)), sure: false }
+        Self { v: TernaryValue::from_value(input.unwrap_or(Value::DEFAULT)), sure: false }
     }
 
-    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<Vote> {
-        match place(round) {
+    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<PhaseKingMessage> {
+        match phase_and_step(round) {
             (_, 0) => {
                 view.cite(VOTE);
-                Outgoing::All(Vote::Binary(self.v.bit()))
+                Outgoing::All(PhaseKingMessage::Binary(self.v.bit()))
             }
             (_, 1) => {
                 view.cite(TELL);
-                Outgoing::All(Vote::Ternary(self.v))
+                Outgoing::All(PhaseKingMessage::Ternary(self.v))
             }
-            (phase, _) if view.me == reigning(phase, view) => {
-                view.cite(REIGN);
-                Outgoing::All(Vote::Binary(self.v.bit()))
+            (phase, _) if view.me == king_of_phase(phase, view) => {
+                view.cite(KING_SENDS);
+                Outgoing::All(PhaseKingMessage::Binary(self.v.bit()))
             }
             _ => Outgoing::Nothing,
         }
@@ -251,15 +263,15 @@ impl Rounds for PhaseKing3f {
     fn receive(
         &mut self,
         round: u16,
-        inbox: &Inbox<'_, Vote>,
+        inbox: &Inbox<'_, PhaseKingMessage>,
         view: &View<'_, Config>,
     ) -> Option<Value> {
-        match place(round) {
+        match phase_and_step(round) {
             (_, 0) => self.propose(inbox, view),
             (_, 1) => self.adopt(inbox, view),
-            (phase, _) => self.follow(reigning(phase, view), inbox, view),
+            (phase, _) => self.apply_king_value(king_of_phase(phase, view), inbox, view),
         }
-        let early = view.is_flawed(EARLY) && round + 3 == view.last;
+        let early = view.has_mutation(EARLY) && round + 3 == view.last;
         if round < view.last && !early {
             return None;
         }
@@ -267,25 +279,30 @@ impl Rounds for PhaseKing3f {
         Some(self.v.bit())
     }
 
-    fn alike(a: Process, b: Process, group: Group, config: &Config) -> bool {
-        let subject = |p| !reigns(p, config.first_king, group);
-        a == b || subject(a) && subject(b)
+    fn are_symmetric(a: Process, b: Process, group: Group, config: &Config) -> bool {
+        let never_king = |p| !is_ever_king(p, config.first_king, group);
+        a == b || never_king(a) && never_king(b)
     }
 
-    fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, Vote> {
-        let bits = || Vocabulary::one_of([0, 1].map(|bit| Vote::Binary(Value(bit))).into());
-        match place(round) {
+    fn lies<'a>(
+        traitor: ByzantineView<'a, Self>,
+        round: u16,
+        to: Process,
+    ) -> LieSpace<'a, PhaseKingMessage> {
+        let bits =
+            || LieSpace::one_of([0, 1].map(|bit| PhaseKingMessage::Binary(Value(bit))).into());
+        match phase_and_step(round) {
             (_, 0) => bits(),
-            (_, 1) => {
-                Vocabulary::one_of([0, 1, 2].map(|value| Vote::Ternary(Ternary(value))).into())
-            }
+            (_, 1) => LieSpace::one_of(
+                [0, 1, 2].map(|value| PhaseKingMessage::Ternary(TernaryValue(value))).into(),
+            ),
             (phase, _) => {
-                let king = king(phase, liar.config.first_king, liar.group);
-                // Only the king is listened to, and a silent king is taken to say 0.
-                if liar.me == king && to != king {
+                let king = king(phase, traitor.config.first_king, traitor.group);
+                // Only the king's message is read, and silence counts as 0.
+                if traitor.me == king && to != king {
                     bits().with_silence()
                 } else {
-                    Vocabulary::none()
+                    LieSpace::none()
                 }
             }
         }
@@ -295,12 +312,12 @@ impl Rounds for PhaseKing3f {
         Description {
             title: "f+1 kings take turns in breaking ties, three rounds a phase",
             source: "Berman, Garay, Perry 1989",
-            notes: "The best resilience there is without signatures, with messages of two bits: \
-                eig is faster by two thirds, and its messages grow exponentially. The paper calls \
-                this one phase king, and the one with two rounds phase queen. Every threshold is \
-                tight at n = 3f+1; two wrong ones survive n = 5, f = 1. At n = 3 a liar that \
-                echoes to each process its own value keeps two correct processes apart for ever, \
-                whatever the kings say.",
+            notes: "It has the optimal resilience without signatures, with messages of two bits. \
+                eig needs a third of the rounds, but its messages grow exponentially. The paper \
+                calls this algorithm phase king, and the one with two rounds phase queen.\n\n\
+                Every threshold is tight at n = 3f+1; two wrong ones survive n = 5, f = 1. At n = \
+                3, a traitor that echoes each process's own value back to it keeps two correct \
+                processes apart for ever, whatever the kings send.",
             faults: Faults::Byzantine,
             bound: Bound::THIRD,
             rounds: "3(f+1)",
@@ -314,7 +331,7 @@ impl Rounds for PhaseKing3f {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only(&[])?;
+        setup.check_known(&[])?;
         if setup.domain != Domain::BINARY {
             return Err(format!(
                 "phase-king-3f agrees on one of two values, not of {}; turpin-coan runs it for \

@@ -1,15 +1,16 @@
-//! Ripple's consensus: everybody listens to a list of processes of its own.
+//! Ripple consensus: each process trusts only the processes on its own unique node list (UNL).
 //!
 //! Problem: consensus, which may end without a decision.
 //! Source: Schwartz, Youngs, Britto 2014; on the lists: Chase, MacBrough 2018.
-//! Resilience: agreement if all have the same list, and n > 3f. Nothing makes them decide if they
-//! want different things.
+//! Resilience: agreement holds if all lists are equal and n > 3f. Termination is not guaranteed if
+//! the proposals differ.
 //!
-//! A process accepts what four fifths of its list want. If two processes have the same list, two
-//! such sets share more than half of it. If they do not, nothing ties one set to the other.
+//! A process accepts a value that four fifths of its list propose. If two processes have the same
+//! list, two such quorums share more than half of it. With different lists, the quorums need not
+//! intersect.
 //!
-//! What differs: a process wants one value, and not a set of transactions, and never changes its
-//! mind. In the paper it gives in to a majority of its list in a few rounds before.
+//! What differs: a process proposes one value instead of a set of transactions, and never changes
+//! it. In the paper, it first converges towards the majority of its list over several rounds.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -17,44 +18,44 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Process,
-    Protocol, Search, Setup, Timing, Turncoat, Value, Vocabulary, mutants, rules,
+    Bound, ByzantineContext, Claim, Context, Cost, Data, DefaultSearch, Description, Domain,
+    Faults, Group, LieSpace, Links, Process, Protocol, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::Consensus;
 
 rules! {
-    TELL = "1": "tell all what you want";
-    ACCEPT = "2": "four fifths of your list want a value: accept it";
+    TELL = "1": "send the proposal to all";
+    ACCEPT = "2": "four fifths of the process's list propose a value: accept it";
 }
 
 mutants! {
-    HALF = "accepts-half" breaks ACCEPT: "accepts what half of its list want", "";
+    HALF = "accepts-half" breaks ACCEPT: "accepts a value that half of its list proposes", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of Ripple consensus.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
-    /// The length of a list. The first half of the processes listen to the first so many, the
-    /// others to the last.
-    pub list: u16,
+    /// The size of a unique node list. The lower half of the processes trust the first `unl_size`
+    /// processes, and the upper half trust the last `unl_size`.
+    pub unl_size: u16,
 }
 
 impl Config {
-    /// True if `me` listens to `p`.
-    fn listens(&self, me: Process, p: Process, group: Group) -> bool {
+    /// Returns true if `p` is on the unique node list of `me`.
+    fn trusts(&self, me: Process, p: Process, group: Group) -> bool {
         let in_first_half = 2 * u32::from(me.0) < u32::from(group.n);
-        let before_last = group.n.saturating_sub(self.list);
-        if in_first_half { p.0 < self.list } else { p.0 >= before_last }
+        let before_last = group.n.saturating_sub(self.unl_size);
+        if in_first_half { p.0 < self.unl_size } else { p.0 >= before_last }
     }
 }
 
-/// One process.
+/// The state of one process of Ripple consensus.
 #[derive(Clone, Default, Data)]
 pub struct Ripple {
-    /// What the processes of its list want.
-    wanted: BTreeMap<Process, Value>,
+    /// The proposals received from processes on the unique node list.
+    proposals: BTreeMap<Process, Value>,
     decided: bool,
 }
 
@@ -65,7 +66,7 @@ impl Protocol for Ripple {
     type Timer = Infallible;
     type Stable = ();
 
-    const PAST: bool = true;
+    const HAS_OBSOLETE_MESSAGES: bool = true;
 
     fn domain(config: &Config) -> Domain {
         config.domain
@@ -82,14 +83,13 @@ impl Protocol for Ripple {
 
     fn on_message(&mut self, from: Process, value: Value, cx: &mut Context<'_, Self>) {
         let config = cx.config;
-        if self.decided || !config.listens(cx.me, from, cx.group) || !config.domain.contains(value)
-        {
+        if self.decided || !config.trusts(cx.me, from, cx.group) || !config.domain.contains(value) {
             return;
         }
-        self.wanted.entry(from).or_insert(value);
-        let count = self.wanted.values().filter(|wanted| **wanted == value).count();
-        let (count, list) = (count as u32, u32::from(config.list));
-        let enough = if cx.is_flawed(HALF) { 2 * count >= list } else { 5 * count >= 4 * list };
+        self.proposals.entry(from).or_insert(value);
+        let count = self.proposals.values().filter(|proposals| **proposals == value).count();
+        let (count, list) = (count as u32, u32::from(config.unl_size));
+        let enough = if cx.has_mutation(HALF) { 2 * count >= list } else { 5 * count >= 4 * list };
         if enough {
             cx.cite(ACCEPT);
             cx.output(value);
@@ -101,12 +101,16 @@ impl Protocol for Ripple {
         match never {}
     }
 
-    fn is_past(&self, from: Process, _: &Value) -> bool {
-        self.decided || self.wanted.contains_key(&from)
+    fn is_obsolete(&self, from: Process, _: &Value) -> bool {
+        self.decided || self.proposals.contains_key(&from)
     }
 
-    fn lies<'a>(liar: Turncoat<'a, Self>, _: Process, _: Option<&Value>) -> Vocabulary<'a, Value> {
-        Vocabulary::one_of(liar.config.domain.values().collect())
+    fn lies<'a>(
+        traitor: ByzantineContext<'a, Self>,
+        _: Process,
+        _: Option<&Value>,
+    ) -> LieSpace<'a, Value> {
+        LieSpace::one_of(traitor.config.domain.values().collect())
     }
 
     fn describe() -> Description {
@@ -114,15 +118,16 @@ impl Protocol for Ripple {
             aliases: &["xrp"],
             title: "accept what four fifths of your own list of processes want",
             source: "Schwartz, Youngs, Britto 2014; Chase, MacBrough 2018",
-            notes: "--set list=5 gives the first half of the processes the first five as their \
-                list, and the others the last five. The paper asked for lists that share a fifth. \
-                Without a traitor two fifths are too few, and with one a half may be: at n = 3 \
-                each of two processes listens to itself and to the traitor. More than nine tenths \
-                are needed. With one list for all it is a vote that may end in a draw.",
+            notes: "With --set list=5, the first half of the processes trust the first five \
+                processes, and the others trust the last five.\n\n\
+                The paper required lists that overlap by a fifth. Without a traitor, two fifths \
+                are too few. With one, a half may be too few: at n = 3, each of two processes \
+                trusts itself and the traitor. An overlap of more than nine tenths is needed.\n\n\
+                If all have the same list, the protocol is a vote that may end in a draw.",
             timing: Timing::Asynchronous,
             links: Links::Lossy,
             faults: Faults::Byzantine,
-            default_search: Some(Search { inputs: "0,1", ..Search::WHOLE }),
+            default_search: Some(DefaultSearch { inputs: "0,1", ..DefaultSearch::WHOLE }),
             bound: Bound::THIRD,
             rounds: "1 delay",
             messages: "n(n-1)",
@@ -134,13 +139,14 @@ impl Protocol for Ripple {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], &["list"])?;
+        setup.check_known_with(&[], &["list"])?;
         let n = setup.group.n.into();
         let list = setup.number("list", n, 1, n)? as u16;
-        Ok(Config { domain: setup.domain, list })
+        Ok(Config { domain: setup.domain, unl_size: list })
     }
 
-    /// Exact where all want the same.
+    /// Returns the exact number of rounds and messages of a failure-free run if all inputs are
+    /// equal, and `None` otherwise.
     fn cost(group: Group, _: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
         let n = u64::from(group.n);
         let same = inputs.iter().all(|input| input.is_some() && *input == inputs[0]);

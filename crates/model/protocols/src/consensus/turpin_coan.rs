@@ -1,26 +1,27 @@
-//! Turpin-Coan: many values from two.
+//! The Turpin-Coan reduction of multivalued Byzantine consensus to binary consensus.
 //!
 //! Problem: consensus on any number of values with up to f < n/3 traitors, from binary consensus.
 //! Source: Turpin, Coan 1984.
 //!
-//! After round 1 at most one value is left among the correct, since two of them would each have
-//! n-2f correct senders. Round 2 finds it; the binary consensus says whether enough have seen it.
-//! If it says 1, some correct process counted n-f, so everybody counts it more than any other.
+//! After round 1, the correct processes hold at most one value, since two values would each need
+//! n-2f correct senders. Round 2 identifies that value, and the binary consensus decides whether
+//! enough processes have seen it. If it decides 1, some correct process counted n-f votes, so that
+//! value is the most frequent one everywhere.
 //!
-//! What differs: the inner consensus is phase-king-3f, so the whole stays polynomial. In round 2
-//! a process that is left without a value says so, and that counts as nothing.
+//! What differs: the binary consensus is phase-king-3f, so the whole protocol is polynomial. In
+//! round 2, a process without a value sends ⊥, which is not counted.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Outgoing, Process,
-    Rounds, Setup, Value, View, Vocabulary, mutants, rules,
+    Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, LieSpace,
+    Outgoing, Process, Rounds, Setup, Value, View, mutants, rules,
 };
 use quorate_problems::Consensus;
 
 use super::phase_king_3f::PhaseKing3f;
-use crate::part::{PartView, Staged, sort_out, words};
+use crate::composition::{SubprotocolView, TwoStageMessage, lift_lies, project_inbox};
 use crate::tally::most_frequent;
 
 rules! {
@@ -34,60 +35,66 @@ rules! {
 mutants! {
     KEEP_EASILY = "keep-at-one-less" breaks KEEP: "x = a value that came n-f-1 times", "";
     COUNT_EASILY = "count-at-one-less" breaks COUNT: "proposes 1 if z came n-f-1 times", "";
-    SWAYED = "unasked" breaks DECIDE: "decides z, whatever the binary consensus decides", "";
-    RAW = "sends-proposal-again" breaks SECOND: "sends the proposal in round 2 too, not x", "";
+    IGNORES_BINARY = "unasked" breaks DECIDE: "decides z, whatever the binary consensus decides",
+        "";
+    SENDS_PROPOSAL_AGAIN = "sends-proposal-again" breaks SECOND: "sends the proposal in round 2 \
+        too, not x", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of Turpin-Coan.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config<C> {
     /// The values that may be proposed.
     pub domain: Domain,
-    /// The inner consensus, over two values.
+    /// The configuration of the inner binary consensus.
     pub binary: C,
 }
 
-/// The state of one process, over a binary consensus `C`.
+/// The state of one process of the Turpin-Coan reduction to the binary consensus `C`.
 #[derive(Clone, Data)]
-pub struct Multivalued<C: Rounds> {
-    /// The proposal; after round 1 the paper's x, after round 2 its z.
+pub struct MultivaluedConsensus<C: Rounds> {
+    /// This process's proposal; after round 1, the value that n-f processes sent, or ⊥ (the paper's
+    /// x); after round 2, the most frequent value received (z).
     value: Value,
-    /// The inner consensus; it starts anew when there is something to propose.
+    /// The inner binary consensus. It is reinitialised after round 2, when its input is known.
     inner: C,
 }
 
-/// The number of rounds that are over when the inner consensus starts.
-const BEFORE: u16 = 2;
+/// The number of rounds of the Turpin-Coan reduction that precede the inner binary consensus.
+const PRELIMINARY_ROUNDS: u16 = 2;
 
-impl<C: Rounds<Problem = Consensus>> Multivalued<C> {
-    /// The most frequent value that came in one of the first two rounds, and whether n-f sent it.
+impl<C: Rounds<Problem = Consensus>> MultivaluedConsensus<C> {
+    /// Returns the most frequent value received in `round` (1 or 2), or ⊥ if none came, and whether
+    /// at least n-f processes sent it.
     fn count(
         round: u16,
-        inbox: &Inbox<'_, Staged<C::Message>>,
+        inbox: &Inbox<'_, TwoStageMessage<C::Message>>,
         view: &View<'_, Config<C::Config>>,
     ) -> (Value, bool) {
-        let values = inbox.iter().filter_map(|(_, message)| message.first());
+        let values = inbox.iter().filter_map(|(_, message)| message.initial());
         let best = most_frequent(values, view.config.domain);
-        let easily = view.is_flawed(if round < BEFORE { KEEP_EASILY } else { COUNT_EASILY });
-        let quorum = u32::from(view.group.n.saturating_sub(view.group.f + u16::from(easily)));
+        let lowered =
+            view.has_mutation(if round < PRELIMINARY_ROUNDS { KEEP_EASILY } else { COUNT_EASILY });
+        let quorum = u32::from(view.group.n.saturating_sub(view.group.f + u16::from(lowered)));
         best.map_or((Value::BOTTOM, false), |(value, count)| (value, count >= quorum))
     }
 
-    /// What to decide, given what the binary consensus decided.
-    fn settle(&self, one: bool) -> Value {
+    /// Returns the multivalued decision: the stored most frequent value if the binary consensus
+    /// decided 1 (`one`) and there is such a value, or else the default.
+    fn decision_for(&self, one: bool) -> Value {
         if one && !self.value.is_bottom() { self.value } else { Value::DEFAULT }
     }
 }
 
-impl<C: Rounds<Problem = Consensus>> Rounds for Multivalued<C> {
+impl<C: Rounds<Problem = Consensus>> Rounds for MultivaluedConsensus<C> {
     type Problem = Consensus;
     type Config = Config<C::Config>;
-    type Message = Staged<C::Message>;
+    type Message = TwoStageMessage<C::Message>;
 
     const SIGNED: bool = C::SIGNED;
 
     fn rounds(group: Group, config: &Self::Config) -> u16 {
-        C::rounds(group, &config.binary).saturating_add(BEFORE)
+        C::rounds(group, &config.binary).saturating_add(PRELIMINARY_ROUNDS)
     }
 
     fn domain(config: &Self::Config) -> Domain {
@@ -95,19 +102,23 @@ impl<C: Rounds<Problem = Consensus>> Rounds for Multivalued<C> {
     }
 
     fn start(input: Option<Value>, view: &View<'_, Self::Config>) -> Self {
-        let inner = view.part(&view.config.binary, RULES.len(), view.last.saturating_sub(BEFORE));
+        let inner = view.part(
+            &view.config.binary,
+            RULES.len(),
+            view.last.saturating_sub(PRELIMINARY_ROUNDS),
+        );
         let value = input.unwrap_or(Value::DEFAULT);
         Self { value, inner: C::start(Some(Value(0)), &inner) }
     }
 
     fn send(&self, round: u16, view: &View<'_, Self::Config>) -> Outgoing<Self::Message> {
-        if round > BEFORE {
-            let last = view.last.saturating_sub(BEFORE);
+        if round > PRELIMINARY_ROUNDS {
+            let last = view.last.saturating_sub(PRELIMINARY_ROUNDS);
             let inner = view.part(&view.config.binary, RULES.len(), last);
-            return self.inner.send(round - BEFORE, &inner).map(Staged::Then);
+            return self.inner.send(round - PRELIMINARY_ROUNDS, &inner).map(TwoStageMessage::Inner);
         }
         view.cite(if round == 1 { TELL } else { SECOND });
-        Outgoing::All(Staged::First(self.value))
+        Outgoing::All(TwoStageMessage::Initial(self.value))
     }
 
     fn receive(
@@ -116,17 +127,27 @@ impl<C: Rounds<Problem = Consensus>> Rounds for Multivalued<C> {
         inbox: &Inbox<'_, Self::Message>,
         view: &View<'_, Self::Config>,
     ) -> Option<Value> {
-        let inner = view.part(&view.config.binary, RULES.len(), view.last.saturating_sub(BEFORE));
-        if round > BEFORE {
-            let came = sort_out(inbox, view.group, Staged::then);
-            let decision = self.inner.receive(round - BEFORE, &Inbox::new(&came, &[]), &inner)?;
+        let inner = view.part(
+            &view.config.binary,
+            RULES.len(),
+            view.last.saturating_sub(PRELIMINARY_ROUNDS),
+        );
+        if round > PRELIMINARY_ROUNDS {
+            let received = project_inbox(inbox, view.group, TwoStageMessage::inner);
+            let decision = self.inner.receive(
+                round - PRELIMINARY_ROUNDS,
+                &Inbox::new(&received, &[]),
+                &inner,
+            )?;
             view.cite(DECIDE);
-            return Some(self.settle(decision == Value(1) || view.is_flawed(SWAYED)));
+            return Some(
+                self.decision_for(decision == Value(1) || view.has_mutation(IGNORES_BINARY)),
+            );
         }
         let (value, enough) = Self::count(round, inbox, view);
-        if round < BEFORE {
+        if round < PRELIMINARY_ROUNDS {
             view.cite(KEEP);
-            if !view.is_flawed(RAW) {
+            if !view.has_mutation(SENDS_PROPOSAL_AGAIN) {
                 self.value = if enough { value } else { Value::BOTTOM };
             }
         } else {
@@ -134,43 +155,50 @@ impl<C: Rounds<Problem = Consensus>> Rounds for Multivalued<C> {
             self.value = value;
             self.inner = C::start(Some(Value(u16::from(enough))), &inner);
         }
-        // A run that ends here decides without the consensus.
-        (round >= view.last).then(|| self.settle(enough))
+        // A run that is cut off at this round decides without the binary consensus.
+        (round >= view.last).then(|| self.decision_for(enough))
     }
 
     fn deadline(group: Group, config: &Self::Config, failures: u16) -> u16 {
-        C::deadline(group, &config.binary, failures).saturating_add(BEFORE)
+        C::deadline(group, &config.binary, failures).saturating_add(PRELIMINARY_ROUNDS)
     }
 
-    fn alike(a: Process, b: Process, group: Group, config: &Self::Config) -> bool {
-        C::alike(a, b, group, &config.binary)
+    fn are_symmetric(a: Process, b: Process, group: Group, config: &Self::Config) -> bool {
+        C::are_symmetric(a, b, group, &config.binary)
     }
 
-    fn vocabulary<'a>(
-        liar: Liar<'a, Self>,
+    fn lies<'a>(
+        traitor: ByzantineView<'a, Self>,
         round: u16,
         to: Process,
-    ) -> Vocabulary<'a, Self::Message> {
-        let config = liar.config;
-        if round <= BEFORE {
-            // ⊥ is heard as silence is.
-            return Vocabulary::one_of(config.domain.values().map(Staged::First).collect());
+    ) -> LieSpace<'a, Self::Message> {
+        let config = traitor.config;
+        if round <= PRELIMINARY_ROUNDS {
+            // Sending ⊥ has the same effect as silence, so it is not listed.
+            return LieSpace::one_of(
+                config.domain.values().map(TwoStageMessage::Initial).collect(),
+            );
         }
-        let seen = liar.seen.iter().filter_map(Staged::then).cloned().collect();
-        let last = liar.last.saturating_sub(BEFORE);
-        let place = PartView { config: &config.binary, round: round - BEFORE, last, seen };
-        words::<Self, C, _>(liar, place, to, Staged::Then)
+        let seen = traitor.received.iter().filter_map(TwoStageMessage::inner).cloned().collect();
+        let last = traitor.last.saturating_sub(PRELIMINARY_ROUNDS);
+        let inner_view = SubprotocolView {
+            config: &config.binary,
+            round: round - PRELIMINARY_ROUNDS,
+            last,
+            seen,
+        };
+        lift_lies::<Self, C, _>(traitor, inner_view, to, TwoStageMessage::Inner)
     }
 
     fn describe() -> Description {
         Description {
             title: "two rounds that lift binary consensus to any number of values",
             source: "Turpin, Coan 1984",
-            notes: "Runs over phase-king-3f. It is binary agreement on \"is there a value that \
-                enough of us saw\", so a split vote ends in the default, which perhaps nobody \
-                proposed: integrity holds, validity-proposed does not. At n = 3, f = 1 a liar that \
-                echoes to each of two correct processes its own value makes both propose 1, and \
-                each decides its own.",
+            notes: "It runs phase-king-3f on the question \"is there a value that enough of us \
+                saw\". A split vote ends in the default, which perhaps no process proposed: \
+                integrity holds, but validity-proposed does not.\n\n\
+                At n = 3, f = 1, a traitor that echoes each correct process's own value back to it \
+                makes both propose 1, and each decides its own value.",
             faults: Faults::Byzantine,
             bound: Bound::THIRD,
             rounds: "2 + 3(f+1)",
@@ -192,13 +220,13 @@ impl<C: Rounds<Problem = Consensus>> Rounds for Multivalued<C> {
         let inner = C::cost(group, &config.binary, inputs)?;
         let n = u64::from(group.n);
         let exchanges = 2 * n * n.saturating_sub(1);
-        let rounds = inner.rounds + u64::from(BEFORE);
+        let rounds = inner.rounds + u64::from(PRELIMINARY_ROUNDS);
         Some(Cost { rounds, messages: inner.messages + exchanges })
     }
 }
 
-/// Many values over the three-round phase king.
-pub type TurpinCoan = Multivalued<PhaseKing3f>;
+/// The Turpin-Coan reduction applied to three-round Phase King.
+pub type TurpinCoan = MultivaluedConsensus<PhaseKing3f>;
 
 fn claims() -> Vec<Claim> {
     let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);

@@ -1,20 +1,20 @@
-//! Wait for all: everybody tells everybody, and waits for n values.
+//! Wait for all: every process broadcasts its proposal and waits for all n values.
 //!
 //! Problem: consensus without failures.
 //! Source: Coulouris et al. 2012, 15.5.1, "in a system where processes cannot fail".
 //!
 //! All processes see the same n values, so any symmetric function of them will do.
 //!
-//! What differs: nothing. A process that misses a value decides never, as the text has it, even
-//! if the run goes on; to go on with n-1 values instead would break agreement with no failure
-//! at all, since two processes may miss different ones.
+//! What differs: nothing. As in the textbook, a process that misses a value never decides, even if
+//! the run continues. Proceeding with n-1 values would break agreement even without failures, since
+//! two processes may miss different values.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Outgoing, Parameter,
-    Process, Rounds, Setup, Value, View, Vocabulary, mutants, rules,
+    Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, LieSpace,
+    Outgoing, Parameter, Process, Rounds, Setup, Value, View, mutants, rules,
 };
 use quorate_problems::Consensus;
 
@@ -30,7 +30,8 @@ mutants! {
         comes too late", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of wait-for-all, the consensus protocol in which each process waits
+/// for all n proposals.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
@@ -39,7 +40,8 @@ pub struct Config {
     pub majority: bool,
 }
 
-/// The state of one process.
+/// The state of one process of wait-for-all, the consensus protocol in which each process waits for
+/// all n proposals.
 #[derive(Clone, Data)]
 pub struct WaitForAll {
     proposal: Value,
@@ -78,13 +80,14 @@ impl Rounds for WaitForAll {
         inbox: &Inbox<'_, Value>,
         view: &View<'_, Config>,
     ) -> Option<Value> {
-        let readable = |(_, value): (Process, &Value)| Some(*value).filter(|v| readable(*v, view));
-        let mut values: Vec<Value> = inbox.iter().filter_map(readable).collect();
+        let valid_value =
+            |(_, value): (Process, &Value)| Some(*value).filter(|v| is_valid(*v, view));
+        let mut values: Vec<Value> = inbox.iter().filter_map(valid_value).collect();
         if values.len() < view.group.size() {
             return None;
         }
         view.cite(DECIDE);
-        if view.is_flawed(ALL_BUT_ONE) {
+        if view.has_mutation(ALL_BUT_ONE) {
             values.sort_unstable();
             let late = values.iter().position(|value| *value != self.proposal);
             values.remove(late.unwrap_or(0));
@@ -95,26 +98,27 @@ impl Rounds for WaitForAll {
         values.into_iter().min()
     }
 
-    fn alike(_: Process, _: Process, _: Group, _: &Config) -> bool {
+    fn are_symmetric(_: Process, _: Process, _: Group, _: &Config) -> bool {
         true
     }
 
-    fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, _: Process) -> Vocabulary<'a, Value> {
+    fn lies<'a>(traitor: ByzantineView<'a, Self>, round: u16, _: Process) -> LieSpace<'a, Value> {
         if round > 1 {
-            return Vocabulary::none();
+            return LieSpace::none();
         }
-        Vocabulary::one_of(liar.config.domain.values().collect())
+        LieSpace::one_of(traitor.config.domain.values().collect())
     }
 
     fn describe() -> Description {
         Description {
             title: "everybody tells everybody, and waits for n values",
             source: "Coulouris et al. 2012, 15.5.1",
-            notes: "The easy case: nothing fails. One crash, and everybody waits for ever. Waiting \
-                for n-1 values instead breaks agreement even without a crash: of the values 0 1 1, \
-                one process may take the first two and another the last two. With rule=majority, ⊥ \
-                is a decision like any other, and all reach it together; it was proposed by \
-                nobody, so validity-proposed does not hold then.",
+            notes: "This is the easy case, in which nothing fails. After one crash, all others \
+                wait for ever.\n\n\
+                Waiting for n-1 values instead breaks agreement even without a crash: of the \
+                values 0 1 1, one process may take the first two and another the last two.\n\n\
+                With rule=majority, ⊥ is a decision like any other, and all processes reach it \
+                together. No process proposed it, so validity-proposed does not hold then.",
             faults: Faults::None,
             bound: Bound::NO_FAULT,
             rounds: "1",
@@ -128,8 +132,8 @@ impl Rounds for WaitForAll {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only(&[RULE])?;
-        Ok(Config { domain: setup.domain, majority: setup.word(&RULE)? == "majority" })
+        setup.check_known(&[RULE])?;
+        Ok(Config { domain: setup.domain, majority: setup.choice(&RULE)? == "majority" })
     }
 
     fn cost(group: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {
@@ -138,13 +142,13 @@ impl Rounds for WaitForAll {
     }
 }
 
-fn readable(value: Value, view: &View<'_, Config>) -> bool {
+fn is_valid(value: Value, view: &View<'_, Config>) -> bool {
     view.config.domain.contains(value)
 }
 
 const RULE: Parameter = Parameter {
     key: "rule",
-    words: &["min", "majority"],
+    values: &["min", "majority"],
     text: "what to decide of the n values: the smallest, or the strict majority and else ⊥",
 };
 

@@ -1,60 +1,62 @@
-//! The bully algorithm: the process with the greatest number leads.
+//! The bully algorithm: the live process with the highest id becomes leader.
 //!
 //! Problem: leader election. Source: Garcia-Molina 1982; Coulouris et al. 2012, 15.3. Resilience:
 //! any number of crashes and restarts, as long as messages take no longer than their bound D.
 //!
-//! Whoever misses the leader asks all processes with greater numbers to take over. If none of them
-//! answers in time, they have crashed, and it leads itself.
+//! A process that suspects the leader asks all processes with higher ids to take over. If none of
+//! them answers in time, they have crashed, and it becomes leader itself.
 //!
-//! What differs: textbooks do not say what a process answers that is asked whether it is up, and
-//! that does not lead any more. Here only the leader answers.
+//! What differs: textbooks do not say how a former leader answers a liveness probe. Here only the
+//! current leader answers.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Process, Protocol, Renamed,
-    Request, Search, Setup, Timing, Value, mutants, rules,
+    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Process,
+    Protocol, Renamed, Request, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::LeaderElection;
 
 rules! {
     CHECK = "1": "ask the leader in each period whether it leads; it answers";
-    STAND = "2": "the leader does not answer within 2D, or the process has just started: begin an \
-        election, and call all processes with greater numbers";
+    START_ELECTION = "2": "the leader does not answer within 2D, or the process has just started: \
+        begin an election, and call all processes with greater numbers";
     ANSWER = "3": "a smaller one calls: say that one is up, and begin an election too";
     LEAD = "4": "no greater one answers within 2D: lead, and tell all";
-    AGAIN = "5": "a greater one has answered, and nobody has come to lead: begin another election";
+    RETRY_ELECTION = "5": "a greater one has answered, and nobody has come to lead: begin another \
+        election";
     FOLLOW = "6": "a process says that it leads: follow it";
 }
 
 mutants! {
-    ANYBODY = "anybody-answers" breaks CHECK: "answers that it is up, although it follows another",
-        "Coulouris et al. 2012, 15.3";
+    ANYBODY_ANSWERS = "anybody-answers" breaks CHECK: "answers that it is up, although it follows \
+        another", "Coulouris et al. 2012, 15.3";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of the bully algorithm.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// The values that may be named; none ever is.
+    /// The value domain. The `Protocol` trait requires one, but this protocol uses no values.
     pub domain: Domain,
-    /// D, the bound on delays.
+    /// D, the upper bound on message delays, in ticks.
     pub delay_ticks: u64,
 }
 
-/// What is sent.
+/// A message of the bully algorithm.
 #[derive(Clone, Copy, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// Do you lead?
+    /// A follower's periodic probe, which asks whether the receiver is still leader.
     Check,
-    /// Yes.
-    Here,
-    /// To greater ones: take over.
+    /// The leader's reply to a probe.
+    LeaderAlive,
+    /// Asks a process with a higher id to take over the election.
     Election,
-    /// The sender is up, and takes care of it.
+    /// The reply to `Election`: the sender, which has a higher id, is up and takes over the
+    /// election.
     Answer,
-    /// The sender leads.
+    /// Announces that the sender is the new leader.
     Coordinator,
 }
 
@@ -62,7 +64,7 @@ impl quorate_kernel::Message for Message {
     fn label(&self, _: &dyn Fn(Value) -> String) -> String {
         let text = match self {
             Self::Check => "do you lead?",
-            Self::Here => "yes",
+            Self::LeaderAlive => "yes",
             Self::Election => "election",
             Self::Answer => "answer",
             Self::Coordinator => "coordinator",
@@ -71,52 +73,53 @@ impl quorate_kernel::Message for Message {
     }
 }
 
-/// What a timer is for.
+/// A timer of the bully algorithm.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Timer {
-    /// To ask the leader.
+    /// Timer that fires when a follower is due to check that the leader is alive.
     Check,
-    /// What was waited for has not come.
+    /// Fires when an expected reply or announcement has not arrived.
     Overdue,
 }
 
 impl Renamed for Timer {}
 
-/// What a process waits for.
+/// The phase of a process in a bully election.
 #[derive(Clone, Copy, Data)]
-pub enum Stage {
-    /// Nothing, or the leader's answer.
-    Settled,
-    /// The answers of greater processes.
-    Calling,
-    /// That one of them leads.
-    Called,
+pub enum ElectionPhase {
+    /// No election is in progress. A probe of the leader may be outstanding.
+    Idle,
+    /// Waiting for an answer from a process with a higher id.
+    AwaitingAnswer,
+    /// Waiting for a process with a higher id to announce itself as leader.
+    AwaitingCoordinator,
 }
 
-/// The state of one process.
+/// The state of one process of the bully algorithm.
 #[derive(Clone, Data)]
 pub struct Bully {
     leader: Option<Process>,
-    stage: Stage,
+    stage: ElectionPhase,
 }
 
 type Cx<'a> = Context<'a, Bully>;
 
 impl Bully {
-    /// Waits for so many delays, and a tick: a message may come at the very end.
-    fn wait(stage: Stage, delays: u64, cx: &mut Cx<'_>) -> Stage {
+    /// Sets the reply timeout to `delays` message delays plus one tick, since a message may take
+    /// the full delay. Returns the election phase `stage` unchanged, for the caller to enter.
+    fn wait(stage: ElectionPhase, delays: u64, cx: &mut Cx<'_>) -> ElectionPhase {
         cx.set_timer(Timer::Overdue, delays * cx.config.delay_ticks + 1);
         stage
     }
 
-    fn stand(&mut self, cx: &mut Cx<'_>) {
-        cx.cite(STAND);
+    fn start_election(&mut self, cx: &mut Cx<'_>) {
+        cx.cite(START_ELECTION);
         let greater: Vec<Process> = cx.group.processes().filter(|p| *p > cx.me).collect();
         if greater.is_empty() {
             return self.lead(cx);
         }
         greater.into_iter().for_each(|p| cx.send(p, Message::Election));
-        self.stage = Self::wait(Stage::Calling, 2, cx);
+        self.stage = Self::wait(ElectionPhase::AwaitingAnswer, 2, cx);
     }
 
     fn lead(&mut self, cx: &mut Cx<'_>) {
@@ -132,7 +135,7 @@ impl Bully {
             self.leader = Some(leader);
             cx.output(leader);
         }
-        self.stage = Stage::Settled;
+        self.stage = ElectionPhase::Idle;
         cx.cancel_timer(Timer::Overdue);
         if leader == cx.me {
             cx.cancel_timer(Timer::Check);
@@ -154,8 +157,8 @@ impl Protocol for Bully {
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        let mut new = Self { leader: None, stage: Stage::Settled };
-        new.stand(cx);
+        let mut new = Self { leader: None, stage: ElectionPhase::Idle };
+        new.start_election(cx);
         new
     }
 
@@ -164,26 +167,26 @@ impl Protocol for Bully {
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
         match message {
             Message::Check => {
-                if self.leader == Some(cx.me) || cx.is_flawed(ANYBODY) {
+                if self.leader == Some(cx.me) || cx.has_mutation(ANYBODY_ANSWERS) {
                     cx.cite(CHECK);
-                    cx.send(from, Message::Here);
+                    cx.send(from, Message::LeaderAlive);
                 }
             }
-            Message::Here => {
-                if self.stage == Stage::Settled && self.leader == Some(from) {
+            Message::LeaderAlive => {
+                if self.stage == ElectionPhase::Idle && self.leader == Some(from) {
                     cx.cancel_timer(Timer::Overdue);
                 }
             }
             Message::Election => {
                 cx.cite(ANSWER);
                 cx.send(from, Message::Answer);
-                if self.stage == Stage::Settled {
-                    self.stand(cx);
+                if self.stage == ElectionPhase::Idle {
+                    self.start_election(cx);
                 }
             }
             Message::Answer => {
-                if self.stage == Stage::Calling {
-                    self.stage = Self::wait(Stage::Called, 4, cx);
+                if self.stage == ElectionPhase::AwaitingAnswer {
+                    self.stage = Self::wait(ElectionPhase::AwaitingCoordinator, 4, cx);
                 }
             }
             Message::Coordinator => {
@@ -195,20 +198,20 @@ impl Protocol for Bully {
 
     fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_>) {
         match (timer, self.stage) {
-            (Timer::Check, Stage::Settled) => {
+            (Timer::Check, ElectionPhase::Idle) => {
                 if let Some(leader) = self.leader {
                     cx.cite(CHECK);
                     cx.send(leader, Message::Check);
                     cx.set_timer(Timer::Check, 4 * cx.config.delay_ticks);
-                    Self::wait(Stage::Settled, 2, cx);
+                    Self::wait(ElectionPhase::Idle, 2, cx);
                 }
             }
             (Timer::Check, _) => {}
-            (Timer::Overdue, Stage::Settled) => self.stand(cx),
-            (Timer::Overdue, Stage::Calling) => self.lead(cx),
-            (Timer::Overdue, Stage::Called) => {
-                cx.cite(AGAIN);
-                self.stand(cx);
+            (Timer::Overdue, ElectionPhase::Idle) => self.start_election(cx),
+            (Timer::Overdue, ElectionPhase::AwaitingAnswer) => self.lead(cx),
+            (Timer::Overdue, ElectionPhase::AwaitingCoordinator) => {
+                cx.cite(RETRY_ELECTION);
+                self.start_election(cx);
             }
         }
     }
@@ -218,13 +221,13 @@ impl Protocol for Bully {
             aliases: &["bully-election"],
             title: "the process with the greatest number leads",
             source: "Garcia-Molina 1982; Coulouris et al. 2012, 15.3",
-            notes: "It relies on the bound on delays: a process that is slow is taken for one that \
-                has crashed, and then two lead. So nothing may depend on it that must not happen \
-                twice. Protocols that count terms, as Raft does, bear two leaders.",
+            notes: "It relies on bounded delays: a slow process is mistaken for a crashed one, and \
+                then there are two leaders. So do not rely on it for mutual exclusion. Protocols \
+                with terms, such as Raft, tolerate two leaders.",
             timing: Timing::Synchronous,
             restarts: true,
             faults: Faults::Crash,
-            default_search: Some(Search::NONE),
+            default_search: Some(DefaultSearch::NONE),
             bound: Bound::ANY,
             rounds: "5 delays after the leader is missed",
             messages: "n-1 at best, more than n(n-1)/2 at worst",
@@ -237,7 +240,7 @@ impl Protocol for Bully {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only(&[])?;
+        setup.check_known(&[])?;
         Ok(Config { domain: setup.domain, delay_ticks: setup.delay_ticks })
     }
 
@@ -245,7 +248,7 @@ impl Protocol for Bully {
         Vec::new()
     }
 
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
         (20 + 6 * u64::from(group.n)) * config.delay_ticks
     }
 }

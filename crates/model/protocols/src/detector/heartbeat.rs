@@ -1,27 +1,28 @@
-//! Heartbeats: whoever is not heard of for too long has crashed, it seems.
+//! A heartbeat failure detector with adaptive timeouts.
 //!
 //! Problem: failure detection. Source: Chandra, Toueg 1996, 10; Dwork, Lynch, Stockmeyer 1988.
-//! Resilience: any number of crashes. Perfect where delays are bounded and the bound is known,
-//! eventually perfect where it holds from some time on.
+//! Resilience: any number of crashes. It is perfect (P) under a known bound on delays, and
+//! eventually perfect (◇P) if the bound holds only after GST.
 //!
-//! A crashed process sends nothing more, so all suspect it in the end. A correct process that was
-//! suspected is heard again, and then it gets more time. After finitely many mistakes this time is
-//! longer than the real bound on delays.
+//! A crashed process stops sending, so all eventually suspect it. A correct process that was
+//! suspected is heard from again, and its timeout is then increased. After finitely many mistakes,
+//! the timeout exceeds the actual bound on delays.
 //!
-//! What differs: the time that a process is given runs from its last heartbeat, and from the start
-//! for the first one; a mistake makes it longer by a fixed step.
+//! What differs: a process's timeout runs from its last heartbeat, or from the start of the run for
+//! the first one. Each false suspicion increases it by a fixed step.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Process, ProcessSet, Protocol,
-    Renamed, Renaming, Request, Search, Setup, Timing, Value, Weaker, mutants, rules,
+    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Process,
+    ProcessSet, Protocol, Renamed, Renaming, Request, Setup, Timing, Value, WeakerAssumption,
+    mutants, rules,
 };
-use quorate_problems::{FailureDetection, Opinion};
+use quorate_problems::{DetectorOutput, FailureDetection};
 
 rules! {
-    BEAT = "beat": "every period T, send a heartbeat to all others";
+    HEARTBEAT = "beat": "every period T, send a heartbeat to all others";
     SUSPECT = "suspect": "suspect a process that was not heard from for longer than its timeout, T \
         + D";
     TRUST = "trust": "trust a suspected process again when it is heard from, and increase its \
@@ -29,31 +30,33 @@ rules! {
 }
 
 mutants! {
-    AT_LEAST = "suspects-at-once" breaks SUSPECT: "suspects whoever has not been heard of for T + \
-        D: a heartbeat may still come at that very moment", "";
-    SELDOM = "beats-seldom" breaks BEAT: "tells the others every other period", "";
+    AT_LEAST = "suspects-at-once" breaks SUSPECT: "suspects a process after exactly T + D of \
+        silence, although a heartbeat may still arrive at that moment", "";
+    SKIPS_HEARTBEATS = "beats-seldom" breaks HEARTBEAT: "sends heartbeats only every other period",
+        "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of the heartbeat failure detector.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// The values that may be named; none ever is.
+    /// The value domain. The `Protocol` trait requires one, but this protocol uses no values.
     pub domain: Domain,
     /// T, the time between two heartbeats.
     pub period_ticks: u64,
-    /// D, the bound on delays where there is one.
+    /// D, the upper bound on message delays in ticks, where the timing model has one.
     pub delay_ticks: u64,
-    /// How long a process may be silent at first: T + D.
-    pub patience_ticks: u64,
-    /// By how much a mistake makes the time longer that the process is given.
-    pub step_ticks: u64,
+    /// The silence, in ticks, after which a process is first suspected: the heartbeat period plus
+    /// the delay bound (T + D).
+    pub initial_timeout_ticks: u64,
+    /// The amount by which each false suspicion increases a process's timeout.
+    pub timeout_increment_ticks: u64,
 }
 
-/// I am up.
+/// A message of the heartbeat failure detector.
 #[derive(Clone, Copy, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// I am up.
+    /// A periodic signal that the sender is alive.
     Heartbeat,
 }
 
@@ -63,49 +66,50 @@ impl quorate_kernel::Message for Message {
     }
 }
 
-/// What a timer is for.
+/// A timer of the heartbeat failure detector.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Timer {
-    /// To tell that one is up.
+    /// Fires when the next heartbeat is due.
     Heartbeat,
-    /// To suspect this process.
+    /// Fires when the given process has been silent for longer than its timeout.
     Overdue(Process),
 }
 
 impl Renamed for Timer {
     fn rename(&mut self, by: &Renaming) {
-        if let Self::Overdue(whom) = self {
-            whom.rename(by);
+        if let Self::Overdue(process) = self {
+            process.rename(by);
         }
     }
 }
 
-/// The state of one process.
+/// The state of one process of the heartbeat failure detector.
 #[derive(Clone, Data)]
-pub struct Heartbeat {
+pub struct HeartbeatDetector {
     suspects: ProcessSet,
-    /// How long each process may be silent.
-    patience: Vec<u64>,
+    /// The current timeout for each process, in ticks.
+    timeouts: Vec<u64>,
 }
 
-type Cx<'a> = Context<'a, Heartbeat>;
+type Cx<'a> = Context<'a, HeartbeatDetector>;
 
-impl Heartbeat {
-    /// Nobody is suspected.
+impl HeartbeatDetector {
+    /// Creates a detector that suspects no process.
     pub(crate) fn new(config: &Config, group: Group) -> Self {
-        let patience = alloc::vec![config.patience_ticks; group.size()];
-        Self { suspects: ProcessSet::new(), patience }
+        let timeouts = alloc::vec![config.initial_timeout_ticks; group.size()];
+        Self { suspects: ProcessSet::new(), timeouts }
     }
 
-    /// Tells that one is up, and waits for the others.
-    pub(crate) fn begin(&self, cx: &mut Cx<'_>) {
-        Self::beat(cx);
+    /// Sends the first heartbeats and starts the timeout of every other process.
+    pub(crate) fn start_monitoring(&self, cx: &mut Cx<'_>) {
+        Self::send_heartbeats(cx);
         for other in cx.group.others(cx.me) {
-            self.wait_for(other, cx);
+            self.reset_timeout(other, cx);
         }
     }
 
-    /// Falls silent, and forgets what it knew: a part may be needed no longer.
+    /// Cancels all timers and resets the state, for an enclosing protocol that no longer needs the
+    /// detector.
     pub(crate) fn stop(&mut self, cx: &mut Cx<'_>) {
         *self = Self::new(cx.config, cx.group);
         cx.cancel_timer(Timer::Heartbeat);
@@ -118,25 +122,26 @@ impl Heartbeat {
         self.suspects.contains(process)
     }
 
-    fn beat(cx: &mut Cx<'_>) {
-        cx.cite(BEAT);
+    fn send_heartbeats(cx: &mut Cx<'_>) {
+        cx.cite(HEARTBEAT);
         for other in cx.group.others(cx.me) {
             cx.send(other, Message::Heartbeat);
         }
-        let periods = if cx.is_flawed(SELDOM) { 2 } else { 1 };
+        let periods = if cx.has_mutation(SKIPS_HEARTBEATS) { 2 } else { 1 };
         cx.set_timer(Timer::Heartbeat, periods * cx.config.period_ticks);
     }
 
-    /// One tick after its time, since a heartbeat may still come at the end of it.
-    fn wait_for(&self, process: Process, cx: &mut Cx<'_>) {
-        if let Some(patience) = self.patience.get(process.index()) {
-            let more = if cx.is_flawed(AT_LEAST) { 0 } else { 1 };
-            cx.set_timer(Timer::Overdue(process), patience.saturating_add(more));
+    /// Restarts the timeout for `process`. One tick is added, since a heartbeat may arrive exactly
+    /// at the deadline.
+    fn reset_timeout(&self, process: Process, cx: &mut Cx<'_>) {
+        if let Some(timeout) = self.timeouts.get(process.index()) {
+            let more = if cx.has_mutation(AT_LEAST) { 0 } else { 1 };
+            cx.set_timer(Timer::Overdue(process), timeout.saturating_add(more));
         }
     }
 }
 
-impl Protocol for Heartbeat {
+impl Protocol for HeartbeatDetector {
     type Problem = FailureDetection;
     type Config = Config;
     type Message = Message;
@@ -149,7 +154,7 @@ impl Protocol for Heartbeat {
 
     fn start(cx: &mut Cx<'_>) -> Self {
         let new = Self::new(cx.config, cx.group);
-        new.begin(cx);
+        new.start_monitoring(cx);
         new
     }
 
@@ -161,20 +166,20 @@ impl Protocol for Heartbeat {
         }
         if self.suspects.remove(from) {
             cx.cite(TRUST);
-            let patience = &mut self.patience[from.index()];
-            *patience = patience.saturating_add(cx.config.step_ticks);
-            cx.output(Opinion::Trust(from));
+            let timeout = &mut self.timeouts[from.index()];
+            *timeout = timeout.saturating_add(cx.config.timeout_increment_ticks);
+            cx.output(DetectorOutput::Trust(from));
         }
-        self.wait_for(from, cx);
+        self.reset_timeout(from, cx);
     }
 
     fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_>) {
         match timer {
-            Timer::Heartbeat => Self::beat(cx),
+            Timer::Heartbeat => Self::send_heartbeats(cx),
             Timer::Overdue(process) => {
                 if self.suspects.insert(process) {
                     cx.cite(SUSPECT);
-                    cx.output(Opinion::Suspect(process));
+                    cx.output(DetectorOutput::Suspect(process));
                 }
             }
         }
@@ -183,20 +188,21 @@ impl Protocol for Heartbeat {
     fn describe() -> Description {
         Description {
             aliases: &["failure-detector"],
-            title: "suspect whoever is silent for too long, and learn from mistakes",
+            title: "suspect silent processes; raise the timeout after a mistake",
             source: "Chandra, Toueg 1996, 10; Dwork, Lynch, Stockmeyer 1988",
-            notes: "Dead or slow? Two heartbeats arrive at most T + D apart if delays are at most \
-                D, so whoever is silent for longer has crashed: the detector is perfect, and takes \
-                T + 2D at worst, when the last heartbeat left just before the crash and took D. \
-                Where the bound holds from some time on only, a suspicion may be a mistake; the \
-                suspect is then given more time, and the mistakes end. Where there is no bound \
-                they never need to: a detector that suspects a silent process at some time t \
-                cannot tell it from one whose messages all take until t+1, and one that does not \
-                misses a crash. Parameters: --set period=TICKS for T, --set step=TICKS for the \
-                time added after a mistake.",
+            notes: "If delays are at most D, two heartbeats arrive at most T + D apart, so a \
+                process that is silent for longer has crashed: the detector is perfect. Detection \
+                takes T + 2D at worst, when the last heartbeat left just before the crash and took \
+                D.\n\n\
+                If the bound holds only after GST, a suspicion may be false. The suspect's timeout \
+                is then increased, and the mistakes eventually end.\n\n\
+                Without any bound, they need never end. A detector that suspects a silent process \
+                at time t cannot tell it from one whose messages all take until t+1. A detector \
+                that never suspects it misses a crash.\n\n\
+                --set period=TICKS sets T, and --set step=TICKS the increase after a mistake.",
             timing: Timing::Partial,
             faults: Faults::Crash,
-            default_search: Some(Search::NONE),
+            default_search: Some(DefaultSearch::NONE),
             bound: Bound::ANY,
             rounds: "T + 2D to detect a crash",
             messages: "n(n-1) in each period",
@@ -209,15 +215,15 @@ impl Protocol for Heartbeat {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], &["period", "step"])?;
+        setup.check_known_with(&[], &["period", "step"])?;
         let (delay, most) = (setup.delay_ticks, 1 << 40);
         let period_ticks = setup.number("period", 2 * delay, 1, most)?;
         Ok(Config {
             domain: setup.domain,
             period_ticks,
             delay_ticks: delay,
-            patience_ticks: period_ticks + delay,
-            step_ticks: setup.number("step", delay, 1, most)?,
+            initial_timeout_ticks: period_ticks + delay,
+            timeout_increment_ticks: setup.number("step", delay, 1, most)?,
         })
     }
 
@@ -225,27 +231,30 @@ impl Protocol for Heartbeat {
         Vec::new()
     }
 
-    /// Time for the opinions to change once more for a process that was given more time than the
-    /// first, and as long again in which they must stay.
-    fn calm_ticks(_: Group, config: &Config) -> u64 {
+    /// Returns the time allowed for the detector to stabilise: enough for one more change of
+    /// suspicion under an increased timeout, and as long again for the suspicions to stay stable.
+    fn recovery_ticks(_: Group, config: &Config) -> u64 {
         20 * (config.period_ticks + 2 * config.delay_ticks)
     }
 
     fn deadline_ticks(_: Group, config: &Config) -> Option<u64> {
-        // The tick on top: a process is suspected when its time is over, not at the end of it.
+        // The extra tick: a process is suspected one tick after its timeout expires.
         Some(config.period_ticks + 2 * config.delay_ticks + 1)
     }
 }
 
-/// The run that is shown if nothing is said of what fails.
+/// The protocol's default simulation scenario, in TOML, which runs when the user specifies no
+/// faults.
 const EXAMPLE: &str = r#"
 title = "A process crashes, and the others notice that it is silent"
 crash = ["p2@45ms"]
 "#;
 
 fn claims() -> Vec<Claim> {
-    const PARTIAL: &[(Weaker, (u16, u16))] = &[(Weaker::Timing(Timing::Partial), (2, 1))];
-    const NEVER: &[(Weaker, (u16, u16))] = &[(Weaker::Timing(Timing::Asynchronous), (2, 1))];
+    const PARTIAL: &[(WeakerAssumption, (u16, u16))] =
+        &[(WeakerAssumption::Timing(Timing::Partial), (2, 1))];
+    const NEVER: &[(WeakerAssumption, (u16, u16))] =
+        &[(WeakerAssumption::Timing(Timing::Asynchronous), (2, 1))];
     let claim =
         |requirement, timing| Claim::new(requirement, Faults::Crash, Bound::ANY).timed(timing);
     [

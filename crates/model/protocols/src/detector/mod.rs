@@ -1,4 +1,4 @@
-//! Failure detectors.
+//! Failure detection and leader election by timeouts.
 
 pub mod bully;
 pub mod heartbeat;

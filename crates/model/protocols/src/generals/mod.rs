@@ -1,4 +1,5 @@
-//! Protocols in which a commander gives an order and the lieutenants obey the same one.
+//! Protocols for the Byzantine generals problem (Byzantine broadcast): all loyal lieutenants obey
+//! the same order of a commander.
 
 pub mod om;
 pub mod omh;

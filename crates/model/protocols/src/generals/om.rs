@@ -1,28 +1,29 @@
-//! Oral messages: OM(m), the Byzantine generals without signatures.
+//! The oral messages algorithm OM(m): Byzantine generals without signatures.
 //!
 //! Problem: the Byzantine generals with up to f < n/3 traitors, synchronous, no signatures.
 //! Source: Lamport, Shostak, Pease 1982, section 3; Coulouris et al. 2012, 15.5.3 for f = 1.
 //!
-//! The commander gives its order; every lieutenant plays the commander of a smaller OM(m-1) to
-//! tell the others what it got; then each takes the majority of what it got and was told.
+//! The commander sends its order. Every lieutenant then acts as the commander of OM(m-1) to relay
+//! what it received. Finally each lieutenant takes the majority of its own and the relayed values.
 //!
-//! What differs: the recursion is unrolled into rounds. A path says who said that who said what,
-//! and all values of a round go to a process as one message that counts as as many messages as
-//! the paper sends. A lieutenant's own word stands for itself, as in the paper: eig differs.
+//! What differs: the recursion is unrolled into rounds. Each value is labelled with the path of
+//! processes that relayed it. All values of a round for one receiver travel in one message, which
+//! is counted as the number of messages that the paper sends. As in the paper, and unlike in eig, a
+//! lieutenant uses its own received value directly.
 
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Message,
-    Outgoing, Parameter, Process, Renamed, Renaming, Rounds, Setup, Value, View, Vocabulary,
+    Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox,
+    LieSpace, Message, Outgoing, Parameter, Process, Renamed, Renaming, Rounds, Setup, Value, View,
     mutants, rules,
 };
 use quorate_problems::Generals;
 
+use crate::eig_tree::{EigPaths, EigTreeLevel, check_tree_size, level_lies, max_depth};
 use crate::tally::majority;
-use crate::tree::{Level, Paths, affordable, deepest, levels};
 
 rules! {
     ORDER = "1": "the commander sends its value to every lieutenant";
@@ -30,12 +31,12 @@ rules! {
     RELAY = "2": "lieutenant i, as the commander of OM(m-1), sends what it received to the others";
     GATHER = "3a": "v_j = what came from j in step 2, RETREAT if nothing did";
     MAJORITY = "3b": "use majority(v_1, ..., v_(n-1)), where v_i is what i received itself";
-    OWN = "4": "the commander keeps to its own order";
+    OWN_ORDER = "4": "the commander keeps to its own order";
 }
 
 mutants! {
-    KEEPS_OWN = "tie-commander" breaks MAJORITY: "without a majority keeps what it got itself: \
-        innocent up to four generals and two values", "";
+    TIE_COMMANDER = "tie-commander" breaks MAJORITY: "keeps the value that it received itself if \
+        there is no majority: harmless for up to four generals and two values", "";
     EARLY = "one-round-early" breaks RELAY: "obeys after f rounds", "";
     HEARSAY = "hearsay-only" breaks MAJORITY: "leaves what it received itself out of the \
         majority", "";
@@ -43,61 +44,65 @@ mutants! {
         instead of counting RETREAT", "";
 }
 
-/// What to use if no value has a majority.
+/// The rule that picks a value when none has a majority.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Tie {
-    /// RETREAT.
+pub enum TieBreak {
+    /// Break a tie by using the default order, RETREAT.
     Default,
-    /// What the commander said itself.
+    /// Break a tie by using the value received directly from the commander.
     Commander,
-    /// The median of the ordered values, the smaller one of two.
+    /// Break a tie by using the median of the values, or the lower of the two middle values.
     Median,
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of the oral messages algorithm OM(m).
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// The values that may be ordered.
+    /// The values that the commander may give as its order.
     pub domain: Domain,
     /// The process that gives the order.
     pub commander: Process,
-    /// What to use if no value has a majority.
-    pub tie: Tie,
+    /// The rule that picks a value when none has a majority.
+    pub tie: TieBreak,
 }
 
 impl Config {
-    /// The paths of one length that begin at the commander.
-    fn paths(&self, group: Group, length: u16) -> Paths {
-        Paths::new(group.n, Some(self.commander), length)
+    /// Returns the set of relay paths (sequences of distinct processes) of the given length that
+    /// start at the commander.
+    fn paths(&self, group: Group, length: u16) -> EigPaths {
+        EigPaths::new(group.n, Some(self.commander), length)
     }
 
-    /// After how many rounds nobody has anything new to relay.
+    /// Returns the last round in which any process relays values: the maximum depth of the tree, or
+    /// `last` if the run ends earlier.
     fn depth(&self, group: Group, last: u16) -> u16 {
-        last.min(deepest(group.n, Some(self.commander)))
+        last.min(max_depth(group.n, Some(self.commander)))
     }
 }
 
-/// The state of one general.
+/// The state of one general in the oral messages algorithm OM(m).
 #[derive(Clone, Data)]
-pub struct Om {
-    /// The commander's order; nothing at a lieutenant.
+pub struct OralMessages {
+    /// The order that this general gives if it is the commander; `None` at a lieutenant.
     order: Option<Value>,
-    /// What came in each round: in round k the values of the paths of length k that avoid me.
-    heard: Vec<Arc<[Value]>>,
+    /// The values received in each round. Round k has one value for each path of length k that does
+    /// not contain this process.
+    received: Vec<Arc<[Value]>>,
 }
 
-/// What a general relays of all paths of one length that avoid it.
+/// The values that a general sends in one round. In round k, there is one for each path of length
+/// k-1 that does not contain the general.
 #[derive(Clone, Data)]
 #[data(except(Bits, Renamed, Message))]
-pub struct Relay(Level);
+pub struct RelayedValues(EigTreeLevel);
 
-impl Renamed for Relay {
+impl Renamed for RelayedValues {
     fn rename(&mut self, by: &Renaming) {
         self.0.rename(by);
     }
 }
 
-impl Bits for Relay {
+impl Bits for RelayedValues {
     fn bits(&self, domain: Domain) -> u32 {
         self.0.bits(domain)
     }
@@ -107,7 +112,7 @@ impl Bits for Relay {
     }
 }
 
-impl Message for Relay {
+impl Message for RelayedValues {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         self.0.label(name)
     }
@@ -121,57 +126,59 @@ impl Message for Relay {
     }
 }
 
-/// A relay to everybody for whom there is something in it.
-fn to_those_concerned(relay: Relay, view: &View<'_, Config>) -> Outgoing<Relay> {
+/// Addresses `relay` to every other process for which it contains a value.
+fn to_recipients(relay: RelayedValues, view: &View<'_, Config>) -> Outgoing<RelayedValues> {
     let others = view.group.others(view.me).filter(|to| relay.messages(*to) > 0);
-    let list: Vec<(Process, Relay)> = others.map(|to| (to, relay.clone())).collect();
+    let list: Vec<(Process, RelayedValues)> = others.map(|to| (to, relay.clone())).collect();
     if list.is_empty() { Outgoing::Nothing } else { Outgoing::To(list) }
 }
 
-impl Om {
-    fn gather(&mut self, round: u16, inbox: &Inbox<'_, Relay>, view: &View<'_, Config>) {
+impl OralMessages {
+    fn gather(&mut self, round: u16, inbox: &Inbox<'_, RelayedValues>, view: &View<'_, Config>) {
         view.cite(if view.last == 1 { OBEY } else { GATHER });
         let config = view.config;
         let before = config.paths(view.group, round - 1);
-        let missing = match view.is_flawed(LEFT_OUT) {
+        let missing = match view.has_mutation(LEFT_OUT) {
             true => Value::BOTTOM,
             false => Value::DEFAULT,
         };
-        let level = before.without(view.me).grow(|path, j| {
+        let level = before.without(view.me).next_level(|path, j| {
             let relay = inbox.from(j);
             let value = relay.map(|relay| relay.0.value(before.without(j), path, config.domain));
             value.unwrap_or(missing)
         });
         let paths = config.paths(view.group, round).without(view.me);
         view.computed("tree", || paths.labelled(&level));
-        self.heard.push(level);
+        self.received.push(level);
     }
 
-    /// The value of the path that is the commander alone, from the longest paths up.
+    /// Resolves the tree of relayed values by recursive majority, from the leaves to the root.
     fn resolve(&self, view: &View<'_, Config>) -> Value {
-        let Some((longest, shorter)) = self.heard.split_last() else { return Value::DEFAULT };
+        let Some((longest, shorter)) = self.received.split_last() else { return Value::DEFAULT };
         let mut values = longest.to_vec();
         for (at, level) in shorter.iter().enumerate().rev() {
             view.cite(MAJORITY);
             let length = at as u16 + 1;
             let paths = view.config.paths(view.group, length).without(view.me);
-            let told = values.chunks(paths.branching(length).max(1));
-            let pairs = level.iter().zip(told);
-            values = pairs.map(|(own, told)| use_of(*own, told, view)).collect();
+            let relayed = values.chunks(paths.branching(length).max(1));
+            let pairs = level.iter().zip(relayed);
+            values =
+                pairs.map(|(own, relayed)| majority_or_tie_break(*own, relayed, view)).collect();
         }
         values.first().copied().unwrap_or(Value::DEFAULT)
     }
 }
 
-/// What a lieutenant makes of the value that it received and of those that it was told.
-fn use_of(own: Value, told: &[Value], view: &View<'_, Config>) -> Value {
-    let own_word = Some(own).filter(|_| !view.is_flawed(HEARSAY));
-    let all = told.iter().copied().chain(own_word).filter(|value| !value.is_bottom());
-    let tie = if view.is_flawed(KEEPS_OWN) { Tie::Commander } else { view.config.tie };
+/// Returns the majority of a lieutenant's own value and those relayed to it, or applies the
+/// tie-break rule if there is none.
+fn majority_or_tie_break(own: Value, relayed: &[Value], view: &View<'_, Config>) -> Value {
+    let own_vote = Some(own).filter(|_| !view.has_mutation(HEARSAY));
+    let all = relayed.iter().copied().chain(own_vote).filter(|value| !value.is_bottom());
+    let tie = if view.has_mutation(TIE_COMMANDER) { TieBreak::Commander } else { view.config.tie };
     majority(all.clone()).unwrap_or_else(|| match tie {
-        Tie::Default => Value::DEFAULT,
-        Tie::Commander => own,
-        Tie::Median => {
+        TieBreak::Default => Value::DEFAULT,
+        TieBreak::Commander => own,
+        TieBreak::Median => {
             let mut ordered: Vec<Value> = all.collect();
             ordered.sort_unstable();
             ordered.get(ordered.len().saturating_sub(1) / 2).copied().unwrap_or(Value::DEFAULT)
@@ -179,10 +186,10 @@ fn use_of(own: Value, told: &[Value], view: &View<'_, Config>) -> Value {
     })
 }
 
-impl Rounds for Om {
+impl Rounds for OralMessages {
     type Problem = Generals;
     type Config = Config;
-    type Message = Relay;
+    type Message = RelayedValues;
 
     fn rounds(group: Group, _: &Config) -> u16 {
         group.f.saturating_add(1)
@@ -193,76 +200,82 @@ impl Rounds for Om {
     }
 
     fn start(input: Option<Value>, view: &View<'_, Config>) -> Self {
-        let commands = view.me == view.config.commander;
-        let order = commands.then_some(input.unwrap_or(Value::DEFAULT));
-        Self { order, heard: Vec::new() }
+        let is_commander = view.me == view.config.commander;
+        let order = is_commander.then_some(input.unwrap_or(Value::DEFAULT));
+        Self { order, received: Vec::new() }
     }
 
-    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<Relay> {
+    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<RelayedValues> {
         if round > view.config.depth(view.group, view.last) {
             return Outgoing::Nothing;
         }
         let paths = view.config.paths(view.group, round - 1).without(view.me);
         let (rule, values) = match (round, self.order) {
             (1, Some(order)) => (ORDER, Some([order].into())),
-            (_, None) if round > 1 => (RELAY, self.heard.get(usize::from(round) - 2).cloned()),
+            (_, None) if round > 1 => (RELAY, self.received.get(usize::from(round) - 2).cloned()),
             _ => return Outgoing::Nothing,
         };
         let Some(values) = values else { return Outgoing::Nothing };
         view.cite(rule);
-        to_those_concerned(Relay(Level { paths, values }), view)
+        to_recipients(RelayedValues(EigTreeLevel { paths, values }), view)
     }
 
     fn receive(
         &mut self,
         round: u16,
-        inbox: &Inbox<'_, Relay>,
+        inbox: &Inbox<'_, RelayedValues>,
         view: &View<'_, Config>,
     ) -> Option<Value> {
         if self.order.is_none() && round <= view.config.depth(view.group, view.last) {
             self.gather(round, inbox, view);
         }
-        let early = view.is_flawed(EARLY) && round + 1 == view.last;
+        let early = view.has_mutation(EARLY) && round + 1 == view.last;
         if round < view.last && !early {
             return None;
         }
         if self.order.is_some() {
-            view.cite(OWN);
+            view.cite(OWN_ORDER);
             return self.order;
         }
         Some(self.resolve(view))
     }
 
-    fn alike(a: Process, b: Process, _: Group, config: &Config) -> bool {
+    fn are_symmetric(a: Process, b: Process, _: Group, config: &Config) -> bool {
         a == b || a != config.commander && b != config.commander
     }
 
-    fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, Relay> {
-        let (config, group) = (liar.config, liar.group);
-        let speaks = (liar.me == config.commander) == (round == 1);
-        let listens = to != config.commander && to != liar.me;
-        if !speaks || !listens || round > config.depth(group, liar.last) {
-            return Vocabulary::none();
+    fn lies<'a>(
+        traitor: ByzantineView<'a, Self>,
+        round: u16,
+        to: Process,
+    ) -> LieSpace<'a, RelayedValues> {
+        let (config, group) = (traitor.config, traitor.group);
+        let sends = (traitor.me == config.commander) == (round == 1);
+        let receives = to != config.commander && to != traitor.me;
+        if !sends || !receives || round > config.depth(group, traitor.last) {
+            return LieSpace::none();
         }
-        let said = config.paths(group, round - 1).without(liar.me);
-        levels(said, config.domain, |path| !path.contains(&to), Relay)
+        let relayed_paths = config.paths(group, round - 1).without(traitor.me);
+        level_lies(relayed_paths, config.domain, |path| !path.contains(&to), RelayedValues)
     }
 
     fn describe() -> Description {
         Description {
             title: "OM(f), the Byzantine generals with oral messages",
             source: "Lamport, Shostak, Pease 1982, section 3",
-            notes: "The course's \"impossible for f <= n/3\" must read: impossible for n <= 3f. \
-                With three generals and one traitor, RETREAT on a tie breaks IC2 (a loyal \
+            notes: "Where course notes say \"impossible for f <= n/3\", read: impossible for n <= \
+                3f. With three generals and one traitor, RETREAT on a tie breaks IC2 (a loyal \
                 commander orders 1, the traitor says 0) and keeps IC1; tie=commander keeps IC2 and \
-                breaks IC1. tie=commander is a mistake beyond n = 3 too: where no value has a \
-                majority each lieutenant follows its own word, as at n = 5, f = 1 with a traitor \
-                that orders 0 0 1 1, or at n = 4 with three values. The default and the median are \
-                both right. A value must carry its path; a missing one counts as RETREAT at every \
-                level and is not left out of the majority. With four generals, 4 4 1 gives 4, and \
-                1 3 4 the default, or 3 by the median. More rounds than f+1 do harm: OM(m) needs n \
-                > 2f + m to keep IC2, so OM(2) breaks with four generals and one traitor (--rounds \
-                3).",
+                breaks IC1.\n\n\
+                tie=commander is wrong beyond n = 3 too. If no value has a majority, each \
+                lieutenant follows the order that it received. This happens at n = 5, f = 1 with a \
+                traitor that orders 0 0 1 1, and at n = 4 with three values. The default and the \
+                median are both correct. With four generals, 4 4 1 gives 4, and 1 3 4 gives the \
+                default, or 3 by the median.\n\n\
+                A value must carry its path. A missing value counts as RETREAT at every level and \
+                is not left out of the majority.\n\n\
+                More than f+1 rounds do harm: OM(m) needs n > 2f + m to keep IC2, so OM(2) breaks \
+                with four generals and one traitor (--rounds 3).",
             faults: Faults::Byzantine,
             bound: Bound::THIRD,
             rounds: "f+1",
@@ -278,12 +291,12 @@ impl Rounds for Om {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only(&[TIE])?;
-        affordable(setup.group, Some(setup.special), 1)?;
-        let tie = match setup.word(&TIE)? {
-            "commander" => Tie::Commander,
-            "median" => Tie::Median,
-            _ => Tie::Default,
+        setup.check_known(&[TIE])?;
+        check_tree_size(setup.group, Some(setup.special), 1)?;
+        let tie = match setup.choice(&TIE)? {
+            "commander" => TieBreak::Commander,
+            "median" => TieBreak::Median,
+            _ => TieBreak::Default,
         };
         Ok(Config { domain: setup.domain, commander: setup.special, tie })
     }
@@ -295,11 +308,12 @@ impl Rounds for Om {
 
 const TIE: Parameter = Parameter {
     key: "tie",
-    words: &["default", "commander", "median"],
+    values: &["default", "commander", "median"],
     text: "what to use without a majority: RETREAT, what the commander said, or the median",
 };
 
-/// The sum of (n-1)(n-2)...(n-k) over the rounds k; `None` beyond all counting.
+/// Returns the number of messages of OM(f): the sum of (n-1)(n-2)...(n-k) over the rounds k.
+/// Returns `None` on overflow.
 pub(crate) fn messages(group: Group) -> Option<u64> {
     let (mut all, mut round) = (0u64, 1u64);
     for k in 1..=group.f.saturating_add(1).min(group.n) {

@@ -1,24 +1,23 @@
-//! Oral messages where some faults are plain to see: OMH(1).
+//! OMH(1): the oral messages algorithm for a hybrid fault model.
 //!
-//! Problem: the Byzantine generals with one liar, and others that fail in a way that everybody
-//! notices; synchronous, no signatures.
-//! Source: Thambidurai, Park 1988, algorithm Z; repaired: Lincoln, Rushby 1993.
-//! Resilience: n > 3 + b with one liar and b processes that say nothing.
+//! Problem: the Byzantine generals with one arbitrary fault and further manifest faults, which
+//! every receiver detects; synchronous, no signatures. Source: Thambidurai, Park 1988, algorithm Z;
+//! repaired: Lincoln, Rushby 1993. Resilience: n > 3 + b with one traitor and b silent processes.
 //!
-//! A value that is missing shows that its sender has failed, and is left out of the majority. So a
-//! silent process costs one vote, and a liar two. But a lieutenant that got no order says so
-//! honestly, and that is a vote like any other: it is counted.
+//! A missing value shows that its sender is faulty, so it is left out of the majority. A silent
+//! process thus costs one vote, and a traitor two. But a lieutenant that received no order reports
+//! that honestly, and this report is counted like any other vote.
 //!
-//! What differs: two rounds only, for one liar. With more, an error that is reported as reported is
-//! again a value of its own. The processes that say nothing are set, and not drawn: see
-//! `--set silent`. They receive and obey as all others do.
+//! What differs: there are only two rounds, for one traitor. With more rounds, each nested report
+//! of an error would be a distinct value. The silent processes are configured with `--set silent`,
+//! not chosen by the adversary. They receive and decide like all others.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Message, Outgoing,
-    Process, Rounds, Setup, Value, View, Vocabulary, mutants, rules,
+    Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, LieSpace,
+    Message, Outgoing, Process, Rounds, Setup, Value, View, mutants, rules,
 };
 use quorate_problems::Generals;
 
@@ -27,7 +26,7 @@ rules! {
     RELAY = "2": "each lieutenant tells the others what it received, or that it received nothing";
     MAJORITY = "3": "use the majority of what came, where \"received nothing\" is a value, and a \
         lieutenant that said nothing is left out; RETREAT without a majority";
-    OWN = "4": "the commander keeps to its own order";
+    OWN_ORDER = "4": "the commander keeps to its own order";
 }
 
 mutants! {
@@ -37,14 +36,15 @@ mutants! {
     EARLY = "one-round-early" breaks RELAY: "obeys what the commander said", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of OMH(1), the oral messages algorithm for hybrid faults.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// The values that may be ordered.
+    /// The values that the commander may give as its order.
     pub domain: Domain,
     /// The process that gives the order.
     pub commander: Process,
-    /// The number of processes that say nothing: the commander, and those that follow it.
+    /// The number of faulty processes that send nothing. They are counted off in cyclic process
+    /// order, starting with the commander.
     pub silent: u16,
 }
 
@@ -55,38 +55,39 @@ impl Config {
     }
 }
 
-/// What a process has been told: a value, or that nothing came.
+/// An OMH message: an order, or a lieutenant's report that it received none.
 #[derive(Clone, Copy, Data)]
 #[data(except(Message))]
-pub struct Word {
+pub struct OrderReport {
     received: Option<Value>,
 }
 
-impl Message for Word {
+impl Message for OrderReport {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
-        self.received.map_or_else(|| "nothing came".into(), name)
+        self.received.map_or_else(|| "no order".into(), name)
     }
 }
 
-/// The state of one general.
+/// The state of one general in OMH(1), the oral messages algorithm for hybrid faults.
 #[derive(Clone, Data)]
-pub struct Omh {
-    /// The commander's order; nothing at a lieutenant.
+pub struct HybridOralMessages {
+    /// The order that this general gives if it is the commander; `None` at a lieutenant.
     order: Option<Value>,
-    /// What a lieutenant received from the commander.
+    /// The order that this lieutenant received from the commander, if any.
     received: Option<Value>,
 }
 
-/// The value that more than half of these name, if there is one.
-fn majority(words: &[Option<Value>]) -> Option<Value> {
-    let count = |word: &Option<Value>| words.iter().filter(|other| *other == word).count();
-    words.iter().find(|word| 2 * count(word) > words.len()).copied().flatten()
+/// Returns the value that more than half of the votes name. Returns `None` if there is no majority,
+/// or if the majority reports that it received no order.
+fn majority(votes: &[Option<Value>]) -> Option<Value> {
+    let count = |report: &Option<Value>| votes.iter().filter(|other| *other == report).count();
+    votes.iter().find(|report| 2 * count(report) > votes.len()).copied().flatten()
 }
 
-impl Rounds for Omh {
+impl Rounds for HybridOralMessages {
     type Problem = Generals;
     type Config = Config;
-    type Message = Word;
+    type Message = OrderReport;
 
     fn rounds(_: Group, _: &Config) -> u16 {
         2
@@ -97,23 +98,23 @@ impl Rounds for Omh {
     }
 
     fn start(input: Option<Value>, view: &View<'_, Config>) -> Self {
-        let commands = view.me == view.config.commander;
-        Self { order: commands.then_some(input.unwrap_or(Value::DEFAULT)), received: None }
+        let is_commander = view.me == view.config.commander;
+        Self { order: is_commander.then_some(input.unwrap_or(Value::DEFAULT)), received: None }
     }
 
-    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<Word> {
+    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<OrderReport> {
         if view.config.is_silent(view.me, view.group) {
             return Outgoing::Nothing;
         }
         match (round, self.order) {
             (1, Some(order)) => {
                 view.cite(ORDER);
-                Outgoing::All(Word { received: Some(order) })
+                Outgoing::All(OrderReport { received: Some(order) })
             }
             (2, None) => {
                 view.cite(RELAY);
                 let others = view.group.others(view.me).filter(|p| *p != view.config.commander);
-                Outgoing::To(others.map(|p| (p, Word { received: self.received })).collect())
+                Outgoing::To(others.map(|p| (p, OrderReport { received: self.received })).collect())
             }
             _ => Outgoing::Nothing,
         }
@@ -122,54 +123,60 @@ impl Rounds for Omh {
     fn receive(
         &mut self,
         round: u16,
-        inbox: &Inbox<'_, Word>,
+        inbox: &Inbox<'_, OrderReport>,
         view: &View<'_, Config>,
     ) -> Option<Value> {
         let config = view.config;
-        let readable =
-            |word: &Word| word.received.is_none_or(|value| config.domain.contains(value));
+        let is_valid = |report: &OrderReport| {
+            report.received.is_none_or(|value| config.domain.contains(value))
+        };
         if let Some(order) = self.order {
             let last = round == view.last;
             if last {
-                view.cite(OWN);
+                view.cite(OWN_ORDER);
             }
             return Some(order).filter(|_| last);
         }
         if round == 1 {
-            let word = inbox.from(config.commander).filter(|word| readable(word));
-            self.received = word.and_then(|word| word.received);
-            let early = view.is_flawed(EARLY) || view.last == 1;
+            let report = inbox.from(config.commander).filter(|report| is_valid(report));
+            self.received = report.and_then(|report| report.received);
+            let early = view.has_mutation(EARLY) || view.last == 1;
             return early.then_some(self.received.unwrap_or(Value::DEFAULT));
         }
         if round > 2 {
             return None;
         }
         view.cite(MAJORITY);
-        let others = inbox
-            .iter()
-            .filter(|(from, word)| *from != view.me && *from != config.commander && readable(word));
-        let mut words: Vec<Option<Value>> = others.map(|(_, word)| word.received).collect();
-        words.push(self.received);
-        if view.is_flawed(LEFT_OUT) {
-            words.retain(Option::is_some);
+        let others = inbox.iter().filter(|(from, report)| {
+            *from != view.me && *from != config.commander && is_valid(report)
+        });
+        let mut votes: Vec<Option<Value>> = others.map(|(_, report)| report.received).collect();
+        votes.push(self.received);
+        if view.has_mutation(LEFT_OUT) {
+            votes.retain(Option::is_some);
         }
-        Some(majority(&words).unwrap_or(Value::DEFAULT))
+        Some(majority(&votes).unwrap_or(Value::DEFAULT))
     }
 
-    fn alike(a: Process, b: Process, group: Group, config: &Config) -> bool {
-        let subject = |p| p != config.commander && !config.is_silent(p, group);
-        a == b || subject(a) && subject(b)
+    fn are_symmetric(a: Process, b: Process, group: Group, config: &Config) -> bool {
+        let is_ordinary = |p| p != config.commander && !config.is_silent(p, group);
+        a == b || is_ordinary(a) && is_ordinary(b)
     }
 
-    fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, Word> {
-        let values = liar.config.domain.values().map(|value| Word { received: Some(value) });
-        let commander = liar.config.commander;
-        match (round, liar.me == commander, to == commander) {
-            (1, true, false) => Vocabulary::one_of(values.collect()),
+    fn lies<'a>(
+        traitor: ByzantineView<'a, Self>,
+        round: u16,
+        to: Process,
+    ) -> LieSpace<'a, OrderReport> {
+        let values =
+            traitor.config.domain.values().map(|value| OrderReport { received: Some(value) });
+        let commander = traitor.config.commander;
+        match (round, traitor.me == commander, to == commander) {
+            (1, true, false) => LieSpace::one_of(values.collect()),
             (2, false, false) => {
-                Vocabulary::one_of(values.chain([Word { received: None }]).collect())
+                LieSpace::one_of(values.chain([OrderReport { received: None }]).collect())
             }
-            _ => Vocabulary::none(),
+            _ => LieSpace::none(),
         }
     }
 
@@ -178,13 +185,13 @@ impl Rounds for Omh {
             aliases: &["hybrid-oral-messages"],
             title: "oral messages where a missing value costs less than a lie",
             source: "Thambidurai, Park 1988; Lincoln, Rushby 1993",
-            notes: "om takes a silent process for a liar and needs n > 3f for both kinds. Here n = \
-                5 is enough for one liar and one process that says nothing: --set silent=1 \
-                silences the commander, silent=2 also the next process. The published algorithm \
-                was proved by hand. An attempt to prove it by machine found the case that breaks \
-                it, five years later.",
+            notes: "om treats a silent process as a traitor, and needs n > 3f for both kinds of \
+                fault. Here n = 5 is enough for one traitor and one silent process: --set silent=1 \
+                silences the commander, and silent=2 also the next process.\n\n\
+                The published algorithm was proved by hand. Five years later, an attempt at a \
+                machine-checked proof found the case that breaks it.",
             faults: Faults::Byzantine,
-            bound: ONE_LIAR,
+            bound: ONE_TRAITOR,
             rounds: "2",
             messages: "(n-1)^2",
             special: Some("commander"),
@@ -197,29 +204,30 @@ impl Rounds for Omh {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], &["silent"])?;
+        setup.check_known_with(&[], &["silent"])?;
         let silent = setup.number("silent", 0, 0, setup.group.n.into())? as u16;
         Ok(Config { domain: setup.domain, commander: setup.special, silent })
     }
 
     fn cost(group: Group, config: &Config, _: &[Option<Value>]) -> Option<Cost> {
         let lieutenants = u64::from(group.n).saturating_sub(1);
-        let speak = config.silent == 0;
-        speak.then_some(Cost { rounds: 2, messages: lieutenants * lieutenants })
+        let none_silent = config.silent == 0;
+        none_silent.then_some(Cost { rounds: 2, messages: lieutenants * lieutenants })
     }
 }
 
-/// One liar at most.
-const ONE_LIAR: Bound = Bound { text: "n > 3f, f < 2", admits: &|g| g.f < 2 && g.n > 3 * g.f };
-/// The same with one silent process besides.
-const ONE_MORE: Bound = Bound { text: "n > 4f, f < 2", admits: &|g| g.f < 2 && g.n > 4 * g.f };
+/// The resilience bound for at most one traitor.
+const ONE_TRAITOR: Bound = Bound { text: "n > 3f, f < 2", admits: &|g| g.f < 2 && g.n > 3 * g.f };
+/// The resilience bound for at most one traitor and one silent process.
+const ONE_TRAITOR_ONE_SILENT: Bound =
+    Bound { text: "n > 4f, f < 2", admits: &|g| g.f < 2 && g.n > 4 * g.f };
 
 fn claims() -> Vec<Claim> {
     const SILENT: &[(&str, &str)] = &[("silent", "")];
-    let claim = |requirement| Claim::new(requirement, Faults::Byzantine, ONE_LIAR);
+    let claim = |requirement| Claim::new(requirement, Faults::Byzantine, ONE_TRAITOR);
     [
         claim("ic1").unless(SILENT).breaks_early(&[(4, 1)]),
-        Claim::new("ic1", Faults::Byzantine, ONE_MORE).only("silent", "1"),
+        Claim::new("ic1", Faults::Byzantine, ONE_TRAITOR_ONE_SILENT).only("silent", "1"),
         claim("ic2").unless(SILENT).breaks(&[(3, 1)]),
         claim("termination"),
         claim("deadline"),

@@ -1,15 +1,16 @@
-//! Signed messages: SM(m), the Byzantine generals when nobody can forge.
+//! The signed messages algorithm SM(m): Byzantine generals with unforgeable signatures.
 //!
 //! Problem: the Byzantine generals with any f < n traitors, synchronous, signatures.
 //! Source: Lamport, Shostak, Pease 1982, section 4.
 //!
-//! An order counts in round k only with k different signatures, the commander's first. If one
-//! loyal lieutenant accepts an order, either it can still pass it on, or all f+1 who signed it
-//! did, and one of them is loyal and passed it on. So all loyal lieutenants hold the same orders.
+//! An order is valid in round k only with k distinct signatures, the commander's first. If a loyal
+//! lieutenant accepts an order, either it still has time to relay it, or the order has f+1 signers,
+//! one of which is loyal and has relayed it. So all loyal lieutenants end with the same set of
+//! orders.
 //!
-//! What differs: what is signed names its commander as well as the value, so that a signature
-//! given in one instance is worth nothing in another that runs beside it. All chains from one
-//! process to another in one round go as one message that counts as as many.
+//! What differs: the signed data includes the commander as well as the value, so that a signature
+//! cannot be replayed in a parallel instance. All chains from one process to another in one round
+//! travel in one message, which is counted as one message per chain.
 
 pub mod dolev_strong;
 
@@ -19,9 +20,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Fields, Group, Inbox, Liar,
-    Message, Outgoing, Process, Renamed, Renaming, Rounds, Setup, Signed, Value, View, Vocabulary,
-    marked, mutants, rules,
+    Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Fields, Group,
+    Inbox, LieSpace, Message, Outgoing, Process, Renamed, Renaming, Rounds, Setup, Signed, Value,
+    View, debug_with_markers, mutants, rules,
 };
 use quorate_problems::Generals;
 
@@ -30,36 +31,36 @@ rules! {
     ACCEPT = "2": "in round k accept an order with k signatures, the commander's first; V += order";
     RELAY = "3": "sign what was new in V, and send it to all who have not signed it";
     CHOOSE = "4": "after round m+1 obey the only order in V, or else RETREAT";
-    OWN = "5": "the commander keeps to its own order";
+    OWN_ORDER = "5": "the commander keeps to its own order";
 }
 
 mutants! {
     ONE_ORDER = "one-order" breaks ACCEPT: "accepts no second order", "";
     EARLY = "one-round-early" breaks CHOOSE: "chooses after round f", "";
-    QUIET = "quiet-round" breaks CHOOSE: "chooses after the first round, but for round 1, that \
-        brought nothing new", "";
+    QUIET_ROUND = "quiet-round" breaks CHOOSE: "chooses after the first round, other than round 1, \
+        that brought nothing new", "";
     FIRST_ONLY = "relays-the-first" breaks RELAY: "passes an order on only if it is the first that \
         it accepts", "";
 }
 
-/// What is signed: an order, and whose it is.
+/// The signed content of a message: an order and the commander that gave it.
 #[derive(Clone, Copy, Data)]
 #[data(except(Bits, Renamed))]
-pub struct Order {
-    /// In which instance it counts: the one that this process commands.
+pub struct CommanderOrder {
+    /// The commander, which identifies the instance that the order belongs to.
     pub commander: Process,
-    /// What to do.
+    /// The value that the commander gives as its order.
     pub value: Value,
 }
 
-impl Renamed for Order {
+impl Renamed for CommanderOrder {
     fn rename(&mut self, by: &Renaming) {
         self.commander.rename(by);
         self.value.rename(by);
     }
 }
 
-impl Bits for Order {
+impl Bits for CommanderOrder {
     fn bits(&self, domain: Domain) -> u32 {
         self.value.bits(domain)
     }
@@ -69,41 +70,42 @@ impl Bits for Order {
     }
 }
 
-/// Signed orders, each with its chain of signatures.
+/// A message of the signed messages algorithm: a set of orders, each with its chain of signatures.
 #[derive(Clone, Default, Data)]
 #[data(except(Bits, Renamed, Message))]
-pub struct Chains(BTreeSet<Signed<Order>>);
+pub struct SignatureChains(BTreeSet<Signed<CommanderOrder>>);
 
-impl Renamed for Chains {
+impl Renamed for SignatureChains {
     fn rename(&mut self, by: &Renaming) {
         self.0.rename(by);
     }
 }
 
-impl Bits for Chains {
+impl Bits for SignatureChains {
     fn bits(&self, domain: Domain) -> u32 {
         self.0.iter().map(|chain| chain.body_bits(domain)).sum()
     }
 
-    /// A chain with a flipped bit is signed by nobody, and is dropped.
+    /// Simulates a flip of one message bit by dropping the signature chain that contains it, since
+    /// a corrupted chain fails verification.
     fn flip(&mut self, bit: u32, domain: Domain) {
         let mut rest = bit;
-        let broken = self.0.iter().find(|chain| {
+        let corrupted = self.0.iter().find(|chain| {
             let width = chain.body_bits(domain);
             let hit = rest < width;
             rest = rest.saturating_sub(width);
             hit
         });
-        if let Some(chain) = broken.cloned() {
+        if let Some(chain) = corrupted.cloned() {
             self.0.remove(&chain);
         }
     }
 }
 
-impl Message for Chains {
-    /// `1:p0.p2` is order 1, signed by p0 and then by p2.
+impl Message for SignatureChains {
+    /// Formats the signature chains for traces: `1:p0.p2` is order 1, signed by p0 and then by p2.
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
-        let show = |chain: &Signed<Order>| {
+        let show = |chain: &Signed<CommanderOrder>| {
             let signers: Vec<String> = chain.signers().iter().map(|p| format!("{p}")).collect();
             format!("{}:{}", name(chain.body().value), signers.join("."))
         };
@@ -116,43 +118,49 @@ impl Message for Chains {
     }
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of the signed messages algorithm SM(m).
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// The values that may be ordered.
+    /// The values that the commander may give as its order.
     pub domain: Domain,
     /// The process that gives the order.
     pub commander: Process,
 }
 
 impl Config {
-    /// The value of a chain that counts in `round` at a lieutenant, if it does.
-    fn counts(&self, chain: &Signed<Order>, round: u16, at: Process) -> Option<Value> {
+    /// Returns the chain's order if the chain is valid in `round` at the lieutenant `at`.
+    fn valid_order(
+        &self,
+        chain: &Signed<CommanderOrder>,
+        round: u16,
+        at: Process,
+    ) -> Option<Value> {
         let (order, signers) = (chain.body(), chain.signers());
-        let good = signers.len() == usize::from(round)
+        let valid = signers.len() == usize::from(round)
             && signers.first() == Some(&self.commander)
             && order.commander == self.commander
             && !signers.contains(&at)
             && chain.distinct()
             && self.domain.contains(order.value);
-        good.then_some(order.value)
+        valid.then_some(order.value)
     }
 }
 
-/// The state of one general; with `TWO` it keeps at most two orders, which already prove that the
-/// commander is a traitor.
+/// The state of one general in the signed messages algorithm. If `TWO` is true, it keeps at most
+/// two orders, which already prove that the commander is a traitor.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct SignedGenerals<const TWO: bool> {
-    /// The commander's order; nothing at a lieutenant.
+    /// The order that this general gives if it is the commander; `None` at a lieutenant.
     order: Option<Value>,
-    /// V: the orders accepted.
+    /// The validly signed orders that this lieutenant has accepted: the paper's set V.
     accepted: BTreeSet<Value>,
-    /// What was accepted in the round before, to be passed on.
-    news: Chains,
+    /// The signature chains accepted in the previous round, which are relayed in this one.
+    news: SignatureChains,
 }
 
-/// Keeps every order that it accepts.
-pub type Sm = SignedGenerals<false>;
+/// The signed messages algorithm SM(m) as published, in which a lieutenant keeps every order that
+/// it accepts.
+pub type SignedMessages = SignedGenerals<false>;
 
 impl<const TWO: bool> Renamed for SignedGenerals<TWO> {
     fn rename(&mut self, by: &Renaming) {
@@ -188,45 +196,47 @@ impl<const TWO: bool> Fields for SignedGenerals<TWO> {
 }
 
 impl<const TWO: bool> SignedGenerals<TWO> {
-    fn accept(&mut self, round: u16, inbox: &Inbox<'_, Chains>, view: &View<'_, Config>) {
+    fn accept(&mut self, round: u16, inbox: &Inbox<'_, SignatureChains>, view: &View<'_, Config>) {
         let before = self.accepted.len();
-        self.news = Chains::default();
+        self.news = SignatureChains::default();
         for chain in inbox.iter().flat_map(|(_, chains)| &chains.0) {
-            let Some(value) = view.config.counts(chain, round, view.me) else { continue };
-            let most = match view.is_flawed(ONE_ORDER) {
+            let Some(value) = view.config.valid_order(chain, round, view.me) else { continue };
+            let limit = match view.has_mutation(ONE_ORDER) {
                 true => 1,
                 false if TWO => 2,
                 false => usize::MAX,
             };
-            if self.accepted.len() < most && self.accepted.insert(value) {
+            if self.accepted.len() < limit && self.accepted.insert(value) {
                 view.cite(ACCEPT);
-                if self.accepted.len() == 1 || !view.is_flawed(FIRST_ONLY) {
+                if self.accepted.len() == 1 || !view.has_mutation(FIRST_ONLY) {
                     self.news.0.insert(chain.clone());
                 }
             }
         }
-        // Nobody needs to know after the last round: equal states should be equal values.
+        // Nothing is relayed after the last round. Clearing makes equivalent states compare equal.
         if round >= view.last {
-            self.news = Chains::default();
+            self.news = SignatureChains::default();
         }
         if before < 2 && self.accepted.len() >= 2 {
             view.expose(view.config.commander, || {
-                let values: Vec<String> = self.accepted.iter().map(|v| marked(v)).collect();
+                let values: Vec<String> =
+                    self.accepted.iter().map(|v| debug_with_markers(v)).collect();
                 format!("signed both {}", values.join(" and "))
             });
         }
     }
 
-    /// Signs the news, and sends each to those who have not signed it.
-    fn relay(&self, view: &View<'_, Config>) -> Outgoing<Chains> {
-        let signed: Vec<Signed<Order>> =
+    /// Countersigns the newly accepted chains, and sends each to the processes that have not signed
+    /// it.
+    fn relay(&self, view: &View<'_, Config>) -> Outgoing<SignatureChains> {
+        let signed: Vec<Signed<CommanderOrder>> =
             self.news.0.iter().map(|chain| view.countersign(chain)).collect();
         let mut list = Vec::new();
         for to in view.group.others(view.me) {
-            let owed = signed.iter().filter(|chain| !chain.signers().contains(&to));
-            let chains: BTreeSet<Signed<Order>> = owed.cloned().collect();
+            let unsigned_by_receiver = signed.iter().filter(|chain| !chain.signers().contains(&to));
+            let chains: BTreeSet<Signed<CommanderOrder>> = unsigned_by_receiver.cloned().collect();
             if !chains.is_empty() {
-                list.push((to, Chains(chains)));
+                list.push((to, SignatureChains(chains)));
             }
         }
         if list.is_empty() {
@@ -240,7 +250,7 @@ impl<const TWO: bool> SignedGenerals<TWO> {
 impl<const TWO: bool> Rounds for SignedGenerals<TWO> {
     type Problem = Generals;
     type Config = Config;
-    type Message = Chains;
+    type Message = SignatureChains;
 
     const SIGNED: bool = true;
 
@@ -253,19 +263,19 @@ impl<const TWO: bool> Rounds for SignedGenerals<TWO> {
     }
 
     fn start(input: Option<Value>, view: &View<'_, Config>) -> Self {
-        let commands = view.me == view.config.commander;
-        let order = commands.then_some(input.unwrap_or(Value::DEFAULT));
-        Self { order, accepted: BTreeSet::new(), news: Chains::default() }
+        let is_commander = view.me == view.config.commander;
+        let order = is_commander.then_some(input.unwrap_or(Value::DEFAULT));
+        Self { order, accepted: BTreeSet::new(), news: SignatureChains::default() }
     }
 
-    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<Chains> {
+    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<SignatureChains> {
         match self.order {
             Some(value) if round == 1 && view.group.n > 1 => {
                 view.cite(ORDER);
-                let order = view.sign(Order { commander: view.me, value });
-                let letter = Chains([order].into());
+                let order = view.sign(CommanderOrder { commander: view.me, value });
+                let message = SignatureChains([order].into());
                 let others = view.group.others(view.me);
-                Outgoing::To(others.map(|to| (to, letter.clone())).collect())
+                Outgoing::To(others.map(|to| (to, message.clone())).collect())
             }
             Some(_) => Outgoing::Nothing,
             None => self.relay(view),
@@ -275,19 +285,19 @@ impl<const TWO: bool> Rounds for SignedGenerals<TWO> {
     fn receive(
         &mut self,
         round: u16,
-        inbox: &Inbox<'_, Chains>,
+        inbox: &Inbox<'_, SignatureChains>,
         view: &View<'_, Config>,
     ) -> Option<Value> {
         if self.order.is_none() {
             self.accept(round, inbox, view);
         }
-        let quiet = view.is_flawed(QUIET) && round > 1 && self.news.0.is_empty();
-        let early = view.is_flawed(EARLY) && round + 1 == view.last;
+        let quiet = view.has_mutation(QUIET_ROUND) && round > 1 && self.news.0.is_empty();
+        let early = view.has_mutation(EARLY) && round + 1 == view.last;
         if round < view.last && !early && !quiet {
             return None;
         }
         if self.order.is_some() {
-            view.cite(OWN);
+            view.cite(OWN_ORDER);
             return self.order;
         }
         view.cite(CHOOSE);
@@ -295,30 +305,36 @@ impl<const TWO: bool> Rounds for SignedGenerals<TWO> {
         Some(only.copied().unwrap_or(Value::DEFAULT))
     }
 
-    /// Of two chains with the same new order a lieutenant passes on that of the smaller name, so
-    /// swapping two processes may swap the chain for another; but whoever signed either has the
-    /// order already if it is loyal, so no set V changes.
-    fn alike(a: Process, b: Process, _: Group, config: &Config) -> bool {
+    /// All lieutenants are symmetric. Of two chains with the same new order, a lieutenant relays
+    /// the one from the lower process id, so a permutation may change which chain is relayed. But
+    /// every loyal signer of either chain already has the order, so no set V changes.
+    fn are_symmetric(a: Process, b: Process, _: Group, config: &Config) -> bool {
         a == b || a != config.commander && b != config.commander
     }
 
-    fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, Chains> {
-        if to == liar.config.commander || to == liar.me {
-            return Vocabulary::none();
+    fn lies<'a>(
+        traitor: ByzantineView<'a, Self>,
+        round: u16,
+        to: Process,
+    ) -> LieSpace<'a, SignatureChains> {
+        if to == traitor.config.commander || to == traitor.me {
+            return LieSpace::none();
         }
-        let forms = forms(&liar, round, to);
-        let choices: Vec<Vec<Signed<Order>>> = (liar.config.domain.values())
-            .map(|value| forms.iter().filter(|c| c.body().value == value).cloned().collect())
-            .filter(|of_value: &Vec<Signed<Order>>| !of_value.is_empty())
+        let constructible_chains = constructible_chains(&traitor, round, to);
+        let choices: Vec<Vec<Signed<CommanderOrder>>> = (traitor.config.domain.values())
+            .map(|value| {
+                constructible_chains.iter().filter(|c| c.body().value == value).cloned().collect()
+            })
+            .filter(|of_value: &Vec<Signed<CommanderOrder>>| !of_value.is_empty())
             .collect();
         // One chain for each value is enough: a second one for the same value changes nothing.
         let digits = choices.iter().map(|of_value| of_value.len() as u32 + 1).collect();
-        Vocabulary::odometer(digits, move |reading| {
-            let chosen = choices.iter().zip(reading);
-            let chain = |(of_value, digit): (&Vec<Signed<Order>>, &u32)| {
+        LieSpace::mixed_radix(digits, move |lie_index| {
+            let chosen = choices.iter().zip(lie_index);
+            let chain = |(of_value, digit): (&Vec<Signed<CommanderOrder>>, &u32)| {
                 digit.checked_sub(1).and_then(|at| of_value.get(at as usize).cloned())
             };
-            Chains(chosen.filter_map(chain).collect())
+            SignatureChains(chosen.filter_map(chain).collect())
         })
         .with_silence()
     }
@@ -328,7 +344,7 @@ impl<const TWO: bool> Rounds for SignedGenerals<TWO> {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only(&[])?;
+        setup.check_known(&[])?;
         Ok(Config { domain: setup.domain, commander: setup.special })
     }
 
@@ -337,47 +353,49 @@ impl<const TWO: bool> Rounds for SignedGenerals<TWO> {
     }
 }
 
-/// Every chain that counts in `round` at `to` and that the traitors can make together.
-fn forms<const TWO: bool>(
-    liar: &Liar<'_, SignedGenerals<TWO>>,
+/// Returns every signature chain that the colluding traitors can construct and that is valid in
+/// `round` at the lieutenant `to`.
+fn constructible_chains<const TWO: bool>(
+    traitor: &ByzantineView<'_, SignedGenerals<TWO>>,
     round: u16,
     to: Process,
-) -> BTreeSet<Signed<Order>> {
-    let config = liar.config;
-    let mut known: BTreeSet<Signed<Order>> = BTreeSet::new();
-    for pen in liar.pens.iter().filter(|pen| pen.owner() == config.commander) {
-        let order = |value| pen.sign(Order { commander: config.commander, value });
+) -> BTreeSet<Signed<CommanderOrder>> {
+    let config = traitor.config;
+    let mut known: BTreeSet<Signed<CommanderOrder>> = BTreeSet::new();
+    for key in traitor.keys.iter().filter(|key| key.owner() == config.commander) {
+        let order = |value| key.sign(CommanderOrder { commander: config.commander, value });
         known.extend(config.domain.values().map(order));
     }
-    for chain in liar.seen.iter().flat_map(|chains| &chains.0) {
+    for chain in traitor.received.iter().flat_map(|chains| &chains.0) {
         known.extend((1..=usize::from(round)).filter_map(|length| chain.first(length)));
     }
-    // Each step adds one signature to all that are still too short.
+    // Each iteration adds one signature to every chain that is still too short.
     let mut grown = known.clone();
     for _ in 1..round {
         let mut next = BTreeSet::new();
         for chain in grown.iter().filter(|chain| chain.signers().len() < usize::from(round)) {
-            let free = |pen: &&quorate_kernel::Pen| {
-                pen.owner() != to && !chain.signers().contains(&pen.owner())
+            let free = |key: &&quorate_kernel::SigningKey| {
+                key.owner() != to && !chain.signers().contains(&key.owner())
             };
-            next.extend(liar.pens.iter().filter(free).map(|pen| pen.countersign(chain)));
+            next.extend(traitor.keys.iter().filter(free).map(|key| key.countersign(chain)));
         }
         known.extend(next.iter().cloned());
         grown = next;
     }
-    known.retain(|chain| config.counts(chain, round, to).is_some());
+    known.retain(|chain| config.valid_order(chain, round, to).is_some());
     known
 }
 
-/// Without failures every lieutenant hears the order once from the commander and, if there is
-/// another round, once from each other lieutenant.
+/// Returns the cost of a failure-free run. Every lieutenant receives the order once from the
+/// commander and, if f > 0, once from each other lieutenant.
 pub(crate) fn cost(group: Group) -> Cost {
     let (rounds, lieutenants) = (u64::from(group.f) + 1, u64::from(group.n).saturating_sub(1));
     let messages = if rounds > 1 { lieutenants * lieutenants } else { lieutenants };
     Cost { rounds, messages }
 }
 
-/// What both forms promise.
+/// Returns the correctness claims (the requirements that hold, and under which faults) shared by
+/// SM(m) and Dolev-Strong.
 pub(crate) fn claims() -> Vec<Claim> {
     let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::ANY);
     [
@@ -393,12 +411,13 @@ pub(crate) fn describe() -> Description {
     Description {
         title: "SM(f), the Byzantine generals with signed messages",
         source: "Lamport, Shostak, Pease 1982, section 4",
-        notes: "With signatures any number of traitors can be borne, which the course's bound \
-            n > 3f does not say: that one is for oral messages. A lieutenant must not stop \
-            early because a round brought nothing new: at n = 4, f = 2 a traitor can hold an \
-            order back until round 2, and whoever listens no longer misses it. In round k \
-            exactly k signatures count. What is signed must name its instance: an order of one \
-            instance that is replayed in another is the classical mistake.",
+        notes: "With signatures, any number of traitors can be tolerated. The familiar bound n > \
+            3f applies only to oral messages.\n\n\
+            A lieutenant must not stop early because a round brought nothing new. At n = 4, f = 2, \
+            a traitor can hold an order back until round 2, and a lieutenant that has stopped \
+            misses it.\n\n\
+            In round k, a chain needs exactly k signatures. The signed data must name its \
+            instance: replaying an order of one instance in another is the classic attack.",
         faults: Faults::Byzantine,
         bound: Bound::ANY,
         rounds: "f+1",

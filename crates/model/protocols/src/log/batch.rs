@@ -1,4 +1,4 @@
-//! Commands: batches of them, which are done, and which wait.
+//! Batching and deduplication of client commands, and a leader's queue of proposals.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -6,30 +6,33 @@ use alloc::vec::{Drain, Vec};
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{Data, Process, Value};
-use quorate_problems::{Applied, Payload};
+use quorate_problems::{LogOutput, Payload};
 
-/// The number of commands that go into one message.
-pub(crate) const BATCH: usize = 1_024;
-/// The weight of applied entries with large commands at which a snapshot is taken in any case.
-pub(crate) const LOG_WEIGHT_MAX: usize = 128 * BATCH;
+/// The limit on the total weight (a measure of size) of the commands in one message. A small
+/// command has weight 1.
+pub(crate) const MAX_BATCH_WEIGHT: usize = 1_024;
+/// The total weight (a measure of size) of applied log entries with large commands at which a
+/// snapshot is taken, however few the entries are.
+pub(crate) const LOG_WEIGHT_MAX: usize = 128 * MAX_BATCH_WEIGHT;
 
-/// Commands of one process that follow each other.
+/// Consecutive commands of one client, which occupy one log entry.
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
-pub struct Batch<C: Payload = Value> {
-    /// The process that proposed them.
+pub struct CommandBatch<C: Payload = Value> {
+    /// The process that submitted the commands of this batch.
     pub client: Process,
-    /// The number of the first among its commands, from 1.
+    /// The client's sequence number of the batch's first command, counted from 1.
     pub first: u32,
-    /// In which session of it; 0 where there are none. A batch of no commands asks for a new
-    /// session after this one.
+    /// The client's session, or 0 if sessions are not used. A batch without commands requests a new
+    /// session to succeed this one.
     pub session: u64,
-    /// What they say.
+    /// The client commands in this batch, in sequence order.
     pub payloads: Arc<[C]>,
 }
 
-/// The commands alone.
-impl<C: Payload> Debug for Batch<C> {
+/// Prints only the batch's commands, or `session of` and the client if the batch is a session
+/// request.
+impl<C: Payload> Debug for CommandBatch<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.payloads[..] {
             [] => write!(out, "session of {}", self.client),
@@ -39,73 +42,78 @@ impl<C: Payload> Debug for Batch<C> {
     }
 }
 
-impl<C: Payload> Batch<C> {
-    /// The number of commands that it counts as in a message.
+impl<C: Payload> CommandBatch<C> {
+    /// Returns the total weight (a measure of size) of the batch's commands, which is at least 1.
     pub(crate) fn weight(&self) -> usize {
         self.payloads.iter().map(C::weight).sum::<usize>().max(1)
     }
 
-    /// True if it has a command that counts as several.
+    /// Returns true if the batch contains a large command, one with a weight above 1.
     pub(crate) fn is_heavy(&self) -> bool {
         self.payloads.iter().any(|payload| payload.weight() > 1)
     }
 }
 
-/// The first commands, as many as go into one message.
-pub(crate) fn fitting<C: Payload>(payloads: &[C]) -> &[C] {
-    let mut room = BATCH;
+/// Returns the longest prefix of `payloads` that fits in one message. Its last command may take the
+/// total weight above the limit.
+pub(crate) fn prefix_within_limit<C: Payload>(payloads: &[C]) -> &[C] {
+    let mut budget = MAX_BATCH_WEIGHT;
     let fits = |payload: &&C| {
-        let fits = room > 0;
-        room = room.saturating_sub(payload.weight());
+        let fits = budget > 0;
+        budget = budget.saturating_sub(payload.weight());
         fits
     };
     &payloads[..payloads.iter().take_while(fits).count()]
 }
 
-/// What stands in a slot: commands, or nothing.
-pub type Entry<C = Value> = Option<Batch<C>>;
+/// The content of a log slot: a batch of commands, or `None` for a no-op.
+pub type SlotContent<C = Value> = Option<CommandBatch<C>>;
 
-/// The number of commands that a slot counts as in a message.
-pub(crate) fn weight<C: Payload>(entry: &Entry<C>) -> usize {
-    entry.as_ref().map_or(1, Batch::weight)
+/// Returns the weight (a measure of size) of a log slot's content. A no-op has weight 1.
+pub(crate) fn weight<C: Payload>(entry: &SlotContent<C>) -> usize {
+    entry.as_ref().map_or(1, CommandBatch::weight)
 }
 
-/// Commands, for people.
+/// Formats commands as a comma-separated list.
 pub(crate) fn show<C: Payload>(payloads: &[C], name: &dyn Fn(Value) -> String) -> String {
     let names: Vec<String> = payloads.iter().map(|payload| payload.show(name)).collect();
     names.join(", ")
 }
 
-/// Up to which number the commands of each process are done.
+/// The deduplication table: for each client, the sequence number up to which its commands are
+/// applied.
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
-pub struct Done {
+pub struct AppliedCommands {
     through: Vec<u32>,
 }
 
-impl Debug for Done {
+impl Debug for AppliedCommands {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.through.fmt(out)
     }
 }
 
-impl Done {
-    /// Up to which number those of this process are.
-    pub fn of(&self, client: Process) -> u32 {
+impl AppliedCommands {
+    /// Returns the sequence number of the client's last applied command, or 0 if there is none.
+    pub fn last_applied(&self, client: Process) -> u32 {
         self.through.get(client.index()).copied().unwrap_or(0)
     }
 
-    /// Every process of which some are, and up to which number.
+    /// Returns every client with an applied command, and the sequence number of its last one.
     pub fn iter(&self) -> impl Iterator<Item = (Process, u32)> + '_ {
         let all = self.through.iter().enumerate();
         all.map(|(at, number)| (Process(at as u16), *number)).filter(|(_, number)| *number > 0)
     }
 
-    /// Enters the commands of a batch that come next, and returns them.
-    pub(crate) fn enter<'a, C: Payload>(&mut self, batch: &'a Batch<C>) -> &'a [C] {
-        let done = self.of(batch.client);
-        let again = (u64::from(done) + 1).checked_sub(batch.first.into());
-        let next = again.and_then(|again| batch.payloads.get(again as usize..)).unwrap_or_default();
+    /// Records and returns the commands of `batch` that directly follow the client's last applied
+    /// one. Duplicates are skipped, and a batch after a gap yields nothing.
+    pub(crate) fn record_new<'a, C: Payload>(&mut self, batch: &'a CommandBatch<C>) -> &'a [C] {
+        let done = self.last_applied(batch.client);
+        let duplicates = (u64::from(done) + 1).checked_sub(batch.first.into());
+        let next = duplicates
+            .and_then(|duplicates| batch.payloads.get(duplicates as usize..))
+            .unwrap_or_default();
         let next = &next[..next.len().min((u32::MAX - done) as usize)];
         if !next.is_empty() {
             let at = batch.client.index();
@@ -118,116 +126,129 @@ impl Done {
     }
 }
 
-/// What a batch does to a state of so many commands, and to the record of which are done: the
-/// commands that come next, if any do; all of them once more if `again`. What does nothing counts
-/// as one.
-pub(crate) fn hand_out<'a, C: Payload>(
-    batch: Option<&'a Batch<C>>,
+/// Applies a log entry and returns the outputs, advancing `length` (the number of applied commands
+/// and no-ops) and the deduplication table `done`.
+///
+/// Only the client's next commands take effect, unless `reapply` is set, which applies duplicates
+/// too. An entry without effect counts as one no-op.
+pub(crate) fn apply_batch<'a, C: Payload>(
+    batch: Option<&'a CommandBatch<C>>,
     length: &mut u64,
-    done: &mut Done,
-    again: bool,
-) -> impl Iterator<Item = Applied<C>> + use<'a, C> {
+    done: &mut AppliedCommands,
+    reapply: bool,
+) -> impl Iterator<Item = LogOutput<C>> + use<'a, C> {
     let client = batch.map_or(Process(0), |batch| batch.client);
-    let mut first = done.of(client).saturating_add(1);
-    let mut next = batch.map_or(&[][..], |batch| done.enter(batch));
-    if let Some(batch) = batch.filter(|_| again) {
+    let mut first = done.last_applied(client).saturating_add(1);
+    let mut next = batch.map_or(&[][..], |batch| done.record_new(batch));
+    if let Some(batch) = batch.filter(|_| reapply) {
         (first, next) = (batch.first, &batch.payloads[..]);
     }
     let slot = *length + 1;
     *length += (next.len() as u64).max(1);
-    let nothing = next.is_empty().then_some(Applied::Noop { slot });
-    let commands = next.iter().enumerate().map(move |(at, payload)| Applied::Command {
+    let noop = next.is_empty().then_some(LogOutput::Noop { slot });
+    let commands = next.iter().enumerate().map(move |(at, payload)| LogOutput::Command {
         slot: slot + at as u64,
         client,
         number: first + at as u32,
         payload: payload.clone(),
     });
-    commands.chain(nothing)
+    commands.chain(noop)
 }
 
-/// Of a process's own commands, the last of which has number `last`, those from a number on, and
-/// the number of the first of them.
-pub(crate) fn own_from<C>(own: &[C], last: u32, number: u32) -> (u32, &[C]) {
+/// Returns this process's own commands (`own`) from sequence number `number` on, with the number of
+/// the first one returned. `last` is the number of the last command in `own`.
+pub(crate) fn own_commands_from<C>(own: &[C], last: u32, number: u32) -> (u32, &[C]) {
     let count = (u64::from(last) + 1).saturating_sub(number.into());
     let own = &own[own.len().saturating_sub(count as usize)..];
     (last.saturating_sub(own.len() as u32).saturating_add(1), own)
 }
 
-/// Commands that wait at a leader, besides its own ones, which are taken from its disk.
+/// The forwarded commands that wait at a leader to be proposed. The leader's own commands are read
+/// from its stable storage instead.
 #[derive(Clone, Data)]
-pub(crate) struct Queue<C: Payload = Value> {
-    batches: Vec<Batch<C>>,
-    /// The commands that will be done once the whole log and the queue are.
-    numbers: Done,
+pub(crate) struct ProposalQueue<C: Payload = Value> {
+    batches: Vec<CommandBatch<C>>,
+    /// For each client, the sequence number of its last command in the log or in this proposal
+    /// queue, used to drop duplicates.
+    last_queued: AppliedCommands,
 }
 
-impl<C: Payload> Queue<C> {
-    /// An empty queue, with a log that is not applied yet.
-    pub(crate) fn after<'a>(done: &Done, log: impl Iterator<Item = &'a Batch<C>>) -> Self {
-        let mut numbers = done.clone();
-        log.for_each(|batch| _ = numbers.enter(batch));
-        Self { batches: Vec::new(), numbers }
+impl<C: Payload> ProposalQueue<C> {
+    /// Creates a leader's empty proposal queue, given the applied commands and the log entries that
+    /// are not yet applied.
+    pub(crate) fn after<'a>(
+        done: &AppliedCommands,
+        log: impl Iterator<Item = &'a CommandBatch<C>>,
+    ) -> Self {
+        let mut last_queued = done.clone();
+        log.for_each(|batch| _ = last_queued.record_new(batch));
+        Self { batches: Vec::new(), last_queued }
     }
 
-    /// Takes commands to propose, as far as they are their process's next ones.
-    pub(crate) fn enqueue(&mut self, mut batch: Batch<C>) {
-        let next = self.numbers.enter(&batch);
+    /// Queues the commands of `batch` that are next in their client's sequence, and drops the rest.
+    pub(crate) fn enqueue(&mut self, mut batch: CommandBatch<C>) {
+        let next = self.last_queued.record_new(&batch);
         match next.len() {
             0 => return,
             new if new == batch.payloads.len() => {}
             _ => {
                 let payloads = Arc::from(next);
-                batch.first = self.numbers.of(batch.client) + 1 - next.len() as u32;
+                batch.first = self.last_queued.last_applied(batch.client) + 1 - next.len() as u32;
                 batch.payloads = payloads;
             }
         }
         self.batches.push(batch);
     }
 
-    /// Takes commands to propose, whatever was proposed before.
-    pub(crate) fn push(&mut self, batch: Batch<C>) {
+    /// Adds a batch of commands to the leader's proposal queue without checking for duplicates.
+    pub(crate) fn push(&mut self, batch: CommandBatch<C>) {
         self.batches.push(batch);
     }
 
-    /// The number of commands that wait, if the last own one has this number.
+    /// Returns the number of commands that wait to be proposed, including the leader's own up to
+    /// sequence number `last`. Forwarded commands count by weight.
     pub(crate) fn waiting(&self, me: Process, last: u32) -> usize {
-        let others: usize = self.batches.iter().map(Batch::weight).sum();
-        others + last.saturating_sub(self.numbers.of(me)) as usize
+        let others: usize = self.batches.iter().map(CommandBatch::weight).sum();
+        others + last.saturating_sub(self.last_queued.last_applied(me)) as usize
     }
 
-    /// Forgets what was taken of a process's commands beyond those that are done.
-    pub(crate) fn restart(&mut self, client: Process, done: &Done) {
+    /// Drops a client's queued commands, and rewinds its sequence number to its last applied
+    /// command.
+    pub(crate) fn reset_client(&mut self, client: Process, done: &AppliedCommands) {
         self.batches.retain(|batch| batch.client != client);
-        if let Some(number) = self.numbers.through.get_mut(client.index()) {
-            *number = done.of(client);
+        if let Some(number) = self.last_queued.through.get_mut(client.index()) {
+            *number = done.last_applied(client);
         }
     }
 
-    /// Knows that a process's commands are done as far as they are.
-    pub(crate) fn reach(&mut self, client: Process, done: &Done) {
-        let (at, done) = (client.index(), done.of(client));
-        if self.numbers.of(client) < done {
-            self.numbers.through.resize(self.numbers.through.len().max(at + 1), 0);
-            self.numbers.through[at] = done;
+    /// Raises the last queued sequence number of a client to at least that of its last applied
+    /// command.
+    pub(crate) fn advance_client(&mut self, client: Process, done: &AppliedCommands) {
+        let (at, done) = (client.index(), done.last_applied(client));
+        if self.last_queued.last_applied(client) < done {
+            self.last_queued.through.resize(self.last_queued.through.len().max(at + 1), 0);
+            self.last_queued.through[at] = done;
         }
     }
 
-    /// Takes as many of them as go into one message; the own ones in a session, if there is one.
+    /// Removes and returns as many queued batches as fit in one message. Before that, one batch of
+    /// the leader's own commands is added to the queue, unless `session` is `None`.
     pub(crate) fn take(
         &mut self,
         (me, session): (Process, Option<u64>),
         own: &[C],
         last: u32,
-    ) -> Drain<'_, Batch<C>> {
-        let (first, own) = own_from(own, last, self.numbers.of(me).saturating_add(1));
+    ) -> Drain<'_, CommandBatch<C>> {
+        let (first, own) =
+            own_commands_from(own, last, self.last_queued.last_applied(me).saturating_add(1));
         if let Some(session) = session.filter(|_| !own.is_empty()) {
-            let payloads = fitting(own).into();
-            self.enqueue(Batch { client: me, first, session, payloads });
+            let payloads = prefix_within_limit(own).into();
+            self.enqueue(CommandBatch { client: me, first, session, payloads });
         }
-        let mut room = BATCH;
-        let fits = |batch: &&Batch<C>| {
-            let fits = room > 0;
-            room = room.saturating_sub(batch.weight());
+        let mut budget = MAX_BATCH_WEIGHT;
+        let fits = |batch: &&CommandBatch<C>| {
+            let fits = budget > 0;
+            budget = budget.saturating_sub(batch.weight());
             fits
         };
         let count = self.batches.iter().take_while(fits).count();
@@ -240,36 +261,36 @@ mod tests {
     use super::*;
     use alloc::vec;
 
-    fn batch(client: u16, first: u32, count: u16) -> Batch {
+    fn batch(client: u16, first: u32, count: u16) -> CommandBatch {
         let payloads = (0..count).map(Value).collect();
-        Batch { client: Process(client), first, session: 0, payloads }
+        CommandBatch { client: Process(client), first, session: 0, payloads }
     }
 
-    /// True if a batch begins early, in time or late: each command is done once, after its
-    /// predecessor.
+    /// Whether a batch overlaps applied commands, follows them or leaves a gap, each command is
+    /// recorded once and after its predecessor.
     #[test]
-    fn only_the_commands_that_come_next_are_entered() {
-        let mut done = Done::default();
+    fn only_a_clients_next_commands_are_recorded() {
+        let mut done = AppliedCommands::default();
         for (first, count, entered) in
             [(2, 3, 0), (1, 2, 2), (1, 2, 0), (4, 1, 0), (1, 4, 2), (5, 0, 0), (4, 2, 1), (0, 7, 1)]
         {
-            let before = done.of(Process(1));
+            let before = done.last_applied(Process(1));
             let batch = batch(1, first, count);
-            let next = done.enter(&batch);
+            let next = done.record_new(&batch);
             assert_eq!(next.len(), entered, "{count} from {first} after {before}");
             assert_eq!(next, &batch.payloads[usize::from(count) - entered..]);
-            assert_eq!(done.of(Process(1)), before + entered as u32);
+            assert_eq!(done.last_applied(Process(1)), before + entered as u32);
         }
-        done.enter(&batch(4, 1, 1));
+        done.record_new(&batch(4, 1, 1));
         assert_eq!(done.iter().collect::<Vec<_>>(), vec![(Process(1), 6), (Process(4), 1)]);
     }
 
     #[test]
-    fn numbers_end() {
-        let mut done = Done { through: vec![u32::MAX - 1] };
+    fn sequence_numbers_do_not_overflow() {
+        let mut done = AppliedCommands { through: vec![u32::MAX - 1] };
         for (first, entered) in [(0, 0), (1, 0), (u32::MAX, 1), (u32::MAX, 0), (u32::MAX - 1, 0)] {
-            assert_eq!(done.enter(&batch(0, first, 3)).len(), entered, "from {first}");
+            assert_eq!(done.record_new(&batch(0, first, 3)).len(), entered, "from {first}");
         }
-        assert_eq!(done, Done { through: vec![u32::MAX] });
+        assert_eq!(done, AppliedCommands { through: vec![u32::MAX] });
     }
 }

@@ -1,16 +1,16 @@
-//! Chain replication in which every process answers reads (CRAQ).
+//! Chain replication with apportioned queries (CRAQ): every process in the chain serves reads.
 //!
 //! Problem: a replicated log of writes to one object, and reads of it.
 //! Source: Terrace, Freedman 2009, 2.3; repaired: Whittaker 2020.
-//! Resilience: none here. A service that is not part of it mends the chain when a process crashes.
+//! Resilience: none here. In CRAQ, an external service repairs the chain after a crash.
 //!
-//! Writes go down the chain from the head to the tail, and are committed there. So every process
-//! has each version before it is committed, and a read needs only the number of the last committed
-//! one: the process knows it if it has nothing newer, and asks the tail otherwise.
+//! Writes travel down the chain from the head and are committed at the tail. So every process has
+//! each version before it is committed, and a read needs only the number of the last committed
+//! version. A process knows that number if it has no newer version, and otherwise asks the tail.
 //!
-//! What differs: a version may be dropped between the question to the tail and its answer. As
-//! published, the process then has nothing to answer with; here it takes the oldest version that it
-//! keeps, which is committed too.
+//! What differs: a version may be garbage-collected between the query to the tail and its reply. In
+//! the paper, the process then cannot answer. Here it returns the oldest version that it still has,
+//! which is also committed.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -19,58 +19,61 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Bound, Context, Data, Description, Domain, Faults, Group, Process, Protocol, Request, Search,
-    Setup, Timing, Value, mutants, rules,
+    Bound, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Process, Protocol,
+    Request, Setup, Timing, Value, mutants, rules,
 };
-use quorate_problems::{Applied, Call, ReplicatedLog};
+use quorate_problems::{LogOutput, LogRequest, ReplicatedLog};
 
 rules! {
     WRITE = "1": "the head gives a write the next number, and each process keeps it as a dirty \
         version and passes it on";
     COMMIT = "2a": "the tail commits the version, and acknowledges it up the chain";
     CLEAN = "2b": "an acknowledged version is clean: drop all older ones";
-    READ = "3a": "read where the newest version is clean: answer with it";
-    ASK = "3b": "read where it is not: ask the tail for the number of the last committed version";
+    READ = "3a": "a read finds the newest version clean: answer with it";
+    QUERY_TAIL = "3b": "a read finds the newest version dirty: ask the tail for the number of the \
+        last committed version";
     ANSWER = "3c": "the tail has named a version: answer with it, or with the oldest one kept if \
         it was dropped";
 }
 
 mutants! {
-    EXACT = "named-version-only" breaks ANSWER: "answers with the version that the tail named, and \
-        not at all if it was dropped", "Terrace, Freedman 2009; found by Whittaker 2020";
-    DIRTY = "reads-dirty" breaks READ: "answers with the newest version, committed or not", "";
-    OLD = "reads-last-clean" breaks ASK: "answers with its last clean version, and does not ask \
-        the tail", "";
+    NAMED_VERSION_ONLY = "named-version-only" breaks ANSWER: "answers with the version that the \
+        tail named, and not at all if it was dropped",
+        "Terrace, Freedman 2009; found by Whittaker 2020";
+    READS_DIRTY = "reads-dirty" breaks READ: "answers with the newest version, committed or not",
+        "";
+    READS_LAST_CLEAN = "reads-last-clean" breaks QUERY_TAIL: "answers with its last clean version, \
+        and does not ask the tail", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of CRAQ (chain replication with apportioned queries).
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be written.
     pub domain: Domain,
 }
 
-/// A version of the object: whose write it is, which of its writes, and what was written.
+/// A version of the object: the writing client, its sequence number for the write, and the value.
 #[derive(Clone, Data)]
-pub struct Version {
+pub struct ObjectVersion {
     client: Process,
     number: u32,
     value: Value,
 }
 
-/// What is sent; versions are counted from 1.
+/// A CRAQ message. Versions are numbered from 1.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// To the head: write this.
-    Request(Version),
-    /// Down the chain.
-    Write(u64, Version),
-    /// Up the chain: everything through this version is committed.
+    /// A client's write request, sent to the head of the chain.
+    Request(ObjectVersion),
+    /// A write with its version number, propagated down the chain towards the tail.
+    Write(u64, ObjectVersion),
+    /// Acknowledges towards the head that all versions up to this one are committed.
     Ack(u64),
-    /// To the tail: which version was committed last? The number is that of the read.
-    Ask(u32),
-    /// This one.
+    /// Asks the tail for the last committed version. Carries the sequence number of the read.
+    VersionQuery(u32),
+    /// The tail's reply: the sequence number of the read, and the last committed version.
     Committed(u32, u64),
 }
 
@@ -80,22 +83,22 @@ impl quorate_kernel::Message for Message {
             Self::Request(version) => format!("write {}", name(version.value)),
             Self::Write(slot, version) => format!("#{slot} = {}", name(version.value)),
             Self::Ack(slot) => format!("ack #{slot}"),
-            Self::Ask(_) => "last?".into(),
-            Self::Committed(_, slot) => format!("last is #{slot}"),
+            Self::VersionQuery(_) => "version query".into(),
+            Self::Committed(_, slot) => format!("committed #{slot}"),
         }
     }
 }
 
-/// One process of the chain.
+/// The state of one process of CRAQ (chain replication with apportioned queries).
 #[derive(Clone, Default, Data)]
 pub struct Craq {
-    /// The number of own writes, and of own reads.
+    /// The number of writes that this process has issued. `reads` counts its reads.
     writes: u32,
     reads: u32,
     /// The last version that is known to be committed; 0 before the first.
     clean: u64,
-    /// That version, and all newer ones that came.
-    versions: BTreeMap<u64, Version>,
+    /// The clean version and all newer (dirty) versions received, by number.
+    versions: BTreeMap<u64, ObjectVersion>,
 }
 
 type Cx<'a> = Context<'a, Craq>;
@@ -111,14 +114,14 @@ impl Craq {
         self.versions.last_key_value().map_or(0, |(slot, _)| *slot)
     }
 
-    /// Takes a version, and passes it on.
-    fn write(&mut self, slot: u64, version: Version, cx: &mut Cx<'_>) {
+    /// Stores a dirty version and forwards it down the chain. The tail commits it instead.
+    fn write(&mut self, slot: u64, version: ObjectVersion, cx: &mut Cx<'_>) {
         cx.cite(WRITE);
         self.versions.insert(slot, version.clone());
         if cx.me != tail(cx.group) {
             return cx.send(Process(cx.me.0 + 1), Message::Write(slot, version));
         }
-        // Links may change the order in which writes come.
+        // Links may reorder writes, so commit only up to the first gap.
         let mut through = self.clean;
         while self.versions.contains_key(&(through + 1)) {
             through += 1;
@@ -129,15 +132,16 @@ impl Craq {
         }
     }
 
-    /// Everything through a version is committed: takes it as written, and drops what is older.
+    /// Marks all versions up to `through` as committed, outputs them, drops older versions, and
+    /// acknowledges up the chain.
     fn commit(&mut self, through: u64, cx: &mut Cx<'_>) {
         if through <= self.clean {
             return;
         }
         cx.cite(CLEAN);
         for (slot, version) in self.versions.range(self.clean + 1..=through) {
-            let Version { client, number, value } = version.clone();
-            cx.output(Applied::Command { slot: *slot, client, number, payload: value });
+            let ObjectVersion { client, number, value } = version.clone();
+            cx.output(LogOutput::Command { slot: *slot, client, number, payload: value });
         }
         self.clean = through;
         self.versions = self.versions.split_off(&through);
@@ -149,20 +153,20 @@ impl Craq {
     fn read(&mut self, cx: &mut Cx<'_>) {
         self.reads = self.reads.saturating_add(1);
         let newest = self.newest();
-        if newest <= self.clean || cx.is_flawed(DIRTY) {
+        if newest <= self.clean || cx.has_mutation(READS_DIRTY) {
             cx.cite(READ);
             self.answer(self.reads, newest, cx);
-        } else if cx.is_flawed(OLD) {
+        } else if cx.has_mutation(READS_LAST_CLEAN) {
             self.answer(self.reads, self.clean, cx);
         } else {
-            cx.cite(ASK);
-            cx.send(tail(cx.group), Message::Ask(self.reads));
+            cx.cite(QUERY_TAIL);
+            cx.send(tail(cx.group), Message::VersionQuery(self.reads));
         }
     }
 
     fn answer(&self, number: u32, slot: u64, cx: &mut Cx<'_>) {
         let value = self.versions.get(&slot).map(|version| version.value);
-        cx.output(Applied::Answer { number, slot, value });
+        cx.output(LogOutput::Answer { number, slot, value });
     }
 }
 
@@ -181,18 +185,18 @@ impl Protocol for Craq {
         Self::default()
     }
 
-    fn on_input(&mut self, call: Call, cx: &mut Cx<'_>) {
+    fn on_input(&mut self, call: LogRequest, cx: &mut Cx<'_>) {
         match call {
-            Call::Write(value) => {
+            LogRequest::Write(value) => {
                 self.writes = self.writes.saturating_add(1);
-                let version = Version { client: cx.me, number: self.writes, value };
+                let version = ObjectVersion { client: cx.me, number: self.writes, value };
                 match cx.me == HEAD {
                     true => self.write(self.newest() + 1, version, cx),
                     false => cx.send(HEAD, Message::Request(version)),
                 }
             }
-            Call::Read => self.read(cx),
-            Call::Lead | Call::Change(_) | Call::Vary => {}
+            LogRequest::Read => self.read(cx),
+            LogRequest::Lead | LogRequest::Change(_) | LogRequest::Vary => {}
         }
     }
 
@@ -201,9 +205,9 @@ impl Protocol for Craq {
             Message::Request(version) => self.write(self.newest() + 1, version, cx),
             Message::Write(slot, version) => self.write(slot, version, cx),
             Message::Ack(slot) => self.commit(slot, cx),
-            Message::Ask(read) => cx.send(from, Message::Committed(read, self.clean)),
+            Message::VersionQuery(read) => cx.send(from, Message::Committed(read, self.clean)),
             Message::Committed(read, slot) => {
-                if slot < self.clean && cx.is_flawed(EXACT) {
+                if slot < self.clean && cx.has_mutation(NAMED_VERSION_ONLY) {
                     return;
                 }
                 cx.cite(ANSWER);
@@ -222,12 +226,12 @@ impl Protocol for Craq {
             aliases: &["chain-replication"],
             title: "writes go down a chain, and every process answers reads",
             source: "Terrace, Freedman 2009; repaired: Whittaker 2020",
-            notes: "A process with an input writes it, and all others read once. The chain is as \
-                long as the group, and stops if one crashes: who mends it has to agree on that, \
-                which is another protocol.",
+            notes: "A process with an input writes it, and every other process reads once. The \
+                chain consists of all processes, and stops if one crashes. Repairing it needs \
+                agreement on the new chain, which is the task of another protocol.",
             timing: Timing::Asynchronous,
             faults: Faults::None,
-            default_search: Some(Search { inputs: "-,1", ..Search::WHOLE }),
+            default_search: Some(DefaultSearch { inputs: "-,1", ..DefaultSearch::WHOLE }),
             bound: Bound::NO_FAULT,
             rounds: "a read 0 or 2 delays, a write 2(n-1) and 1 to the head",
             messages: "2(n-1) a write, 2 a read at most",
@@ -248,22 +252,25 @@ impl Protocol for Craq {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only(&[])?;
+        setup.check_known(&[])?;
         Ok(Config { domain: setup.domain })
     }
 
-    /// Reads come half a delay later, while writes are under way.
-    fn requests(setup: &Setup, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
+    /// Schedules the writes at time 0 and the reads one and a half delays later, while the writes
+    /// are in progress.
+    fn requests(setup: &Setup, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<LogRequest>> {
         let calls = (0..).map(Process).zip(inputs).map(|(process, input)| match input {
-            Some(value) => Request { at_ticks: 0, process, input: Call::Write(*value) },
-            None => Request { at_ticks: 3 * setup.delay_ticks / 2, process, input: Call::Read },
+            Some(value) => Request { at_ticks: 0, process, input: LogRequest::Write(*value) },
+            None => {
+                Request { at_ticks: 3 * setup.delay_ticks / 2, process, input: LogRequest::Read }
+            }
         });
-        let mut calls: Vec<Request<Call>> = calls.collect();
+        let mut calls: Vec<Request<LogRequest>> = calls.collect();
         calls.sort_by_key(|call| call.at_ticks);
         calls
     }
 
-    fn calm_ticks(group: Group, _: &Config) -> u64 {
+    fn recovery_ticks(group: Group, _: &Config) -> u64 {
         Setup::DELAY_TICKS.saturating_mul(2 * u64::from(group.n) + 6)
     }
 }

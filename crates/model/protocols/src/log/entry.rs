@@ -1,67 +1,78 @@
-//! Entries of a log that are commands of clients.
+//! Single-command log entries, shared by the simpler log protocols.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{Data, Process, Value};
-use quorate_problems::{Applied, Line, LogPosition};
+use quorate_problems::{EntrySummary, LogOutput, LogPosition};
 
-/// A command in a log.
+/// A log entry that holds one client command.
 #[derive(Clone, Data)]
 #[data(except(Debug))]
-pub struct Entry {
-    /// The term, view or epoch whose leader made it.
+pub struct CommandEntry {
+    /// The term, view or epoch of the leader that created the entry.
     pub term: u32,
-    /// Whose command it is.
+    /// The process that submitted the command.
     pub client: Process,
-    /// Its number among those of that process, from 1.
+    /// The client's sequence number for the command, from 1.
     pub number: u16,
-    /// Its value.
+    /// The value that the command writes.
     pub value: Value,
 }
 
-/// The term and the value: `1:7`.
-impl Debug for Entry {
+/// Prints a log entry as its term and its value, as in `1:7`.
+impl Debug for CommandEntry {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}:{:?}", self.term, self.value)
     }
 }
 
-impl Entry {
-    /// It, as far as it tells logs apart.
-    pub(super) fn line(&self) -> Line {
+impl CommandEntry {
+    /// Returns the summary of this log entry (term, client and sequence number) by which the safety
+    /// monitors compare different logs.
+    pub(super) fn summary(&self) -> EntrySummary {
         let first = u32::from(self.number);
-        Line { term: self.term, client: self.client, first, count: 1, ..Line::default() }
+        EntrySummary {
+            term: self.term,
+            client: self.client,
+            first,
+            count: 1,
+            ..EntrySummary::default()
+        }
     }
 
-    /// The output that applies it in a slot.
-    pub(super) fn applied(&self, slot: u64) -> Applied {
+    /// Returns the output that reports this entry as applied in `slot`.
+    pub(super) fn to_output(&self, slot: u64) -> LogOutput {
         let Self { client, number, value: payload, .. } = *self;
-        Applied::Command { slot, client, number: number.into(), payload }
+        LogOutput::Command { slot, client, number: number.into(), payload }
     }
 }
 
-/// An index with the term of the entry that stands there.
-pub(super) fn place(index: u64, log: &[Entry]) -> LogPosition {
+/// Returns `index` with the term of the entry there, or with term 0 if there is none.
+pub(super) fn position_at(index: u64, log: &[CommandEntry]) -> LogPosition {
     let at = index.checked_sub(1).and_then(|at| usize::try_from(at).ok());
     LogPosition { index, term: at.and_then(|at| log.get(at)).map_or(0, |entry| entry.term) }
 }
 
-/// The outputs that apply all entries after one index through another.
-pub(super) fn applied(log: &[Entry], from: u64, to: u64) -> Vec<Applied> {
+/// Returns the outputs that apply the entries after index `from`, up to and including `to`.
+pub(super) fn applied_outputs(log: &[CommandEntry], from: u64, to: u64) -> Vec<LogOutput> {
     let new = (1..=to).zip(log).skip(usize::try_from(from).unwrap_or(usize::MAX));
-    new.map(|(slot, entry)| entry.applied(slot)).collect()
+    new.map(|(slot, entry)| entry.to_output(slot)).collect()
 }
 
-/// The commands of a process that are not in a log, with their numbers.
-pub(super) fn missing(own: &[Value], client: Process, log: &[Entry]) -> Vec<(u16, Value)> {
+/// Returns the client's commands that are not in `log`, with their sequence numbers.
+pub(super) fn unlogged_commands(
+    own: &[Value],
+    client: Process,
+    log: &[CommandEntry],
+) -> Vec<(u16, Value)> {
     let has = |number| log.iter().any(|entry| (entry.client, entry.number) == (client, number));
     (1..).zip(own.iter().copied()).filter(|(number, _)| !has(*number)).collect()
 }
 
-/// Values of entries, for the label of a message.
-pub(super) fn values(entries: &[Entry], name: &dyn Fn(Value) -> String) -> String {
+/// Formats the values of `entries` for a message label.
+pub(super) fn format_values(entries: &[CommandEntry], name: &dyn Fn(Value) -> String) -> String {
     let all: Vec<_> = entries.iter().map(|entry| name(entry.value)).collect();
     if all.is_empty() { "nothing".into() } else { all.join(", ") }
 }

@@ -1,52 +1,53 @@
-//! Protocols that replicate a log: all apply the same commands in the same order.
+//! Replicated log protocols (state machine replication): all processes apply the same commands in
+//! the same order.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{Bound, Claim, Domain, Faults, Links, Process, Request, Setup, Timing, Value};
-use quorate_problems::Call;
+use quorate_problems::LogRequest;
 
 mod batch;
 pub mod craq;
 mod entry;
+mod heartbeat_backoff;
 pub mod kafka;
 pub mod multi_paxos;
-mod pace;
 pub mod paxos_core;
 pub mod raft;
 pub mod raft_core;
 pub mod viewstamped;
 pub mod zab;
 
-pub use entry::Entry;
+pub use entry::CommandEntry;
 
-/// The configuration of a log whose first leader is known to all; it never changes.
+/// The immutable configuration of a log protocol whose first leader is known to all.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that commands may carry.
     pub domain: Domain,
-    /// The first leader.
-    pub first: Process,
-    /// The number of times that each process proposes its value.
-    pub times: u64,
+    /// The process that is leader when the run starts.
+    pub first_leader: Process,
+    /// The number of times that each process submits its input value as a write command.
+    pub writes_per_process: u64,
     /// Time between two heartbeats, in ticks.
-    pub beat_ticks: u64,
+    pub heartbeat_interval_ticks: u64,
 }
 
 impl Config {
     fn new(setup: &Setup) -> Result<Self, String> {
-        setup.only_or(&[], &["each"])?;
+        setup.check_known_with(&[], &["each"])?;
         Ok(Self {
             domain: setup.domain,
-            first: setup.special,
-            times: setup.number("each", 1, 0, 1 << 10)?,
-            beat_ticks: 2 * setup.delay_ticks + 1,
+            first_leader: setup.special,
+            writes_per_process: setup.number("each", 1, 0, 1 << 10)?,
+            heartbeat_interval_ticks: 2 * setup.delay_ticks + 1,
         })
     }
 }
 
-/// The requirements of a log that hold whatever fails, as long as nobody lies.
-const SAFE: &[&str] = &[
+/// The safety requirements of a log, which hold under any non-Byzantine faults.
+const SAFETY_REQUIREMENTS: &[&str] = &[
     "log-agreement",
     "exactly-once",
     "in-order",
@@ -59,8 +60,9 @@ const SAFE: &[&str] = &[
     "integrity",
 ];
 
-/// The claims that these hold.
-fn safe(requirements: &[&'static str]) -> Vec<Claim> {
+/// Returns claims that the requirements hold under asynchrony, message loss, and any number of
+/// crashes and restarts.
+fn safety_claims(requirements: &[&'static str]) -> Vec<Claim> {
     let claim = |requirement: &&'static str| {
         Claim::new(requirement, Faults::Crash, Bound::ANY)
             .timed(Timing::Asynchronous)
@@ -70,24 +72,26 @@ fn safe(requirements: &[&'static str]) -> Vec<Claim> {
     requirements.iter().map(claim).collect()
 }
 
-/// Each process's input as a command, so many times, a delay apart.
-fn writes(times: u32, setup: &Setup, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
+/// Returns requests by which each process writes its input `times` times, one message delay apart.
+fn write_requests(times: u32, setup: &Setup, inputs: &[Option<Value>]) -> Vec<Request<LogRequest>> {
     let times = (0..u64::from(times)).map(|time| time * setup.delay_ticks);
     times
         .flat_map(|at_ticks| {
-            let all = Request::at_once(inputs.iter().map(|input| input.map(Call::Write)));
+            let all = Request::at_start(inputs.iter().map(|input| input.map(LogRequest::Write)));
             all.into_iter().map(move |request| Request { at_ticks, ..request })
         })
         .collect()
 }
 
-/// The same a delay later: a search may then put them anywhere.
-fn later_writes(times: u64, setup: &Setup, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
+/// Returns `times` write requests per process with an input, one message delay apart. The first
+/// comes one delay after the start, so that the model checker may interleave them anywhere.
+fn delayed_writes(times: u64, setup: &Setup, inputs: &[Option<Value>]) -> Vec<Request<LogRequest>> {
     let times = u32::try_from(times).unwrap_or(u32::MAX);
-    let later = |one: Request<Call>| Request { at_ticks: one.at_ticks + setup.delay_ticks, ..one };
-    writes(times, setup, inputs).into_iter().map(later).collect()
+    let later =
+        |one: Request<LogRequest>| Request { at_ticks: one.at_ticks + setup.delay_ticks, ..one };
+    write_requests(times, setup, inputs).into_iter().map(later).collect()
 }
 
-/// The protocols that can drive the store.
-pub const STORES: &[&str] =
+/// The names of the protocols that can replicate the key-value store.
+pub const STORE_PROTOCOLS: &[&str] =
     &["raft", "raft-plain", "raft-no-prevote", "raft-single-server", "multi-paxos"];

@@ -1,12 +1,13 @@
-//! Basic multicast: send it to everybody.
+//! Basic multicast (B-multicast): the sender sends the message to every process.
 //!
 //! Problem: multicast. Source: Coulouris et al. 2012, 15.4.1.
-//! Resilience: none needed for what a correct process sends; what a process sends that crashes on
-//! the way reaches some and not others.
+//! Resilience: a correct sender's message reaches all correct processes. If the sender crashes
+//! while sending, only some may receive it.
 //!
 //! Links deliver what a correct process sends, so its messages reach all correct processes.
 //!
-//! What differs: a message has a number, so that it is known from the other ones of its sender.
+//! What differs: each message has a sequence number, which distinguishes it from its sender's other
+//! messages.
 
 use alloc::format;
 use alloc::string::String;
@@ -15,11 +16,11 @@ use core::convert::Infallible;
 
 use quorate_kernel::{
     Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Message, Process,
-    Protocol, Request, Setup, Timing, Value, Weaker, mutants, rules,
+    Protocol, Request, Setup, Timing, Value, WeakerAssumption, mutants, rules,
 };
 use quorate_problems::Multicast;
 
-use super::letter::{Config, Id, send_others};
+use super::common::{Config, MulticastId, send_others};
 
 rules! {
     SEND = "B-multicast": "send the message to every process, oneself included";
@@ -27,33 +28,33 @@ rules! {
 }
 
 mutants! {
-    OTHERS = "others-only" breaks SEND: "sends to all others, and forgets itself", "";
+    OTHERS_ONLY = "others-only" breaks SEND: "sends to all others, and forgets itself", "";
 }
 
-/// The own message of this number.
+/// A multicast payload with its sender's sequence number.
 #[derive(Clone, Copy, Data)]
 #[data(except(Message))]
-pub struct Numbered {
+pub struct NumberedPayload {
     number: u16,
     payload: Value,
 }
 
-impl Message for Numbered {
+impl Message for NumberedPayload {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         format!("#{} = {}", self.number, name(self.payload))
     }
 }
 
-/// The state of one process.
+/// The state of one process of basic multicast.
 #[derive(Clone, Default, Data)]
-pub struct BMulticast {
+pub struct BasicMulticast {
     sent: u16,
 }
 
-impl Protocol for BMulticast {
+impl Protocol for BasicMulticast {
     type Problem = Multicast;
     type Config = Config;
-    type Message = Numbered;
+    type Message = NumberedPayload;
     type Timer = Infallible;
     type Stable = ();
 
@@ -69,17 +70,17 @@ impl Protocol for BMulticast {
         let Some(number) = self.sent.checked_add(1) else { return };
         self.sent = number;
         cx.cite(SEND);
-        let message = Numbered { number, payload };
-        match cx.is_flawed(OTHERS) {
+        let message = NumberedPayload { number, payload };
+        match cx.has_mutation(OTHERS_ONLY) {
             true => send_others(&message, cx),
             false => cx.broadcast(message),
         }
     }
 
-    fn on_message(&mut self, from: Process, message: Numbered, cx: &mut Context<'_, Self>) {
+    fn on_message(&mut self, from: Process, message: NumberedPayload, cx: &mut Context<'_, Self>) {
         if message.number > 0 && cx.config.domain.contains(message.payload) {
             cx.cite(DELIVER);
-            let id = Id { sender: from, number: message.number };
+            let id = MulticastId { sender: from, number: message.number };
             cx.output(id.delivery(message.payload));
         }
     }
@@ -93,9 +94,9 @@ impl Protocol for BMulticast {
             aliases: &["basic-multicast"],
             title: "send it to everybody: nothing is promised if the sender crashes",
             source: "Coulouris et al. 2012, 15.4.1",
-            notes: "With n = 3, p0 crashes having reached p1: p1 delivers and p2 never does. That \
-                is what reliable repairs. If every receiver acknowledged, as is done over links \
-                that lose messages, n-1 acknowledgements would come at once: the implosion.",
+            notes: "With n = 3, p0 crashes after reaching only p1: p1 delivers and p2 never does. \
+                The protocol reliable repairs this. If every receiver acknowledged, as is done \
+                over lossy links, n-1 acknowledgements would arrive at once (ack implosion).",
             timing: Timing::Asynchronous,
             faults: Faults::Crash,
             bound: Bound::NO_FAULT,
@@ -110,8 +111,8 @@ impl Protocol for BMulticast {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], Config::NUMBERS)?;
-        Config::of(setup)
+        setup.check_known_with(&[], Config::NUMERIC_KEYS)?;
+        Config::from_setup(setup)
     }
 
     fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
@@ -122,18 +123,19 @@ impl Protocol for BMulticast {
         Multicast::PER_SENDER
     }
 
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        config.calm(group, 2)
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        config.deadline_after(group, 2)
     }
 
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        config.only(inputs)?;
+        config.sole_sender(inputs)?;
         let others = u64::from(group.n) - 1;
         Some(Cost { rounds: others.min(1), messages: others })
     }
 }
 
-/// The run that is shown if nothing is said of what fails.
+/// The protocol's default simulation scenario, in TOML, which runs when the user specifies no
+/// faults.
 const EXAMPLE: &str = r#"
 title = "The sender crashes half-way: p1 delivers, and p2 never hears of it"
 f = 1
@@ -142,13 +144,14 @@ crash = ["p0@0ms:p1"]
 "#;
 
 fn claims() -> Vec<Claim> {
-    const TWICE: &[(Weaker, (u16, u16))] = &[(Weaker::Links(Links::Lossy), (2, 0))];
+    const DUPLICATING_LINKS: &[(WeakerAssumption, (u16, u16))] =
+        &[(WeakerAssumption::Links(Links::Lossy), (2, 0))];
     let claim = |requirement, within| {
         Claim::new(requirement, Faults::Crash, within).timed(Timing::Asynchronous)
     };
     [
         claim("validity", Bound::ANY),
-        claim("no-duplication", Bound::ANY).breaks_under(TWICE),
+        claim("no-duplication", Bound::ANY).breaks_under(DUPLICATING_LINKS),
         claim("integrity", Bound::ANY),
         claim("agreement", Bound::NO_FAULT).breaks(&[(3, 1)]),
         claim("uniform-agreement", Bound::NO_FAULT).breaks(&[(2, 1)]),

@@ -1,13 +1,13 @@
-//! Causal multicast: nothing is delivered before what its sender knew when it multicast it.
+//! Causal multicast with vector clocks (CBCAST).
 //!
 //! Problem: multicast. Source: Birman, Schiper, Stephenson 1991; Coulouris et al. 2012, 15.4.3.
-//! Resilience: that of the reliable multicast below: any number of crashes.
+//! Resilience: that of the underlying reliable multicast: any number of crashes.
 //!
-//! Each message says how many messages of each process its sender had delivered before. A receiver
-//! holds it back until it has delivered as many.
+//! Each message carries a vector clock: the number of messages of each process that its sender had
+//! delivered. A receiver holds the message back until it has delivered at least as many.
 //!
-//! What differs: nothing. The own message is delivered at once, so its copy is not sent home:
-//! delivering it again would count it twice.
+//! What differs: nothing. A process delivers its own message at once and does not send itself a
+//! copy, which would be counted twice.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -16,13 +16,13 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Message, Process,
-    Protocol, Request, Search, Setup, Timing, Value, mutants, rules,
+    Bound, Claim, Context, Cost, Data, DefaultSearch, Description, Domain, Faults, Group, Message,
+    Process, Protocol, Request, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::Multicast;
 
-use super::letter::{Config, Flood, Id, Letter, NEVER, send_others};
-use super::reliable::{all_flooded, flood_cost, flooded};
+use super::common::{Config, EagerRelay, MulticastId, MulticastMessage, NEVER, send_others};
+use super::reliable::{relay_claim, relay_claims, relay_cost};
 
 rules! {
     SEND = "CO-multicast": "count it in the clock, send both to all, and deliver it at once";
@@ -36,67 +36,68 @@ mutants! {
         the sender had, and not as many", "";
     ON_RECEIPT = "merge-on-receipt" breaks DELIVER: "takes up the clock of a message when it \
         comes, and not when it is delivered", "";
-    NOT_NEXT = "own-forgotten" breaks HOLD: "does not ask whether it is the next of its sender",
-        "";
+    IGNORES_SENDER_ORDER = "own-forgotten" breaks HOLD: "does not ask whether it is the next of \
+        its sender", "";
     OTHERS_FORGOTTEN = "others-forgotten" breaks HOLD: "asks only whether it is the next of its \
         sender", "";
     NO_RELAY = "passes-nothing-on" breaks RELAY: "delivers, and passes nothing on", "";
 }
 
-/// A message with the clock of its sender: how many messages of each process it had delivered.
+/// A multicast message with its sender's vector clock.
 #[derive(Clone, Data)]
 #[data(except(Message))]
-pub struct Stamped {
-    letter: Letter,
+pub struct VectorStampedMessage {
+    multicast: MulticastMessage,
     clock: Vec<u16>,
 }
 
-impl Message for Stamped {
+impl Message for VectorStampedMessage {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
-        format!("{} {:?}", self.letter.label(name), self.clock)
+        format!("{} {:?}", self.multicast.label(name), self.clock)
     }
 }
 
-/// A message held back.
+/// A message in the hold-back queue, with its vector clock.
 #[derive(Clone, Data)]
-pub struct Held {
+pub struct HeldBackMessage {
     payload: Value,
     clock: Vec<u16>,
 }
 
-/// The state of one process.
+/// The state of one process of causal multicast.
 #[derive(Clone, Data)]
-pub struct Causal {
-    flood: Flood,
-    /// The number of messages of each process are delivered.
+pub struct CausalMulticast {
+    flood: EagerRelay,
+    /// The vector clock: the number of delivered messages of each process.
     clock: Vec<u16>,
-    held: BTreeMap<Id, Held>,
+    held: BTreeMap<MulticastId, HeldBackMessage>,
 }
 
-impl Causal {
-    /// True if a message is the next of its sender and everything before it is delivered.
-    fn is_due(&self, sender: Process, clock: &[u16], cx: &Context<'_, Self>) -> bool {
+impl CausalMulticast {
+    /// Returns true if the message with this clock is its sender's next one and all its causal
+    /// predecessors are delivered.
+    fn is_deliverable(&self, sender: Process, clock: &[u16], cx: &Context<'_, Self>) -> bool {
         (0..).map(Process).zip(self.clock.iter().zip(clock)).all(|(p, (delivered, sent))| {
             match p == sender {
-                true if cx.is_flawed(NOT_NEXT) => true,
+                true if cx.has_mutation(IGNORES_SENDER_ORDER) => true,
                 true => delivered.checked_add(1) == Some(*sent),
-                false if cx.is_flawed(OTHERS_FORGOTTEN) => true,
-                false if cx.is_flawed(STRICT) => sent < delivered,
+                false if cx.has_mutation(OTHERS_FORGOTTEN) => true,
+                false if cx.has_mutation(STRICT) => sent < delivered,
                 false => sent <= delivered,
             }
         })
     }
 
-    fn due(&self, cx: &Context<'_, Self>) -> Option<Id> {
+    fn next_deliverable(&self, cx: &Context<'_, Self>) -> Option<MulticastId> {
         let mut held = self.held.iter();
-        held.find(|(id, held)| self.is_due(id.sender, &held.clock, cx)).map(|(id, _)| *id)
+        held.find(|(id, held)| self.is_deliverable(id.sender, &held.clock, cx)).map(|(id, _)| *id)
     }
 }
 
-impl Protocol for Causal {
+impl Protocol for CausalMulticast {
     type Problem = Multicast;
     type Config = Config;
-    type Message = Stamped;
+    type Message = VectorStampedMessage;
     type Timer = Infallible;
     type Stable = ();
 
@@ -106,42 +107,55 @@ impl Protocol for Causal {
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
         let clock = alloc::vec![0; cx.group.size()];
-        Self { flood: Flood::default(), clock, held: BTreeMap::new() }
+        Self { flood: EagerRelay::default(), clock, held: BTreeMap::new() }
     }
 
     fn on_input(&mut self, payload: Value, cx: &mut Context<'_, Self>) {
-        let Some(id) = self.flood.next(cx.me) else { return };
+        let Some(id) = self.flood.next_id(cx.me) else { return };
         cx.cite(SEND);
-        self.flood.know(id);
+        self.flood.mark_received(id);
         self.clock[cx.me.index()] = id.number;
-        send_others(&Stamped { letter: Letter { id, payload }, clock: self.clock.clone() }, cx);
+        send_others(
+            &VectorStampedMessage {
+                multicast: MulticastMessage { id, payload },
+                clock: self.clock.clone(),
+            },
+            cx,
+        );
         cx.output(id.delivery(payload));
     }
 
-    fn on_message(&mut self, _: Process, message: Stamped, cx: &mut Context<'_, Self>) {
-        let id = message.letter.id;
-        let real = message.letter.is_of(cx.group, cx.config.domain)
+    fn on_message(
+        &mut self,
+        _: Process,
+        message: VectorStampedMessage,
+        cx: &mut Context<'_, Self>,
+    ) {
+        let id = message.multicast.id;
+        let valid = message.multicast.is_valid(cx.group, cx.config.domain)
             && message.clock.len() == cx.group.size()
             && message.clock[id.sender.index()] == id.number;
-        let first = match cx.is_flawed(NO_RELAY) {
+        let first = match cx.has_mutation(NO_RELAY) {
             true => self.flood.is_new(id),
-            false => real && self.flood.first(id, &message, RELAY, cx),
+            false => valid && self.flood.relay_if_new(id, &message, RELAY, cx),
         };
-        if !real || !first {
+        if !valid || !first {
             return;
         }
-        if !self.is_due(id.sender, &message.clock, cx) {
+        if !self.is_deliverable(id.sender, &message.clock, cx) {
             cx.cite(HOLD);
         }
-        if cx.is_flawed(ON_RECEIPT) {
+        if cx.has_mutation(ON_RECEIPT) {
             let others = cx.group.processes().filter(|p| *p != id.sender);
             for p in others {
                 self.clock[p.index()] = self.clock[p.index()].max(message.clock[p.index()]);
             }
         }
-        let held = Held { payload: message.letter.payload, clock: message.clock };
+        let held = HeldBackMessage { payload: message.multicast.payload, clock: message.clock };
         self.held.insert(id, held);
-        while let Some((id, held)) = self.due(cx).and_then(|id| self.held.remove_entry(&id)) {
+        while let Some((id, held)) =
+            self.next_deliverable(cx).and_then(|id| self.held.remove_entry(&id))
+        {
             cx.cite(DELIVER);
             self.clock[id.sender.index()] = id.number;
             cx.output(id.delivery(held.payload));
@@ -157,18 +171,19 @@ impl Protocol for Causal {
             aliases: &["cbcast", "causal-multicast"],
             title: "reliable multicast that never delivers an answer before its question",
             source: "Birman, Schiper, Stephenson 1991; Coulouris et al. 2012, 15.4.3",
-            notes: "Every message carries how many of each process's messages its sender had \
-                delivered; it is held back until as many are delivered here. It costs n numbers in \
-                each message and no message more. The clock counts deliveries, not receipts: \
-                merging it when a message comes would let the next one overtake what is held back. \
-                Two multicasts of which neither knew of the other may be delivered in either \
-                order: for one order see sequencer, isis and consensus-order.",
+            notes: "Every message carries a vector clock: the number of each process's messages \
+                that its sender had delivered. It is held back until as many are delivered here. \
+                This costs n numbers in each message and no extra messages.\n\n\
+                The clock counts deliveries, not receipts. Merging it on receipt would let a later \
+                message overtake one that is held back.\n\n\
+                Concurrent multicasts may be delivered in either order. For a total order, see \
+                sequencer, isis and consensus-order.",
             timing: Timing::Asynchronous,
             faults: Faults::Crash,
-            default_search: Some(Search {
+            default_search: Some(DefaultSearch {
                 inputs: "0,1,-",
                 settings: &[("each", "2")],
-                ..Search::WHOLE
+                ..DefaultSearch::WHOLE
             }),
             bound: Bound::ANY,
             rounds: "1 delay; f+1 at worst",
@@ -181,28 +196,28 @@ impl Protocol for Causal {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], Config::NUMBERS)?;
-        Config::of(setup)
+        setup.check_known_with(&[], Config::NUMERIC_KEYS)?;
+        Config::from_setup(setup)
     }
 
     fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
         config.requests(inputs)
     }
 
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        config.calm(group, u64::from(group.f) + 2)
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        config.deadline_after(group, u64::from(group.f) + 2)
     }
 
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        config.only(inputs).map(|_| flood_cost(group))
+        config.sole_sender(inputs).map(|_| relay_cost(group))
     }
 }
 
 fn claims() -> Vec<Claim> {
-    let mut claims = all_flooded();
+    let mut claims = relay_claims();
     claims.extend([
-        flooded("fifo"),
-        flooded("causal"),
+        relay_claim("fifo"),
+        relay_claim("causal"),
         Claim::new("total-order", Faults::None, NEVER)
             .timed(Timing::Asynchronous)
             .breaks(&[(2, 0)]),

@@ -1,11 +1,11 @@
-//! FIFO multicast: what a process multicasts is delivered in the order in which it did.
+//! FIFO multicast: each sender's messages are delivered in the order in which it sent them.
 //!
 //! Problem: multicast. Source: Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.3.
-//! Resilience: that of the reliable multicast below: any number of crashes.
+//! Resilience: that of the underlying reliable multicast: any number of crashes.
 //!
-//! Each sender numbers its messages, and a receiver holds back what comes before its turn.
+//! Each sender numbers its messages, and a receiver holds back a message that arrives out of order.
 //!
-//! What differs: the number that tells a message from its sender's others is the sequence number.
+//! What differs: the number in a message's id also serves as its FIFO sequence number.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -13,13 +13,13 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Process, Protocol,
-    Request, Search, Setup, Timing, Value, mutants, rules,
+    Bound, Claim, Context, Cost, Data, DefaultSearch, Description, Domain, Faults, Group, Process,
+    Protocol, Request, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::Multicast;
 
-use super::letter::{Config, Flood, Id, Letter, NEVER};
-use super::reliable::{all_flooded, flood_cost, flooded};
+use super::common::{Config, EagerRelay, MulticastId, MulticastMessage, NEVER};
+use super::reliable::{relay_claim, relay_claims, relay_cost};
 
 rules! {
     SEND = "FO-multicast": "give the message the next number, and send it to all, oneself included";
@@ -29,23 +29,23 @@ rules! {
 }
 
 mutants! {
-    AT_ONCE = "never-holds" breaks HOLD: "delivers each message as it comes", "";
+    NEVER_HOLDS = "never-holds" breaks HOLD: "delivers each message as it comes", "";
     NO_RELAY = "passes-nothing-on" breaks RELAY: "delivers, and passes nothing on", "";
 }
 
-/// The state of one process.
+/// The state of one process of FIFO multicast.
 #[derive(Clone, Data)]
-pub struct Fifo {
-    flood: Flood,
-    /// The number of messages of each sender are delivered.
+pub struct FifoMulticast {
+    flood: EagerRelay,
+    /// The number of delivered messages of each sender.
     delivered: Vec<u16>,
-    held: BTreeMap<Id, Value>,
+    held: BTreeMap<MulticastId, Value>,
 }
 
-impl Protocol for Fifo {
+impl Protocol for FifoMulticast {
     type Problem = Multicast;
     type Config = Config;
-    type Message = Letter;
+    type Message = MulticastMessage;
     type Timer = Infallible;
     type Stable = ();
 
@@ -55,35 +55,35 @@ impl Protocol for Fifo {
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
         let delivered = alloc::vec![0; cx.group.size()];
-        Self { flood: Flood::default(), delivered, held: BTreeMap::new() }
+        Self { flood: EagerRelay::default(), delivered, held: BTreeMap::new() }
     }
 
     fn on_input(&mut self, payload: Value, cx: &mut Context<'_, Self>) {
-        let Some(id) = self.flood.next(cx.me) else { return };
+        let Some(id) = self.flood.next_id(cx.me) else { return };
         cx.cite(SEND);
-        cx.broadcast(Letter { id, payload });
+        cx.broadcast(MulticastMessage { id, payload });
     }
 
-    fn on_message(&mut self, _: Process, letter: Letter, cx: &mut Context<'_, Self>) {
-        let real = letter.is_of(cx.group, cx.config.domain);
-        let first = match cx.is_flawed(NO_RELAY) {
-            true => self.flood.is_new(letter.id),
-            false => real && self.flood.first(letter.id, &letter, RELAY, cx),
+    fn on_message(&mut self, _: Process, message: MulticastMessage, cx: &mut Context<'_, Self>) {
+        let valid = message.is_valid(cx.group, cx.config.domain);
+        let first = match cx.has_mutation(NO_RELAY) {
+            true => self.flood.is_new(message.id),
+            false => valid && self.flood.relay_if_new(message.id, &message, RELAY, cx),
         };
-        if !real || !first {
+        if !valid || !first {
             return;
         }
-        if cx.is_flawed(AT_ONCE) {
-            return cx.output(letter.delivery());
+        if cx.has_mutation(NEVER_HOLDS) {
+            return cx.output(message.delivery());
         }
-        self.held.insert(letter.id, letter.payload);
-        let sender = letter.id.sender;
+        self.held.insert(message.id, message.payload);
+        let sender = message.id.sender;
         let Some(delivered) = self.delivered.get_mut(sender.index()) else { return };
-        if letter.id.number > delivered.saturating_add(1) {
+        if message.id.number > delivered.saturating_add(1) {
             cx.cite(HOLD);
         }
         while let Some(number) = delivered.checked_add(1) {
-            let id = Id { sender, number };
+            let id = MulticastId { sender, number };
             let Some(payload) = self.held.remove(&id) else { break };
             cx.cite(DELIVER);
             cx.output(id.delivery(payload));
@@ -101,12 +101,16 @@ impl Protocol for Fifo {
             title: "reliable multicast in the order of each sender",
             source: "Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.3",
             notes: "Copies may overtake each other, so a message is held back until all earlier \
-                ones of its sender are there. It costs no message more. The order of one sender is \
-                all: p1 may deliver p0's question and answer it, and p2 delivers the answer first; \
-                for that see causal. Set each=2 or more to see it at work.",
+                ones of its sender are delivered. This costs no extra messages. Set each=2 or more \
+                to see it at work.\n\n\
+                Only the messages of one sender are ordered. p1 may deliver p0's question and \
+                answer it, and p2 may deliver the answer first. The protocol causal prevents this.",
             timing: Timing::Asynchronous,
             faults: Faults::Crash,
-            default_search: Some(Search { settings: &[("each", "2")], ..Search::WHOLE }),
+            default_search: Some(DefaultSearch {
+                settings: &[("each", "2")],
+                ..DefaultSearch::WHOLE
+            }),
             bound: Bound::ANY,
             rounds: "1 delay; f+1 at worst",
             messages: "n(n-1) for each multicast",
@@ -118,8 +122,8 @@ impl Protocol for Fifo {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], Config::NUMBERS)?;
-        Config::of(setup)
+        setup.check_known_with(&[], Config::NUMERIC_KEYS)?;
+        Config::from_setup(setup)
     }
 
     fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
@@ -130,19 +134,19 @@ impl Protocol for Fifo {
         Multicast::PER_SENDER
     }
 
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        config.calm(group, u64::from(group.f) + 2)
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        config.deadline_after(group, u64::from(group.f) + 2)
     }
 
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        config.only(inputs).map(|_| flood_cost(group))
+        config.sole_sender(inputs).map(|_| relay_cost(group))
     }
 }
 
 fn claims() -> Vec<Claim> {
-    let mut claims = all_flooded();
+    let mut claims = relay_claims();
     claims.extend([
-        flooded("fifo"),
+        relay_claim("fifo"),
         Claim::new("causal", Faults::None, NEVER).timed(Timing::Asynchronous).breaks(&[(3, 0)]),
     ]);
     claims

@@ -1,14 +1,15 @@
-//! Total order by agreed priorities: everybody proposes a number, the largest counts.
+//! ISIS total order multicast (ABCAST): every receiver proposes a priority, and the largest is
+//! agreed.
 //!
 //! Problem: multicast. Source: Birman, Joseph 1987; Coulouris et al. 2012, 15.4.3.
-//! Resilience: the order always holds; that anything comes needs f = 0.
+//! Resilience: the order always holds; delivery is guaranteed only for f = 0.
 //!
-//! Each receiver proposes a number that is larger than all it has seen, and the largest proposal
-//! becomes the place of the message. A message is delivered once its place is fixed and no other
+//! Each receiver proposes a number larger than all that it has seen, and the largest proposal
+//! becomes the message's priority. A message is delivered once its priority is agreed and no other
 //! waiting message can get a smaller one.
 //!
-//! What differs: nothing. A priority is a number and who proposed it, as the source has it: the
-//! number alone may be proposed for two messages.
+//! What differs: nothing. As in the source, a priority is a number paired with its proposer, since
+//! the same number may be proposed for two messages.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -23,8 +24,8 @@ use quorate_kernel::{
 };
 use quorate_problems::Multicast;
 
-use super::letter::{Config, Id};
-use super::sequencer::unrepaired;
+use super::common::{Config, MulticastId};
+use super::sequencer::fault_intolerant_claims;
 use crate::ballot::majority;
 
 rules! {
@@ -42,84 +43,86 @@ mutants! {
         that each process puts its own message first among equals", "";
     MAJORITY = "majority-of-proposals" breaks AGREE: "agrees on the largest proposal of a \
         majority, and does not wait for all", "";
-    AT_ONCE = "not-the-least" breaks DELIVER: "delivers a message once its priority is agreed, be \
-        it the least or not", "";
+    NOT_THE_LEAST = "not-the-least" breaks DELIVER: "delivers a message once its priority is \
+        agreed, be it the least or not", "";
     SMALLEST = "smallest-proposal" breaks AGREE: "agrees on the smallest proposal", "";
 }
 
-/// A priority: a number, and who proposed it.
+/// A message's position in the total order: a number, with its proposer as tie-breaker.
 #[derive(Clone, Copy, Default, Data)]
 #[data(except(Debug))]
-pub struct Priority {
-    /// The number.
+pub struct DeliveryPriority {
+    /// The sequence number that a receiver proposed for a message's place in the total order.
     pub number: u32,
-    /// The process that proposed it.
+    /// The process that proposed this priority. It breaks ties between equal sequence numbers.
     pub proposer: Process,
 }
 
-impl fmt::Debug for Priority {
+impl fmt::Debug for DeliveryPriority {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}.{}", self.number, self.proposer.0)
     }
 }
 
-/// What is sent; numbers are those of the messages of one sender.
+/// A message of ISIS multicast. The first field is the multicast's sequence number at its original
+/// sender.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// The sender's message of this number.
+    /// The sender's original message to all processes: its sequence number for the multicast, and
+    /// the payload.
     Message(u16, Value),
-    /// A proposal for the receiver's message of this number.
-    Propose(u16, Priority),
-    /// The priority of the sender's message of this number.
-    Agreed(u16, Priority),
+    /// A receiver's proposed priority, returned to the original sender.
+    Propose(u16, DeliveryPriority),
+    /// The agreed priority, announced by the original sender.
+    Agreed(u16, DeliveryPriority),
 }
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
             Self::Message(number, payload) => format!("#{number} = {}", name(*payload)),
-            Self::Propose(number, priority) => format!("#{number} at {priority:?}?"),
-            Self::Agreed(number, priority) => format!("#{number} at {priority:?}"),
+            Self::Propose(number, priority) => format!("propose {priority:?} for #{number}"),
+            Self::Agreed(number, priority) => format!("agreed {priority:?} for #{number}"),
         }
     }
 }
 
-/// A message that waits for its turn.
+/// A message in the hold-back queue, with its proposed or agreed priority.
 #[derive(Clone, Data)]
-pub struct Held {
-    priority: Priority,
+pub struct HeldBackMessage {
+    priority: DeliveryPriority,
     agreed: bool,
     payload: Value,
 }
 
-/// The proposals for an own message.
+/// The priority proposals received for one of this process's multicasts.
 #[derive(Clone, Default, Data)]
-pub struct Asked {
+pub struct PriorityProposals {
     from: ProcessSet,
-    largest: Priority,
+    largest: DeliveryPriority,
 }
 
-/// The state of one process.
+/// The state of one process of ISIS total order multicast.
 #[derive(Clone, Default, Data)]
-pub struct Isis {
+pub struct IsisMulticast {
     sent: u16,
-    asked: BTreeMap<u16, Asked>,
-    /// The largest number agreed on or proposed so far.
+    proposals: BTreeMap<u16, PriorityProposals>,
+    /// The largest priority number that this process has proposed or seen agreed.
     largest: u32,
-    held: BTreeMap<Id, Held>,
+    held: BTreeMap<MulticastId, HeldBackMessage>,
 }
 
-impl Isis {
-    fn on_new(&mut self, id: Id, payload: Value, cx: &mut Context<'_, Self>) {
-        let real = id.is_of(cx.group) && cx.config.domain.contains(payload);
-        if !real || self.held.contains_key(&id) {
+impl IsisMulticast {
+    fn on_new(&mut self, id: MulticastId, payload: Value, cx: &mut Context<'_, Self>) {
+        let valid = id.is_valid(cx.group) && cx.config.domain.contains(payload);
+        if !valid || self.held.contains_key(&id) {
             return;
         }
         cx.cite(PROPOSE);
         self.largest = self.largest.saturating_add(1);
-        let priority = Priority { number: self.largest, proposer: cx.me };
-        self.held.insert(id, Held { priority, agreed: false, payload });
+        let priority = DeliveryPriority { number: self.largest, proposer: cx.me };
+        self.held.insert(id, HeldBackMessage { priority, agreed: false, payload });
         cx.send(id.sender, Message::Propose(id.number, priority));
     }
 
@@ -127,58 +130,63 @@ impl Isis {
         &mut self,
         from: Process,
         number: u16,
-        priority: Priority,
+        priority: DeliveryPriority,
         cx: &mut Context<'_, Self>,
     ) {
-        let Some(asked) = self.asked.get_mut(&number) else { return };
-        asked.from.insert(from);
-        let first = asked.from.len() == 1;
-        asked.largest = match cx.is_flawed(SMALLEST) && !first {
-            true => asked.largest.min(priority),
-            false => asked.largest.max(priority),
+        let Some(proposals) = self.proposals.get_mut(&number) else { return };
+        proposals.from.insert(from);
+        let first = proposals.from.len() == 1;
+        proposals.largest = match cx.has_mutation(SMALLEST) && !first {
+            true => proposals.largest.min(priority),
+            false => proposals.largest.max(priority),
         };
-        let enough = match cx.is_flawed(MAJORITY) {
+        let enough = match cx.has_mutation(MAJORITY) {
             true => majority(cx.group),
             false => cx.group.size(),
         };
-        if asked.from.len() < enough {
+        if proposals.from.len() < enough {
             return;
         }
         cx.cite(AGREE);
-        cx.broadcast(Message::Agreed(number, asked.largest));
-        self.asked.remove(&number);
+        cx.broadcast(Message::Agreed(number, proposals.largest));
+        self.proposals.remove(&number);
     }
 
-    fn on_agreed(&mut self, id: Id, priority: Priority, cx: &mut Context<'_, Self>) {
+    fn on_agreed(
+        &mut self,
+        id: MulticastId,
+        priority: DeliveryPriority,
+        cx: &mut Context<'_, Self>,
+    ) {
         let Some(held) = self.held.get_mut(&id) else { return };
         held.priority = priority;
         held.agreed = true;
         self.largest = self.largest.max(priority.number);
-        if cx.is_flawed(AT_ONCE) {
+        if cx.has_mutation(NOT_THE_LEAST) {
             let payload = held.payload;
             self.held.remove(&id);
             return cx.output(id.delivery(payload));
         }
-        while let Some((id, payload)) = self.due(cx) {
+        while let Some((id, payload)) = self.next_deliverable(cx) {
             cx.cite(DELIVER);
             self.held.remove(&id);
             cx.output(id.delivery(payload));
         }
     }
 
-    /// The held message of least priority, if that is agreed.
-    fn due(&self, cx: &Context<'_, Self>) -> Option<(Id, Value)> {
-        let ids = !cx.is_flawed(NUMBER_ALONE);
+    /// Returns the held message with the smallest priority, if that priority is agreed.
+    fn next_deliverable(&self, cx: &Context<'_, Self>) -> Option<(MulticastId, Value)> {
+        let break_ties = !cx.has_mutation(NUMBER_ALONE);
         let least = self.held.iter().min_by_key(|(id, held)| {
             let proposer = held.priority.proposer;
-            let others = !ids && id.sender != cx.me;
-            (held.priority.number, ids.then_some(proposer), others, **id)
+            let others = !break_ties && id.sender != cx.me;
+            (held.priority.number, break_ties.then_some(proposer), others, **id)
         });
         least.filter(|(_, held)| held.agreed).map(|(id, held)| (*id, held.payload))
     }
 }
 
-impl Protocol for Isis {
+impl Protocol for IsisMulticast {
     type Problem = Multicast;
     type Config = Config;
     type Message = Message;
@@ -196,7 +204,7 @@ impl Protocol for Isis {
     fn on_input(&mut self, payload: Value, cx: &mut Context<'_, Self>) {
         let Some(number) = self.sent.checked_add(1) else { return };
         self.sent = number;
-        self.asked.insert(number, Asked::default());
+        self.proposals.insert(number, PriorityProposals::default());
         cx.cite(SEND);
         cx.broadcast(Message::Message(number, payload));
     }
@@ -204,11 +212,11 @@ impl Protocol for Isis {
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Context<'_, Self>) {
         match message {
             Message::Message(number, payload) => {
-                self.on_new(Id { sender: from, number }, payload, cx);
+                self.on_new(MulticastId { sender: from, number }, payload, cx);
             }
             Message::Propose(number, priority) => self.on_propose(from, number, priority, cx),
             Message::Agreed(number, priority) => {
-                self.on_agreed(Id { sender: from, number }, priority, cx);
+                self.on_agreed(MulticastId { sender: from, number }, priority, cx);
             }
         }
     }
@@ -220,14 +228,15 @@ impl Protocol for Isis {
     fn describe() -> Description {
         Description {
             aliases: &["abcast"],
-            title: "everybody proposes a place, the largest counts: total order",
+            title: "all propose a priority, and the largest wins: total order",
             source: "Birman, Joseph 1987; Coulouris et al. 2012, 15.4.3",
-            notes: "A sender needs the proposals of all, so one crash is too much; and if the \
-                sender crashes between its message and its word, the message stays tentative and \
-                blocks everything behind it for ever. Priorities are pairs: with the number alone, \
-                two messages could share one and be delivered in different orders. It gives \
-                neither FIFO nor, therefore, causal order: of two messages of one sender the \
-                second may get the smaller priority.",
+            notes: "A sender needs proposals from all processes, so it tolerates no crash. If the \
+                sender crashes between its message and the agreed priority, the message stays \
+                tentative and blocks all later ones for ever.\n\n\
+                Priorities are pairs of number and proposer. With the number alone, two messages \
+                could tie and be delivered in different orders.\n\n\
+                The order is not FIFO, and therefore not causal: a sender's second message may get \
+                the smaller priority.",
             timing: Timing::Asynchronous,
             faults: Faults::Crash,
             bound: Bound::NO_FAULT,
@@ -235,26 +244,26 @@ impl Protocol for Isis {
             messages: "3(n-1) for each multicast",
             mutants: MUTANTS.to_vec(),
             rules: RULES.to_vec(),
-            claims: unrepaired(),
+            claims: fault_intolerant_claims(),
             ..Description::new("isis")
         }
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], Config::NUMBERS)?;
-        Config::of(setup)
+        setup.check_known_with(&[], Config::NUMERIC_KEYS)?;
+        Config::from_setup(setup)
     }
 
     fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
         config.requests(inputs)
     }
 
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        config.calm(group, 4)
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        config.deadline_after(group, 4)
     }
 
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        config.only(inputs)?;
+        config.sole_sender(inputs)?;
         let others = u64::from(group.n) - 1;
         Some(Cost { rounds: if others == 0 { 0 } else { 3 }, messages: 3 * others })
     }

@@ -1,6 +1,6 @@
 //! Protocols for multicast: reliable, uniform, ordered.
 
-pub(crate) mod letter;
+pub(crate) mod common;
 
 pub mod b_multicast;
 pub mod bracha;
@@ -11,4 +11,4 @@ pub mod reliable;
 pub mod sequencer;
 pub mod uniform;
 
-pub use letter::{Config, Flood, Id, Letter};
+pub use common::{Config, EagerRelay, MulticastId, MulticastMessage};

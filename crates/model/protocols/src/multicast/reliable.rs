@@ -1,7 +1,7 @@
-//! Reliable multicast: whoever gets a message passes it on before it delivers it.
+//! Eager reliable multicast: a process relays each message before it delivers it.
 //!
 //! Problem: multicast. Source: Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.2, eager form.
-//! Resilience: any number of crashes, and nothing is known of time.
+//! Resilience: any number of crashes, asynchronous.
 //!
 //! A process that delivers a message has sent it to all others before. So if it is correct, all
 //! correct processes get the message.
@@ -14,11 +14,11 @@ use core::convert::Infallible;
 
 use quorate_kernel::{
     Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Process,
-    Protocol, Request, Setup, Timing, Value, Weaker, mutants, rules,
+    Protocol, Request, Setup, Timing, Value, WeakerAssumption, mutants, rules,
 };
 use quorate_problems::Multicast;
 
-use super::letter::{Config, Flood, Letter, NEVER, send_others};
+use super::common::{Config, EagerRelay, MulticastMessage, NEVER, send_others};
 
 rules! {
     SEND = "R-multicast": "send the message to every process, oneself included";
@@ -31,20 +31,21 @@ mutants! {
         between, and nobody else ever hears of it", "";
     NO_RELAY = "passes-nothing-on" breaks RELAY: "delivers the first copy, and passes nothing on",
         "";
-    AGAIN = "delivers-copies" breaks DELIVER: "delivers every copy, and not only the first", "";
-    SOME = "others-only" breaks SEND: "sends to all others, and forgets itself", "";
+    DELIVERS_COPIES = "delivers-copies" breaks DELIVER: "delivers every copy, and not only the \
+        first", "";
+    OTHERS_ONLY = "others-only" breaks SEND: "sends to all others, and forgets itself", "";
 }
 
-/// The state of one process.
+/// The state of one process of reliable multicast.
 #[derive(Clone, Default, Data)]
-pub struct Reliable {
-    flood: Flood,
+pub struct ReliableMulticast {
+    flood: EagerRelay,
 }
 
-impl Protocol for Reliable {
+impl Protocol for ReliableMulticast {
     type Problem = Multicast;
     type Config = Config;
-    type Message = Letter;
+    type Message = MulticastMessage;
     type Timer = Infallible;
     type Stable = ();
 
@@ -57,35 +58,36 @@ impl Protocol for Reliable {
     }
 
     fn on_input(&mut self, payload: Value, cx: &mut Context<'_, Self>) {
-        let Some(id) = self.flood.next(cx.me) else { return };
+        let Some(id) = self.flood.next_id(cx.me) else { return };
         cx.cite(SEND);
-        match cx.is_flawed(SOME) {
-            true => send_others(&Letter { id, payload }, cx),
-            false => cx.broadcast(Letter { id, payload }),
+        match cx.has_mutation(OTHERS_ONLY) {
+            true => send_others(&MulticastMessage { id, payload }, cx),
+            false => cx.broadcast(MulticastMessage { id, payload }),
         }
     }
 
-    fn on_message(&mut self, from: Process, letter: Letter, cx: &mut Context<'_, Self>) {
-        if !letter.is_of(cx.group, cx.config.domain) {
+    fn on_message(&mut self, from: Process, message: MulticastMessage, cx: &mut Context<'_, Self>) {
+        if !message.is_valid(cx.group, cx.config.domain) {
             return;
         }
-        let late = from == cx.me && letter.id.sender != cx.me;
-        if late && cx.is_flawed(DELIVER_FIRST) {
+        let late = from == cx.me && message.id.sender != cx.me;
+        if late && cx.has_mutation(DELIVER_FIRST) {
             cx.cite(RELAY);
-            return send_others(&letter, cx);
+            return send_others(&message, cx);
         }
-        let first = if cx.is_flawed(NO_RELAY) || cx.is_flawed(DELIVER_FIRST) {
-            self.flood.is_new(letter.id)
+        let first = if cx.has_mutation(NO_RELAY) || cx.has_mutation(DELIVER_FIRST) {
+            self.flood.is_new(message.id)
         } else {
-            self.flood.first(letter.id, &letter, RELAY, cx)
+            self.flood.relay_if_new(message.id, &message, RELAY, cx)
         };
-        if first && cx.is_flawed(DELIVER_FIRST) && letter.id.sender != cx.me {
-            // A message to oneself: a crash may come before it is taken.
-            cx.send(cx.me, letter);
+        if first && cx.has_mutation(DELIVER_FIRST) && message.id.sender != cx.me {
+            // The mutant defers the relay with a message to itself, so that a crash can come in
+            // between.
+            cx.send(cx.me, message);
         }
-        if first || cx.is_flawed(AGAIN) {
+        if first || cx.has_mutation(DELIVERS_COPIES) {
             cx.cite(DELIVER);
-            cx.output(letter.delivery());
+            cx.output(message.delivery());
         }
     }
 
@@ -98,13 +100,14 @@ impl Protocol for Reliable {
             aliases: &["r-multicast", "reliable-broadcast"],
             title: "pass it on, then deliver: all correct processes deliver the same",
             source: "Hadzilacos, Toueg 1993; Coulouris et al. 2012, 15.4.2",
-            notes: "Relaying comes first: whoever delivers first and relays after may crash in \
-                between, and nobody else ever hears of the message. Even so agreement is uniform \
-                only over strong links, where what was sent arrives although its sender has \
-                crashed. Over links as TCP gives them, what a crashed process sent may be lost: p0 \
-                delivers its own message and crashes, and no copy arrives. For uniform agreement \
-                over such links see uniform. A chain of f relays, each of which crashes having \
-                reached one other, takes f+1 delays; without failures one is enough.",
+            notes: "Relaying comes first. A process that delivers first may crash before it \
+                relays, and then no other process receives the message.\n\n\
+                Even so, agreement is uniform only over strong links, where a message arrives even \
+                if its sender has crashed. Over links such as TCP, a crashed process's messages \
+                may be lost: p0 delivers its own message and crashes, and no copy arrives. For \
+                uniform agreement over such links, see uniform.\n\n\
+                Without failures, delivery takes one delay. A chain of f relays, each of which \
+                crashes after reaching one process, takes f+1.",
             timing: Timing::Asynchronous,
             faults: Faults::Crash,
             bound: Bound::ANY,
@@ -119,8 +122,8 @@ impl Protocol for Reliable {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], Config::NUMBERS)?;
-        Config::of(setup)
+        setup.check_known_with(&[], Config::NUMERIC_KEYS)?;
+        Config::from_setup(setup)
     }
 
     fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
@@ -131,28 +134,30 @@ impl Protocol for Reliable {
         Multicast::PER_SENDER
     }
 
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        config.calm(group, u64::from(group.f) + 2)
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        config.deadline_after(group, u64::from(group.f) + 2)
     }
 
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        config.only(inputs).map(|_| flood_cost(group))
+        config.sole_sender(inputs).map(|_| relay_cost(group))
     }
 }
 
-/// What every protocol promises that floods its messages, under any number of crashes.
-pub(super) fn flooded(requirement: &'static str) -> Claim {
+/// Returns the claim that `requirement` holds under asynchrony and any number of crashes.
+pub(super) fn relay_claim(requirement: &'static str) -> Claim {
     Claim::new(requirement, Faults::Crash, Bound::ANY).timed(Timing::Asynchronous)
 }
 
-/// What every protocol promises that floods its messages and only puts deliveries off.
-pub(super) fn all_flooded() -> Vec<Claim> {
+/// Returns the correctness claims (validity, agreement and so on) shared by every multicast
+/// protocol that relays eagerly and only postpones deliveries.
+pub(super) fn relay_claims() -> Vec<Claim> {
     ["validity", "no-duplication", "integrity", "agreement", "totality", "consistency"]
-        .map(flooded)
+        .map(relay_claim)
         .into()
 }
 
-/// The run that is shown if nothing is said of what fails.
+/// The protocol's default simulation scenario, in TOML, which runs when the user specifies no
+/// faults.
 const EXAMPLE: &str = r#"
 title = "The sender crashes half-way: p1 has passed it on, so that p2 delivers too"
 inputs = ["1", "-", "-"]
@@ -160,16 +165,18 @@ crash = ["p0@0ms:p1"]
 "#;
 
 fn claims() -> Vec<Claim> {
-    const LOST: &[(Weaker, (u16, u16))] =
-        &[(Weaker::Links(Links::Reliable), (2, 1)), (Weaker::Links(Links::Reliable), (3, 1))];
+    const WEAKER_LINKS: &[(WeakerAssumption, (u16, u16))] = &[
+        (WeakerAssumption::Links(Links::Reliable), (2, 1)),
+        (WeakerAssumption::Links(Links::Reliable), (3, 1)),
+    ];
     [
-        flooded("validity"),
-        flooded("no-duplication"),
-        flooded("integrity"),
-        flooded("agreement"),
-        flooded("uniform-agreement").over(Links::Strong).breaks_under(LOST),
-        flooded("totality"),
-        flooded("consistency"),
+        relay_claim("validity"),
+        relay_claim("no-duplication"),
+        relay_claim("integrity"),
+        relay_claim("agreement"),
+        relay_claim("uniform-agreement").over(Links::Strong).breaks_under(WEAKER_LINKS),
+        relay_claim("totality"),
+        relay_claim("consistency"),
         Claim::new("total-order", Faults::None, NEVER)
             .timed(Timing::Asynchronous)
             .breaks(&[(2, 0)]),
@@ -177,8 +184,9 @@ fn claims() -> Vec<Claim> {
     .into()
 }
 
-/// The sender's copies and everybody's relays; all have it after the first of these.
-pub(super) fn flood_cost(group: Group) -> Cost {
+/// Returns the cost of one eagerly relayed multicast: every process sends to all others, and all
+/// have the message after one delay.
+pub(super) fn relay_cost(group: Group) -> Cost {
     let n = u64::from(group.n);
     Cost { rounds: (n - 1).min(1), messages: n * (n - 1) }
 }

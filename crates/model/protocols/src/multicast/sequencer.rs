@@ -1,15 +1,16 @@
-//! Total order by a sequencer: one process numbers all messages.
+//! Total order multicast with a fixed sequencer, which numbers all messages.
 //!
 //! Problem: multicast.
 //! Source: Kaashoek, Tanenbaum, Hummel, Bal 1989; Coulouris et al. 2012, 15.4.3.
-//! Resilience: the order always holds; the sequencer and every sender must stay up to the end of
-//! a multicast, f = 0, for anything to be promised to come.
+//! Resilience: the order always holds; delivery is guaranteed only for f = 0, since the sequencer
+//! and the sender must stay up until a multicast completes.
 //!
-//! All deliver by the numbers of one process and leave no gaps, so the order is the same
-//! everywhere.
+//! All processes deliver in the order of one process's sequence numbers and leave no gaps, so the
+//! order is the same everywhere.
 //!
-//! What differs: nothing. Both forms of the source are here: bb, where the sender sends to all and
-//! the sequencer sends all the place; ub, where the sequencer sends the message with its place.
+//! What differs: nothing. Both variants of the source are implemented. In bb, the sender broadcasts
+//! the message and the sequencer broadcasts its number. In ub, the sequencer broadcasts the message
+//! together with its number.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -23,7 +24,7 @@ use quorate_kernel::{
 };
 use quorate_problems::Multicast;
 
-use super::letter::{Config as Common, Id, Letter};
+use super::common::{Config as Common, MulticastId, MulticastMessage};
 
 rules! {
     SEND = "TO-multicast": "send the message to all, or to the sequencer alone";
@@ -34,108 +35,111 @@ rules! {
 }
 
 mutants! {
-    AS_THEY_COME = "as-they-come" breaks KEEP: "delivers a message as it comes, whatever its \
-        place", "";
-    GAPS = "skips-gaps" breaks DELIVER: "delivers the message of the first place that it knows, \
-        although an earlier one is missing", "";
-    TWICE = "one-place" breaks ORDER: "gives every message the same place", "";
+    AS_THEY_COME = "as-they-come" breaks KEEP: "delivers a message on arrival, regardless of its \
+        sequence number", "";
+    SKIPS_GAPS = "skips-gaps" breaks DELIVER: "delivers the message with the lowest known sequence \
+        number, although an earlier one is missing", "";
+    SAME_NUMBER = "one-place" breaks ORDER: "gives every message the same sequence number", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of sequencer multicast.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// What all multicast protocols have.
+    /// The settings shared by all multicast protocols.
     pub common: Common,
-    /// The process that numbers the messages.
+    /// The sequencer: the process that assigns global sequence numbers to all messages.
     pub sequencer: Process,
     /// True if a message goes through the sequencer, and not from its sender to all.
-    pub through: bool,
+    pub via_sequencer: bool,
 }
 
-/// What is sent.
+/// A message of sequencer multicast.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// The sender's message of this number.
+    /// A sender's multicast before the sequencer has ordered it: the sender's own sequence number,
+    /// and the payload.
     Message(u16, Value),
-    /// The place of a message, from 1.
-    Place(u32, Id),
-    /// A message with its place.
-    Placed(u32, Letter),
+    /// The sequencer's global sequence number (from 1) for the multicast with this id.
+    Order(u32, MulticastId),
+    /// The sequencer's broadcast of a multicast together with its global sequence number.
+    Ordered(u32, MulticastMessage),
 }
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
             Self::Message(number, payload) => format!("#{number} = {}", name(*payload)),
-            Self::Place(place, id) => format!("{place}: {id}"),
-            Self::Placed(place, letter) => format!("{place}: {}", letter.label(name)),
+            Self::Order(sequence, id) => format!("order {sequence}: {id}"),
+            Self::Ordered(sequence, multicast) => {
+                format!("order {sequence}: {}", multicast.label(name))
+            }
         }
     }
 }
 
-/// The state of one process.
+/// The state of one process of sequencer multicast.
 #[derive(Clone, Default, Data)]
-pub struct Sequencer {
+pub struct SequencerMulticast {
     sent: u16,
-    /// Messages not delivered yet.
-    messages: BTreeMap<Id, Value>,
-    /// Whose turn comes when.
-    places: BTreeMap<u32, Id>,
-    /// The last place that was delivered.
+    /// The payloads of the multicasts that this process has received but not yet delivered.
+    messages: BTreeMap<MulticastId, Value>,
+    /// The multicast assigned to each undelivered sequence number.
+    order: BTreeMap<u32, MulticastId>,
+    /// The global sequence number of the last multicast that this process delivered.
     delivered: u32,
-    /// At the sequencer: what has a place.
-    ordered: BTreeSet<Id>,
+    /// At the sequencer, the multicasts that have been numbered.
+    ordered: BTreeSet<MulticastId>,
 }
 
-impl Sequencer {
-    fn on_letter(&mut self, letter: Letter, cx: &mut Context<'_, Self>) {
-        if !letter.is_of(cx.group, cx.config.common.domain) {
+impl SequencerMulticast {
+    fn on_multicast(&mut self, multicast: MulticastMessage, cx: &mut Context<'_, Self>) {
+        if !multicast.is_valid(cx.group, cx.config.common.domain) {
             return;
         }
-        if cx.is_flawed(AS_THEY_COME) {
-            return cx.output(letter.delivery());
+        if cx.has_mutation(AS_THEY_COME) {
+            return cx.output(multicast.delivery());
         }
-        if !cx.config.through {
+        if !cx.config.via_sequencer {
             cx.cite(KEEP);
-            self.messages.insert(letter.id, letter.payload);
+            self.messages.insert(multicast.id, multicast.payload);
         }
-        if cx.me == cx.config.sequencer && self.ordered.insert(letter.id) {
+        if cx.me == cx.config.sequencer && self.ordered.insert(multicast.id) {
             cx.cite(ORDER);
-            let place = if cx.is_flawed(TWICE) { 1 } else { self.ordered.len() as u32 };
-            cx.broadcast(match cx.config.through {
-                true => Message::Placed(place, letter),
-                false => Message::Place(place, letter.id),
+            let sequence = if cx.has_mutation(SAME_NUMBER) { 1 } else { self.ordered.len() as u32 };
+            cx.broadcast(match cx.config.via_sequencer {
+                true => Message::Ordered(sequence, multicast),
+                false => Message::Order(sequence, multicast.id),
             });
         }
         self.deliver(cx);
     }
 
-    fn on_place(&mut self, place: u32, id: Id, cx: &mut Context<'_, Self>) {
-        if id.is_of(cx.group) && place > self.delivered {
+    fn on_order(&mut self, sequence: u32, id: MulticastId, cx: &mut Context<'_, Self>) {
+        if id.is_valid(cx.group) && sequence > self.delivered {
             cx.cite(KEEP);
-            self.places.insert(place, id);
+            self.order.insert(sequence, id);
             self.deliver(cx);
         }
     }
 
     fn deliver(&mut self, cx: &mut Context<'_, Self>) {
-        while let Some(place) = self.delivered.checked_add(1) {
-            let place = match cx.is_flawed(GAPS) {
-                true => self.places.keys().next().copied().unwrap_or(place),
-                false => place,
+        while let Some(sequence) = self.delivered.checked_add(1) {
+            let sequence = match cx.has_mutation(SKIPS_GAPS) {
+                true => self.order.keys().next().copied().unwrap_or(sequence),
+                false => sequence,
             };
-            let Some(&id) = self.places.get(&place) else { return };
+            let Some(&id) = self.order.get(&sequence) else { return };
             let Some(payload) = self.messages.remove(&id) else { return };
             cx.cite(DELIVER);
-            self.places.remove(&place);
-            self.delivered = place;
+            self.order.remove(&sequence);
+            self.delivered = sequence;
             cx.output(id.delivery(payload));
         }
     }
 }
 
-impl Protocol for Sequencer {
+impl Protocol for SequencerMulticast {
     type Problem = Multicast;
     type Config = Config;
     type Message = Message;
@@ -155,26 +159,31 @@ impl Protocol for Sequencer {
         self.sent = number;
         cx.cite(SEND);
         let message = Message::Message(number, payload);
-        match cx.config.through {
+        match cx.config.via_sequencer {
             true => cx.send(cx.config.sequencer, message),
             false => cx.broadcast(message),
         }
     }
 
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Context<'_, Self>) {
-        let told = from == cx.config.sequencer;
+        let from_sequencer = from == cx.config.sequencer;
         match message {
             Message::Message(number, payload) => {
-                self.on_letter(Letter { id: Id { sender: from, number }, payload }, cx);
+                self.on_multicast(
+                    MulticastMessage { id: MulticastId { sender: from, number }, payload },
+                    cx,
+                );
             }
-            Message::Place(place, id) if told => self.on_place(place, id, cx),
-            Message::Placed(place, letter) if told && place > self.delivered => {
-                if letter.is_of(cx.group, cx.config.common.domain) {
-                    self.messages.insert(letter.id, letter.payload);
-                    self.on_place(place, letter.id, cx);
+            Message::Order(sequence, id) if from_sequencer => self.on_order(sequence, id, cx),
+            Message::Ordered(sequence, multicast)
+                if from_sequencer && sequence > self.delivered =>
+            {
+                if multicast.is_valid(cx.group, cx.config.common.domain) {
+                    self.messages.insert(multicast.id, multicast.payload);
+                    self.on_order(sequence, multicast.id, cx);
                 }
             }
-            Message::Place(..) | Message::Placed(..) => {}
+            Message::Order(..) | Message::Ordered(..) => {}
         }
     }
 
@@ -186,11 +195,12 @@ impl Protocol for Sequencer {
         Description {
             title: "one process numbers all messages: total order, until it crashes",
             source: "Kaashoek, Tanenbaum, Hummel, Bal 1989; Coulouris et al. 2012, 15.4.3",
-            notes: "One crash is too much: without the sequencer nothing is ever delivered again, \
-                and what it had ordered for one process another may not know. The order itself \
-                never breaks. It is not FIFO unless links are: the sequencer numbers messages as \
-                they come. Form ub sends n messages where bb sends 2(n-1), but every payload \
-                passes the sequencer twice as often.",
+            notes: "It tolerates no crash. Without the sequencer nothing is delivered again, and \
+                one process may know a sequence number that another never learns. The order itself \
+                is never violated.\n\n\
+                It is FIFO only if the links are, since the sequencer numbers messages as they \
+                arrive. Form ub sends n messages where bb sends 2(n-1), but every payload passes \
+                the sequencer twice as often.",
             timing: Timing::Asynchronous,
             faults: Faults::Crash,
             bound: Bound::NO_FAULT,
@@ -200,17 +210,17 @@ impl Protocol for Sequencer {
             parameters: &[FORM],
             mutants: MUTANTS.to_vec(),
             rules: RULES.to_vec(),
-            claims: unrepaired(),
+            claims: fault_intolerant_claims(),
             ..Description::new("sequencer")
         }
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[FORM], Common::NUMBERS)?;
+        setup.check_known_with(&[FORM], Common::NUMERIC_KEYS)?;
         Ok(Config {
-            common: Common::of(setup)?,
+            common: Common::from_setup(setup)?,
             sequencer: setup.special,
-            through: setup.word(&FORM)? == "ub",
+            via_sequencer: setup.choice(&FORM)? == "ub",
         })
     }
 
@@ -218,32 +228,32 @@ impl Protocol for Sequencer {
         config.common.requests(inputs)
     }
 
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        config.common.calm(group, 3)
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        config.common.deadline_after(group, 3)
     }
 
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        let from_it = config.common.only(inputs)? == config.sequencer;
+        let sequencer_sends = config.common.sole_sender(inputs)? == config.sequencer;
         let others = u64::from(group.n) - 1;
-        let messages = match (config.through, from_it) {
+        let messages = match (config.via_sequencer, sequencer_sends) {
             (false, _) => 2 * others,
             (true, true) => others,
             (true, false) => 1 + others,
         };
-        let rounds = if from_it { 1 } else { 2 };
+        let rounds = if sequencer_sends { 1 } else { 2 };
         Some(Cost { rounds: if group.n == 1 { 0 } else { rounds }, messages })
     }
 }
 
 const FORM: Parameter = Parameter {
     key: "form",
-    words: &["bb", "ub"],
+    values: &["bb", "ub"],
     text: "the sender sends to all and the sequencer the order; or all goes through the sequencer",
 };
 
-/// What a total order without any repair promises: the order, whatever crashes, and that something
-/// comes if nothing does.
-pub(super) fn unrepaired() -> Vec<Claim> {
+/// Returns the claims of a total order protocol without crash recovery: ordering under any crashes,
+/// and delivery only if there are none.
+pub(super) fn fault_intolerant_claims() -> Vec<Claim> {
     let claim = |requirement, within| {
         Claim::new(requirement, Faults::Crash, within).timed(Timing::Asynchronous)
     };

@@ -1,14 +1,13 @@
 //! Uniform reliable multicast: a message is delivered once a majority has passed it on.
 //!
 //! Problem: multicast. Source: Cachin, Guerraoui, Rodrigues 2011, algorithm 3.5.
-//! Resilience: n > 2f crashes, over links that lose what a crashed process sent; nothing is known
-//! of time.
+//! Resilience: n > 2f crashes, asynchronous, over links that may lose a crashed process's messages.
 //!
-//! A majority includes a correct process, and this one passes the message on to all. So if anybody
-//! delivers the message, even a process that crashes then, all correct processes do.
+//! A majority includes a correct process, which relays the message to all. So if any process
+//! delivers the message, even one that then crashes, all correct processes deliver it.
 //!
-//! What differs: a copy is an acknowledgement of everybody through whom it has come, its sender
-//! and its receiver, as in the text; whoever multicasts counts itself when its own copy comes.
+//! What differs: as in the text, a relayed copy counts as an acknowledgement by both its sender and
+//! its receiver. The original sender counts itself when its own copy arrives.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -21,8 +20,8 @@ use quorate_kernel::{
 };
 use quorate_problems::Multicast;
 
-use super::letter::{Config, Id, Letter, send_others};
-use super::reliable::flood_cost;
+use super::common::{Config, MulticastId, MulticastMessage, send_others};
+use super::reliable::relay_cost;
 use crate::ballot::majority;
 
 rules! {
@@ -39,36 +38,36 @@ mutants! {
         "";
 }
 
-/// A message that is not delivered yet.
+/// A received multicast that waits for acknowledgements from a majority before it is delivered.
 #[derive(Clone, Data)]
-pub struct Pending {
+pub struct UndeliveredMessage {
     payload: Value,
     acks: ProcessSet,
 }
 
-/// The state of one process.
+/// The state of one process of uniform reliable multicast.
 #[derive(Clone, Default, Data)]
-pub struct Uniform {
+pub struct UniformReliableMulticast {
     sent: u16,
-    pending: BTreeMap<Id, Pending>,
-    delivered: BTreeSet<Id>,
+    pending: BTreeMap<MulticastId, UndeliveredMessage>,
+    delivered: BTreeSet<MulticastId>,
 }
 
-impl Uniform {
-    fn on_new(&mut self, letter: Letter, cx: &mut Context<'_, Self>) {
-        if letter.id.sender != cx.me && !cx.is_flawed(NO_RELAY) {
+impl UniformReliableMulticast {
+    fn on_new(&mut self, message: MulticastMessage, cx: &mut Context<'_, Self>) {
+        if message.id.sender != cx.me && !cx.has_mutation(NO_RELAY) {
             cx.cite(RELAY);
-            send_others(&letter, cx);
+            send_others(&message, cx);
         }
         let acks = [cx.me].into_iter().collect();
-        self.pending.insert(letter.id, Pending { payload: letter.payload, acks });
+        self.pending.insert(message.id, UndeliveredMessage { payload: message.payload, acks });
     }
 }
 
-impl Protocol for Uniform {
+impl Protocol for UniformReliableMulticast {
     type Problem = Multicast;
     type Config = Config;
-    type Message = Letter;
+    type Message = MulticastMessage;
     type Timer = Infallible;
     type Stable = ();
 
@@ -84,21 +83,21 @@ impl Protocol for Uniform {
         let Some(number) = self.sent.checked_add(1) else { return };
         self.sent = number;
         cx.cite(SEND);
-        cx.broadcast(Letter { id: Id { sender: cx.me, number }, payload });
+        cx.broadcast(MulticastMessage { id: MulticastId { sender: cx.me, number }, payload });
     }
 
-    fn on_message(&mut self, from: Process, letter: Letter, cx: &mut Context<'_, Self>) {
-        let id = letter.id;
-        if !letter.is_of(cx.group, cx.config.domain) || self.delivered.contains(&id) {
+    fn on_message(&mut self, from: Process, message: MulticastMessage, cx: &mut Context<'_, Self>) {
+        let id = message.id;
+        if !message.is_valid(cx.group, cx.config.domain) || self.delivered.contains(&id) {
             return;
         }
         if !self.pending.contains_key(&id) {
-            self.on_new(letter, cx);
+            self.on_new(message, cx);
         }
         let Some(pending) = self.pending.get_mut(&id) else { return };
         cx.cite(ACK);
         pending.acks.insert(from);
-        let enough = match cx.is_flawed(F_ACKS) {
+        let enough = match cx.has_mutation(F_ACKS) {
             true => usize::from(cx.group.f),
             false => majority(cx.group),
         };
@@ -119,15 +118,17 @@ impl Protocol for Uniform {
             aliases: &["urb", "uniform-reliable"],
             title: "deliver what a majority passed on: even the crashed agree",
             source: "Cachin, Guerraoui, Rodrigues 2011, algorithm 3.5",
-            notes: "A majority has one correct member, and what a correct process passes on \
-                reaches everybody: so what anybody delivers, all correct processes deliver. At n = \
-                2f no majority need be left: the correct wait for ever, and of two correct \
-                processes one may have the last acknowledgement of a crashed process and the other \
-                not. With fewer acknowledgements a process could deliver, crash, and take the \
-                message with it. Without a failure detector n > 2f is necessary (Aguilera, Toueg, \
-                Deianov 1999). With three processes a receiver delivers at once: the sender's copy \
-                and its own relay are two. What only failed processes passed on may be delivered \
-                or not.",
+            notes: "A majority has a correct member, and a correct process's relay reaches all. So \
+                if any process delivers a message, all correct processes do. With fewer \
+                acknowledgements, a process could deliver and crash as the only holder of the \
+                message.\n\n\
+                At n = 2f, a majority need not survive. The correct processes may wait for ever, \
+                and one may receive a crashed process's last acknowledgement while another does \
+                not. Without a failure detector, n > 2f is necessary (Aguilera, Toueg, Deianov \
+                1999).\n\n\
+                With three processes, a receiver delivers at once: the sender's copy and its own \
+                relay make two. A message that only faulty processes relayed may or may not be \
+                delivered.",
             timing: Timing::Asynchronous,
             faults: Faults::Crash,
             bound: Bound::HALF,
@@ -142,8 +143,8 @@ impl Protocol for Uniform {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], Config::NUMBERS)?;
-        Config::of(setup)
+        setup.check_known_with(&[], Config::NUMERIC_KEYS)?;
+        Config::from_setup(setup)
     }
 
     fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
@@ -154,26 +155,27 @@ impl Protocol for Uniform {
         Multicast::PER_SENDER
     }
 
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        config.calm(group, u64::from(group.f) + 3)
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        config.deadline_after(group, u64::from(group.f) + 3)
     }
 
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        config.only(inputs)?;
-        Some(Cost { rounds: if group.n == 1 { 0 } else { 2 }, ..flood_cost(group) })
+        config.sole_sender(inputs)?;
+        Some(Cost { rounds: if group.n == 1 { 0 } else { 2 }, ..relay_cost(group) })
     }
 }
 
-/// The run that is shown if nothing is said of what fails.
+/// The protocol's default simulation scenario, in TOML, which runs when the user specifies no
+/// faults.
 const EXAMPLE: &str = r#"
-title = "The sender crashes half-way: who is left delivers once a majority has it"
+title = "The sender crashes half-way: the others deliver once a majority has it"
 inputs = ["1", "-", "-"]
 crash = ["p0@0ms:p1"]
 "#;
 
 fn claims() -> Vec<Claim> {
-    // Of two processes both have it once one delivers: only the wait for ever is left there.
-    const FOUR: &[(u16, u16)] = &[(4, 2)];
+    // With n = 2, both have the message once one delivers, so only validity can fail there.
+    const SMALLEST_FAILING: &[(u16, u16)] = &[(4, 2)];
     let claim = |requirement, within| {
         Claim::new(requirement, Faults::Crash, within).timed(Timing::Asynchronous)
     };
@@ -181,9 +183,9 @@ fn claims() -> Vec<Claim> {
         claim("validity", Bound::HALF).breaks(&[(2, 1), (4, 2)]),
         claim("no-duplication", Bound::ANY),
         claim("integrity", Bound::ANY),
-        claim("agreement", Bound::HALF).breaks(FOUR),
-        claim("uniform-agreement", Bound::HALF).breaks(FOUR),
-        claim("totality", Bound::HALF).breaks(FOUR),
+        claim("agreement", Bound::HALF).breaks(SMALLEST_FAILING),
+        claim("uniform-agreement", Bound::HALF).breaks(SMALLEST_FAILING),
+        claim("totality", Bound::HALF).breaks(SMALLEST_FAILING),
         claim("consistency", Bound::ANY),
     ]
     .into()

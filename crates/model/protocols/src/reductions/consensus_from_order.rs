@@ -1,22 +1,23 @@
 //! Consensus from total order: multicast the proposal, decide the first one delivered.
 //!
 //! Problem: consensus. Source: Chandra, Toueg 1996, 7; Coulouris et al. 2012, 15.5.
-//! Resilience: that of the total order below.
+//! Resilience: that of the underlying total order multicast.
 //!
-//! All deliver the same messages in the same order, so the first one is the same for all.
+//! All processes deliver the same messages in the same order, so the first one is the same for all.
 //!
-//! What differs: nothing. With traitors it would not do: the first delivered may be a traitor's.
+//! What differs: nothing. It does not tolerate Byzantine faults, because the first message
+//! delivered may be a traitor's.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Data, Description, Domain, Faults, Group, OutputOf, Part, Process,
-    Protocol, Search, Setup, Timing, Value, mutants, rules,
+    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, OutputOf,
+    Process, Protocol, Setup, SubProtocol, Timing, Value, mutants, rules,
 };
 use quorate_problems::{Consensus, Delivery, Multicast};
 
-use super::order_from_consensus::ConsensusOrder;
+use super::order_from_consensus::TotalOrderFromConsensus;
 use crate::consensus::paxos::Paxos;
 
 rules! {
@@ -25,39 +26,39 @@ rules! {
 }
 
 mutants! {
-    OWN = "own-first" breaks DECIDE: "decides the payload of its own message, once that is \
+    OWN_FIRST = "own-first" breaks DECIDE: "decides the payload of its own message, once that is \
         delivered", "";
 }
 
-/// The state of one process, over a total order `M`.
+/// The state of one process of consensus built on the total order multicast `M`.
 #[derive(Clone, Data)]
-pub struct FromOrder<M: Protocol> {
+pub struct ConsensusFromTotalOrder<M: Protocol> {
     proposed: bool,
     decided: bool,
     order: M,
 }
 
-type Cx<'a, M> = Context<'a, FromOrder<M>>;
+type Cx<'a, M> = Context<'a, ConsensusFromTotalOrder<M>>;
 
-impl<M: Protocol<Problem = Multicast>> FromOrder<M> {
-    fn below<T>(
+impl<M: Protocol<Problem = Multicast>> ConsensusFromTotalOrder<M> {
+    fn with_multicast<T>(
         cx: &mut Cx<'_, M>,
         handler: impl FnOnce(&mut Context<'_, M>) -> T,
     ) -> (Option<T>, Vec<OutputOf<M>>) {
-        let part = Part {
+        let part = SubProtocol {
             config: cx.config,
             stable: &|stable: &M::Stable| stable.clone(),
             record: &|record| record,
             message: &|message| message,
             timer: &|timer| timer,
         };
-        let mut done = None;
-        let delivered = cx.part(&part, RULES.len(), |cx| done = Some(handler(cx)));
-        (done, delivered)
+        let mut result = None;
+        let delivered = cx.part(&part, RULES.len(), |cx| result = Some(handler(cx)));
+        (result, delivered)
     }
 
     fn decide(&mut self, delivered: &[Delivery], cx: &mut Cx<'_, M>) {
-        let counts = |one: &&Delivery| !cx.is_flawed(OWN) || one.sender == cx.me;
+        let counts = |one: &&Delivery| !cx.has_mutation(OWN_FIRST) || one.sender == cx.me;
         let Some(first) = delivered.iter().find(counts).filter(|_| !self.decided) else { return };
         cx.cite(DECIDE);
         self.decided = true;
@@ -65,7 +66,7 @@ impl<M: Protocol<Problem = Multicast>> FromOrder<M> {
     }
 }
 
-impl<M: Protocol<Problem = Multicast>> Protocol for FromOrder<M> {
+impl<M: Protocol<Problem = Multicast>> Protocol for ConsensusFromTotalOrder<M> {
     type Problem = Consensus;
     type Config = M::Config;
     type Message = M::Message;
@@ -83,7 +84,7 @@ impl<M: Protocol<Problem = Multicast>> Protocol for FromOrder<M> {
     }
 
     fn start(cx: &mut Cx<'_, M>) -> Self {
-        let (order, _) = Self::below(cx, |cx| M::start(cx));
+        let (order, _) = Self::with_multicast(cx, |cx| M::start(cx));
         let order = order.expect("a handler runs once");
         Self { proposed: false, decided: false, order }
     }
@@ -93,17 +94,18 @@ impl<M: Protocol<Problem = Multicast>> Protocol for FromOrder<M> {
             return;
         }
         cx.cite(PROPOSE);
-        let (_, delivered) = Self::below(cx, |cx| self.order.on_input(input, cx));
+        let (_, delivered) = Self::with_multicast(cx, |cx| self.order.on_input(input, cx));
         self.decide(&delivered, cx);
     }
 
     fn on_message(&mut self, from: Process, message: M::Message, cx: &mut Cx<'_, M>) {
-        let (_, delivered) = Self::below(cx, |cx| self.order.on_message(from, message, cx));
+        let (_, delivered) =
+            Self::with_multicast(cx, |cx| self.order.on_message(from, message, cx));
         self.decide(&delivered, cx);
     }
 
     fn on_timer(&mut self, timer: M::Timer, cx: &mut Cx<'_, M>) {
-        let (_, delivered) = Self::below(cx, |cx| self.order.on_timer(timer, cx));
+        let (_, delivered) = Self::with_multicast(cx, |cx| self.order.on_timer(timer, cx));
         self.decide(&delivered, cx);
     }
 
@@ -111,15 +113,15 @@ impl<M: Protocol<Problem = Multicast>> Protocol for FromOrder<M> {
         Description {
             title: "multicast the proposals in total order, decide the first",
             source: "Chandra, Toueg 1996, 7; Coulouris et al. 2012, 15.5",
-            notes: "The way back from consensus-order, which is the order below: the two problems \
-                are one. Since the order below decides on bits and this on any value, the two \
-                together make consensus on many values from consensus on two. Against traitors the \
-                first message does not do, as it may be a traitor's: one would take the majority \
-                of the first n-f, which needs n > 3f.",
+            notes: "This is the converse of consensus-order, on which it runs: the two problems \
+                are equivalent. consensus-order decides on bits and this protocol on any value, so \
+                together they reduce multivalued consensus to binary consensus.\n\n\
+                With traitors, the first message may be a traitor's. One would take the majority \
+                of the first n-f messages instead, which needs n > 3f.",
             timing: M::describe().timing,
             links: M::describe().links,
             faults: Faults::Crash,
-            default_search: Some(Search { inputs: "1,-", ..Search::ROUND }),
+            default_search: Some(DefaultSearch { inputs: "1,-", ..DefaultSearch::ROUND }),
             bound: Bound::HALF,
             rounds: "those of consensus-order",
             messages: "those of consensus-order",
@@ -131,24 +133,25 @@ impl<M: Protocol<Problem = Multicast>> Protocol for FromOrder<M> {
     }
 
     fn configure(setup: &Setup) -> Result<Self::Config, String> {
-        setup.only(&[])?;
+        setup.check_known(&[])?;
         M::configure(setup)
     }
 
-    fn calm_ticks(group: Group, config: &Self::Config) -> u64 {
-        M::calm_ticks(group, config)
+    fn recovery_ticks(group: Group, config: &Self::Config) -> u64 {
+        M::recovery_ticks(group, config)
     }
 }
 
-/// The order of the catalogue's line.
-type Order = ConsensusOrder<Paxos>;
+/// The Paxos-based total order multicast on which the catalogue's `consensus-from-order` protocol
+/// runs.
+type PaxosTotalOrder = TotalOrderFromConsensus<Paxos>;
 
 fn claims() -> Vec<Claim> {
     let safe = |requirement| {
         Claim::new(requirement, Faults::Crash, Bound::ANY).timed(Timing::Asynchronous)
     };
     let decided = Claim::new("termination", Faults::Crash, Bound::HALF)
-        .timed(Order::describe().timing)
+        .timed(PaxosTotalOrder::describe().timing)
         .breaks(&[(2, 1), (4, 2)]);
     [
         safe("agreement"),

@@ -1,6 +1,7 @@
-//! Consensus from interactive consistency: all hold the same vector, so all take the same of it.
+//! Consensus from interactive consistency: all processes apply the same function to the same
+//! vector.
 //!
-//! Problem: consensus, wherever interactive consistency can be had and most are correct.
+//! Problem: consensus, wherever interactive consistency is solvable and a majority is correct.
 //! Source: Coulouris et al. 2012, 15.5.2; Pease, Shostak, Lamport 1980.
 //!
 //! Any function of the vector gives agreement. If all correct processes propose v, the most
@@ -13,12 +14,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Outgoing, Process,
-    Rounds, Setup, Value, View, Vocabulary, mutants, rules,
+    Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, LieSpace,
+    Outgoing, Process, Rounds, Setup, Value, View, mutants, rules,
 };
 use quorate_problems::{Consensus, InteractiveConsistency as Problem};
 
-use crate::part::{PartView, words};
+use crate::composition::{SubprotocolView, lift_lies};
 use crate::tally::most_frequent;
 use crate::vector::interactive_consistency::InteractiveConsistency;
 use crate::vector::interactive_consistency_signed::InteractiveConsistencySigned;
@@ -29,16 +30,16 @@ rules! {
 }
 
 mutants! {
-    OWN = "own-entry" breaks COUNT: "decides its own entry of the vector", "";
+    OWN_ENTRY = "own-entry" breaks COUNT: "decides its own entry of the vector", "";
 }
 
-/// The state of one process, over an interactive consistency `V`.
+/// The state of one process of consensus built on the interactive consistency protocol `V`.
 #[derive(Clone, Data)]
-pub struct FromVector<V: Rounds> {
+pub struct ConsensusViaInteractiveConsistency<V: Rounds> {
     inner: V,
 }
 
-impl<V: Rounds<Problem = Problem>> Rounds for FromVector<V> {
+impl<V: Rounds<Problem = Problem>> Rounds for ConsensusViaInteractiveConsistency<V> {
     type Problem = Consensus;
     type Config = V::Config;
     type Message = V::Message;
@@ -73,7 +74,7 @@ impl<V: Rounds<Problem = Problem>> Rounds for FromVector<V> {
         let inner = view.part(view.config, RULES.len(), view.last);
         let vector = self.inner.receive(round, inbox, &inner)?;
         view.cite(COUNT);
-        if view.is_flawed(OWN) {
+        if view.has_mutation(OWN_ENTRY) {
             return vector.get(view.me.index()).copied();
         }
         let entry = most_frequent(vector.into_iter(), V::domain(view.config));
@@ -84,15 +85,22 @@ impl<V: Rounds<Problem = Problem>> Rounds for FromVector<V> {
         V::deadline(group, config, failures)
     }
 
-    fn alike(a: Process, b: Process, group: Group, config: &V::Config) -> bool {
-        V::alike(a, b, group, config)
+    fn are_symmetric(a: Process, b: Process, group: Group, config: &V::Config) -> bool {
+        V::are_symmetric(a, b, group, config)
     }
 
-    fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, V::Message> {
-        let (config, seen) = (liar.config, liar.seen.to_vec());
-        words::<Self, V, _>(liar, PartView { config, round, last: liar.last, seen }, to, |word| {
-            word
-        })
+    fn lies<'a>(
+        liar: ByzantineView<'a, Self>,
+        round: u16,
+        to: Process,
+    ) -> LieSpace<'a, V::Message> {
+        let (config, seen) = (liar.config, liar.received.to_vec());
+        lift_lies::<Self, V, _>(
+            liar,
+            SubprotocolView { config, round, last: liar.last, seen },
+            to,
+            |lie| lie,
+        )
     }
 
     fn describe() -> Description {
@@ -108,7 +116,9 @@ impl<V: Rounds<Problem = Problem>> Rounds for FromVector<V> {
     }
 }
 
-/// What is promised within a bound, and where the bound and the rounds end.
+/// Returns the protocol's correctness claims under the resilience bound `within`. The other
+/// arguments list the sizes (n, f) at which agreement fails (`disagree`), integrity fails
+/// (`outvoted`), and one round fewer breaks agreement (`early`).
 fn claims(
     within: Bound,
     disagree: &'static [(u16, u16)],
@@ -127,21 +137,22 @@ fn claims(
     .into()
 }
 
-/// Consensus over the interactive consistency of om.
-pub type ConsensusFromVector = FromVector<InteractiveConsistency>;
-/// Consensus over the interactive consistency of sm.
-pub type ConsensusFromVectorSigned = FromVector<InteractiveConsistencySigned>;
+/// Consensus built on interactive consistency by the oral messages algorithm.
+pub type ConsensusFromVector = ConsensusViaInteractiveConsistency<InteractiveConsistency>;
+/// Consensus built on interactive consistency by the signed messages algorithm.
+pub type ConsensusFromVectorSigned =
+    ConsensusViaInteractiveConsistency<InteractiveConsistencySigned>;
 
 fn describe_oral() -> Description {
     Description {
         aliases: &["consensus-from-generals"],
         title: "agree on the vector of proposals, and take the most frequent",
         source: "Coulouris et al. 2012, 15.5.2; Pease, Shostak, Lamport 1980",
-        notes: "The vector comes from n generals with oral messages side by side, so this is \
-            consensus from the generals as well, and it is known by that name too. The bound n \
-            > 3f is that of the generals; the reduction itself needs n > 2f. With ⊥ instead of \
-            the most frequent entry it is consensus all the same, with a decision that nobody \
-            proposed.",
+        notes: "The vector comes from n parallel instances of om, so this is also known as \
+            consensus from the Byzantine generals. The bound n > 3f is that of om; the reduction \
+            itself needs only n > 2f.\n\n\
+            Deciding ⊥ when there is no majority, instead of the most frequent entry, also solves \
+            consensus, but with a decision that no process proposed.",
         faults: Faults::Byzantine,
         bound: Bound::THIRD,
         rounds: "f+1",
@@ -159,10 +170,11 @@ fn describe_signed() -> Description {
         aliases: &["consensus-from-generals-signed"],
         title: "agree on the signed vector, and take the most frequent entry",
         source: "Pease, Shostak, Lamport 1980; Coulouris et al. 2012, 15.5.2",
-        notes: "Where the three problems are not equivalent: with signatures the generals and \
-            the vector can be had with any number of traitors, consensus with integrity with a \
-            minority only. At n = 2, f = 1 with proposals 0 and 1 each must decide its own, \
-            since the other may be the traitor. Agreement has no such bound.",
+        notes: "Here the three problems are not equivalent. With signatures, the generals and \
+            interactive consistency are solvable with any number of traitors, but consensus with \
+            integrity only if they are a minority. At n = 2, f = 1 with proposals 0 and 1, each \
+            process must decide its own value, since the other may be the traitor. Agreement alone \
+            has no such bound.",
         faults: Faults::Byzantine,
         bound: Bound::HALF,
         rounds: "f+1",

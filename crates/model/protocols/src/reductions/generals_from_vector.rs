@@ -1,24 +1,24 @@
 //! Generals from interactive consistency: agree on everything, and use the commander's entry.
 //!
-//! Problem: the Byzantine generals, wherever interactive consistency can be had.
+//! Problem: the Byzantine generals, wherever interactive consistency is solvable.
 //! Source: Coulouris et al. 2012, 15.5.2, the relation between the problems.
 //!
 //! The entry of a loyal commander is its value in every vector, and all vectors are equal.
 //!
-//! What differs: the inner vector is that of interactive-consistency over om. The lieutenants
-//! propose the default there, and pay for it: n times the messages of om for nothing but the
-//! point that one problem solves the other.
+//! What differs: the vector comes from interactive-consistency over om, in which the lieutenants
+//! propose the default. This costs n times the messages of om, and only serves to show that one
+//! problem solves the other.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, Liar, Outgoing, Process,
-    Rounds, Setup, Value, View, Vocabulary, mutants, rules,
+    Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, LieSpace,
+    Outgoing, Process, Rounds, Setup, Value, View, mutants, rules,
 };
 use quorate_problems::{Generals, InteractiveConsistency as Problem};
 
-use crate::part::{PartView, words};
+use crate::composition::{SubprotocolView, lift_lies};
 use crate::tally::most_frequent;
 use crate::vector::interactive_consistency::InteractiveConsistency;
 
@@ -28,26 +28,26 @@ rules! {
 }
 
 mutants! {
-    MOST = "most-frequent" breaks PICK: "decides the most frequent entry of the vector, and not \
-        the commander's", "";
+    MOST_FREQUENT = "most-frequent" breaks PICK: "decides the most frequent entry of the vector, \
+        and not the commander's", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of the reduction of the generals to interactive consistency.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config<C> {
-    /// The inner interactive consistency.
+    /// The configuration of the inner interactive consistency protocol.
     pub vector: C,
     /// The process that gives the order.
     pub commander: Process,
 }
 
-/// The state of one general, over an interactive consistency `V`.
+/// The state of one general, built on the interactive consistency protocol `V`.
 #[derive(Clone, Data)]
-pub struct FromVector<V: Rounds> {
+pub struct GeneralsViaInteractiveConsistency<V: Rounds> {
     inner: V,
 }
 
-impl<V: Rounds<Problem = Problem>> Rounds for FromVector<V> {
+impl<V: Rounds<Problem = Problem>> Rounds for GeneralsViaInteractiveConsistency<V> {
     type Problem = Generals;
     type Config = Config<V::Config>;
     type Message = V::Message;
@@ -63,8 +63,8 @@ impl<V: Rounds<Problem = Problem>> Rounds for FromVector<V> {
     }
 
     fn start(input: Option<Value>, view: &View<'_, Self::Config>) -> Self {
-        let commands = view.me == view.config.commander;
-        let order = input.filter(|_| commands).unwrap_or(Value::DEFAULT);
+        let is_commander = view.me == view.config.commander;
+        let order = input.filter(|_| is_commander).unwrap_or(Value::DEFAULT);
         let inner = view.part(&view.config.vector, RULES.len(), view.last);
         Self { inner: V::start(Some(order), &inner) }
     }
@@ -86,7 +86,7 @@ impl<V: Rounds<Problem = Problem>> Rounds for FromVector<V> {
         let vector = self.inner.receive(round, inbox, &inner)?;
         view.cite(PICK);
         let most = || most_frequent(vector.iter().copied(), Self::domain(view.config));
-        let entry = match view.is_flawed(MOST) {
+        let entry = match view.has_mutation(MOST_FREQUENT) {
             true => most().map(|(value, _)| value),
             false => vector.get(view.config.commander.index()).copied(),
         };
@@ -97,16 +97,23 @@ impl<V: Rounds<Problem = Problem>> Rounds for FromVector<V> {
         V::deadline(group, &config.vector, failures)
     }
 
-    fn alike(a: Process, b: Process, group: Group, config: &Self::Config) -> bool {
+    fn are_symmetric(a: Process, b: Process, group: Group, config: &Self::Config) -> bool {
         let lieutenants = a != config.commander && b != config.commander;
-        a == b || lieutenants && V::alike(a, b, group, &config.vector)
+        a == b || lieutenants && V::are_symmetric(a, b, group, &config.vector)
     }
 
-    fn vocabulary<'a>(liar: Liar<'a, Self>, round: u16, to: Process) -> Vocabulary<'a, V::Message> {
-        let (config, seen) = (&liar.config.vector, liar.seen.to_vec());
-        words::<Self, V, _>(liar, PartView { config, round, last: liar.last, seen }, to, |word| {
-            word
-        })
+    fn lies<'a>(
+        traitor: ByzantineView<'a, Self>,
+        round: u16,
+        to: Process,
+    ) -> LieSpace<'a, V::Message> {
+        let (config, seen) = (&traitor.config.vector, traitor.received.to_vec());
+        lift_lies::<Self, V, _>(
+            traitor,
+            SubprotocolView { config, round, last: traitor.last, seen },
+            to,
+            |lie| lie,
+        )
     }
 
     fn describe() -> Description {
@@ -140,8 +147,9 @@ impl<V: Rounds<Problem = Problem>> Rounds for FromVector<V> {
     }
 }
 
-/// Generals over the interactive consistency of om.
-pub type GeneralsFromVector = FromVector<InteractiveConsistency>;
+/// A protocol for the Byzantine generals, built on interactive consistency by the oral messages
+/// algorithm.
+pub type GeneralsFromVector = GeneralsViaInteractiveConsistency<InteractiveConsistency>;
 
 fn claims() -> Vec<Claim> {
     let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);

@@ -7,4 +7,4 @@ pub mod generals_from_vector;
 pub mod order_from_consensus;
 pub mod vector_from_consensus;
 
-pub use order_from_consensus::orders::Orders;
+pub use order_from_consensus::description::ConsensusForTotalOrder;

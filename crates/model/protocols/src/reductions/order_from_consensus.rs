@@ -1,21 +1,20 @@
-//! Total order from consensus: the group decides, one process after the other, whose message is
+//! Total order multicast from binary consensus: a sequence of instances decides whose message is
 //! next.
 //!
 //! Problem: multicast. Source: Chandra, Toueg 1996, 7; Mostéfaoui, Raynal 2000, on binary
 //! consensus.
-//! Resilience: n > 2f crashes, and whatever else the consensus below needs to decide.
+//! Resilience: n > 2f crashes, plus whatever the underlying consensus needs to terminate.
 //!
-//! Instance k of the consensus decides for all whether the next message of process k mod n is
-//! delivered now. All run the instances in the same order and take the same decisions, so all
-//! deliver in one order.
+//! Consensus instance k decides whether the next message of process k mod n is delivered now. All
+//! processes run the instances in the same order and get the same decisions, so all deliver in the
+//! same order.
 //!
-//! What differs: the source decides on sets of messages. Here instance k of the consensus decides
-//! on one bit: whether the next message of process k mod n comes now. So any consensus will do,
-//! and since only the bit is agreed on, messages travel by uniform reliable multicast: what one
-//! process had when it proposed 1, all correct ones will have. Who decides tells all, and runs the
-//! instance no longer.
+//! What differs: the source decides on sets of messages. Here each instance decides one bit, so any
+//! binary consensus will do. Since only the bit is agreed on, messages are sent by uniform reliable
+//! multicast: a message that one process had when it proposed 1 reaches all correct processes. A
+//! process that decides announces the decision and stops the instance.
 
-pub(crate) mod orders;
+pub(crate) mod description;
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -24,83 +23,86 @@ use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{
-    Context, Data, Description, Domain, Fields, Group, Part, Process, Protocol, Renamed, Renaming,
-    Request, Rule, Setup, Stable, Value, mutants, rules,
+    Context, Data, Description, Domain, Fields, Group, Process, Protocol, Renamed, Renaming,
+    Request, Rule, Setup, Stable, SubProtocol, Value, mutants, rules,
 };
 use quorate_problems::{Delivery, Multicast};
 
-use self::orders::Orders;
-use crate::multicast::letter::{Config as Common, Id, Letter, send_others};
-use crate::multicast::uniform::{self, Uniform};
+use self::description::ConsensusForTotalOrder;
+use crate::multicast::common::{Config as Common, MulticastId, MulticastMessage, send_others};
+use crate::multicast::uniform::{self, UniformReliableMulticast};
 
 rules! {
-    TAKE_PART = "T1": "with a message whose turn may come, or word of this instance, take part";
-    PROPOSE = "T2": "propose 1 if the message that it asks about is here, else 0";
+    TAKE_PART = "T1": "join the current instance on holding a deliverable message, or on hearing \
+        of this instance or a later one";
+    PROPOSE = "T2": "propose 1 if the message that the instance is about has arrived, else 0";
     TELL = "T3": "tell all what an instance decided, and go on to the next one";
-    TOLD = "T4": "pass the first word of a decision on to all, and take it as decided";
+    RELAY_DECISION = "T4": "relay the first announcement of a decision to all, and adopt it";
     DELIVER = "T5": "if 1 was decided, wait for the message that was asked about, and deliver it";
 }
 
 mutants! {
-    IDS_ONLY = "ids-only" breaks DELIVER: "agrees on which message comes and does not wait for it: \
-        whoever does not have it goes on without", "";
+    IDS_ONLY = "ids-only" breaks DELIVER: "agrees on which message is next but does not wait for \
+        it: a process that lacks it skips it", "";
     BLINDLY = "proposes-blindly" breaks PROPOSE: "proposes 1 whether the message is here or not",
         "";
-    IDENTIFIERS = "identifiers" breaks PROPOSE: "takes a message for here as soon as it has one \
-        itself, although a crash may lose all other copies", "described by Ekwall, Schiper 2006";
-    QUIET = "tells-nobody" breaks TELL: "goes on, and does not tell what was decided", "";
-    NOT_ON = "takes-it-quietly" breaks TOLD: "takes a decision that it is told, and passes it on \
-        to nobody", "";
+    IDENTIFIERS = "identifiers" breaks PROPOSE: "proposes 1 as soon as it has a copy of the \
+        message, although a crash may lose all other copies", "described by Ekwall, Schiper 2006";
+    TELLS_NOBODY = "tells-nobody" breaks TELL: "goes on, and does not tell what was decided", "";
+    NO_DECISION_RELAY = "takes-it-quietly" breaks RELAY_DECISION: "takes a decision that it is \
+        told, and passes it on to nobody", "";
 }
 
 const ZERO: Value = Value(0);
 const ONE: Value = Value(1);
 
-/// The number of rules that stand before those of the consensus.
-const ABOVE: usize = RULES.len() + uniform::RULES.len();
+/// The index of the inner consensus's first rule in the combined list of protocol rules that traces
+/// cite.
+const CONSENSUS_RULE_OFFSET: usize = RULES.len() + uniform::RULES.len();
 
-/// All rules, those of the consensus last.
-pub(super) fn rules_over(consensus: Vec<Rule>) -> Vec<Rule> {
+/// Returns the rules of this protocol and of uniform multicast, followed by those of the consensus.
+pub(super) fn rules_with(consensus: Vec<Rule>) -> Vec<Rule> {
     RULES.iter().chain(uniform::RULES).copied().chain(consensus).collect()
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of total order multicast from consensus.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config<C> {
-    /// What all multicast protocols have.
+    /// The settings shared by all multicast protocols.
     pub common: Common,
-    /// The consensus, on two values.
+    /// The configuration of the inner binary consensus.
     pub consensus: C,
 }
 
-/// What is sent.
+/// A message of total order multicast from consensus.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message<M> {
-    /// A message on its way to all.
-    Letter(Letter),
-    /// A message of an instance of the consensus.
+    /// A message of the underlying uniform reliable multicast.
+    Broadcast(MulticastMessage),
+    /// A message of the consensus instance with this number.
     Inner(u32, M),
-    /// What an instance decided: whether the message comes now.
+    /// Message that announces the decision of a binary consensus instance: true if the multicast
+    /// that the instance is about is delivered next.
     Decided(u32, bool),
 }
 
 impl<M: quorate_kernel::Message> quorate_kernel::Message for Message<M> {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
-            Self::Letter(letter) => letter.label(name),
-            // The values of the consensus are bits, and not what the payloads are called.
+            Self::Broadcast(payload_message) => payload_message.label(name),
+            // Consensus values are bits, so they are not printed with the names of payloads.
             Self::Inner(k, message) => {
                 format!("[{k}] {}", message.label(&|bit| format!("{}", bit.0)))
             }
-            Self::Decided(k, comes) => {
-                format!("[{k}] {}", if *comes { "comes" } else { "not now" })
+            Self::Decided(k, deliver) => {
+                format!("[{k}] {}", if *deliver { "decided: deliver" } else { "decided: skip" })
             }
         }
     }
 }
 
-/// A timer of an instance.
+/// A timer of the inner consensus, tagged with its instance number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Timer<T> {
     instance: u32,
@@ -113,18 +115,19 @@ impl<T: Renamed> Renamed for Timer<T> {
     }
 }
 
-/// A record of a part.
+/// An update to the stable storage of a subprotocol.
 #[derive(Clone, Data)]
 pub enum Record<R> {
-    /// Of the multicast below, which never stores anything.
+    /// A placeholder disk record for the underlying multicast, which stores nothing.
     Nothing,
-    /// Of an instance.
+    /// A disk record of the consensus instance with this number.
     Inner(u32, R),
-    /// An instance is done with: what it stored is not needed any more.
+    /// Disk record that discards the stable state of the completed consensus instance with this
+    /// number.
     Done(u32),
 }
 
-/// What each instance has stored.
+/// The stable state of each unfinished consensus instance.
 #[derive(Clone, Default, Data)]
 pub struct Durable<S> {
     instances: BTreeMap<u32, S>,
@@ -142,111 +145,123 @@ impl<S: Stable> Stable for Durable<S> {
     }
 }
 
-/// Messages of one instance, and who sent them.
-type Mail<C> = Vec<(Process, <C as Protocol>::Message)>;
+/// The buffered messages of one consensus instance, with their senders.
+type BufferedMessages<C> = Vec<(Process, <C as Protocol>::Message)>;
 
-/// The state of one process, over a consensus `C`.
+/// The state of one process of total order multicast built on the consensus `C`.
 #[derive(Clone, Data)]
 #[data(except(Debug))]
-pub struct ConsensusOrder<C: Protocol> {
-    multicast: Uniform,
-    /// Messages that are here and not delivered.
-    waiting: BTreeMap<Id, Value>,
-    /// The number of messages of each process are delivered.
+pub struct TotalOrderFromConsensus<C: Protocol> {
+    multicast: UniformReliableMulticast,
+    /// The messages that uniform multicast has delivered and that are not yet ordered.
+    waiting: BTreeMap<MulticastId, Value>,
+    /// The number of delivered messages of each process.
     delivered: Vec<u16>,
-    /// The instance whose turn it is.
-    turn: u32,
-    /// That instance, if this process takes part in it.
+    /// The number of the current consensus instance.
+    current_instance: u32,
+    /// The state of the current consensus instance, keyed by its number, if this process has joined
+    /// it and does not yet know its decision.
     running: BTreeMap<u32, C>,
-    /// What came for instances before they began here.
-    early: BTreeMap<u32, Mail<C>>,
-    /// What is decided and not yet done.
+    /// The messages that arrived for consensus instances that this process has not yet started.
+    buffered: BTreeMap<u32, BufferedMessages<C>>,
+    /// The known decisions (deliver or skip) of consensus instances that are not yet carried out,
+    /// by instance.
     decided: BTreeMap<u32, bool>,
 }
 
-impl<C: Protocol> Debug for ConsensusOrder<C> {
+impl<C: Protocol> Debug for TotalOrderFromConsensus<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut shown = out.debug_struct("ConsensusOrder");
+        let mut builder = out.debug_struct("ConsensusOrder");
         self.fields(&mut |name, field| {
-            shown.field(name, field);
+            builder.field(name, field);
         });
-        shown.finish()
+        builder.finish()
     }
 }
 
-type Cx<'a, C> = Context<'a, ConsensusOrder<C>>;
+type Cx<'a, C> = Context<'a, TotalOrderFromConsensus<C>>;
 
-impl<C: Orders> ConsensusOrder<C> {
-    /// Runs a handler of the multicast below; what it delivers waits for its turn here.
-    fn below(
+impl<C: ConsensusForTotalOrder> TotalOrderFromConsensus<C> {
+    /// Runs a handler of the underlying multicast, and queues its deliveries for ordering.
+    fn with_multicast(
         &mut self,
         cx: &mut Cx<'_, C>,
-        handler: impl FnOnce(&mut Uniform, &mut Context<'_, Uniform>),
+        run: impl FnOnce(&mut UniformReliableMulticast, &mut Context<'_, UniformReliableMulticast>),
     ) {
-        let part = Part {
+        let part = SubProtocol {
             config: &cx.config.common,
             stable: &|_| (),
             record: &|()| Record::Nothing,
-            message: &Message::Letter,
+            message: &Message::Broadcast,
             timer: &|never| match never {},
         };
-        let delivered = cx.part(&part, RULES.len(), |cx| handler(&mut self.multicast, cx));
+        let delivered = cx.part(&part, RULES.len(), |cx| run(&mut self.multicast, cx));
         for Delivery { sender, number, payload } in delivered {
-            self.hold(Id { sender, number }, payload);
+            self.hold(MulticastId { sender, number }, payload);
         }
         self.advance(cx);
     }
 
-    /// Keeps a message until its turn, if that has not been.
-    fn hold(&mut self, id: Id, payload: Value) {
+    /// Queues a message for ordering, unless it has already been delivered.
+    fn hold(&mut self, id: MulticastId, payload: Value) {
         if self.delivered.get(id.sender.index()).is_some_and(|last| *last < id.number) {
             self.waiting.insert(id, payload);
         }
     }
 
-    /// Runs a handler of the instance whose turn it is, if this process takes part in it.
-    fn inside(&mut self, cx: &mut Cx<'_, C>, handler: impl FnOnce(&mut C, &mut Context<'_, C>)) {
-        let turn = self.turn;
-        let Some(mut instance) = self.running.remove(&turn) else { return };
-        let decided = Self::part(turn, cx, |cx| handler(&mut instance, cx));
+    /// Runs a handler of the current consensus instance, if this process has joined it, and
+    /// announces a resulting decision.
+    fn with_instance(
+        &mut self,
+        cx: &mut Cx<'_, C>,
+        handler: impl FnOnce(&mut C, &mut Context<'_, C>),
+    ) {
+        let current_instance = self.current_instance;
+        let Some(mut instance) = self.running.remove(&current_instance) else { return };
+        let decided = Self::run_instance(current_instance, cx, |cx| handler(&mut instance, cx));
         match decided {
-            None => drop(self.running.insert(turn, instance)),
-            Some(comes) => {
+            None => drop(self.running.insert(current_instance, instance)),
+            Some(deliver) => {
                 cx.cite(TELL);
-                if !cx.is_flawed(QUIET) {
-                    send_others(&Message::Decided(turn, comes), cx);
+                if !cx.has_mutation(TELLS_NOBODY) {
+                    send_others(&Message::Decided(current_instance, deliver), cx);
                 }
-                self.decided.insert(turn, comes);
+                self.decided.insert(current_instance, deliver);
             }
         }
     }
 
-    /// What a handler of an instance decides.
-    fn part(k: u32, cx: &mut Cx<'_, C>, handler: impl FnOnce(&mut Context<'_, C>)) -> Option<bool> {
-        let part = Part {
+    /// Runs `handler` in the context of consensus instance `k`, and returns its decision, if any.
+    fn run_instance(
+        k: u32,
+        cx: &mut Cx<'_, C>,
+        handler: impl FnOnce(&mut Context<'_, C>),
+    ) -> Option<bool> {
+        let part = SubProtocol {
             config: &cx.config.consensus,
             stable: &|all: &Durable<C::Stable>| all.instances.get(&k).cloned().unwrap_or_default(),
             record: &|record| Record::Inner(k, record),
             message: &|message| Message::Inner(k, message),
             timer: &|timer| Timer { instance: k, timer },
         };
-        let outputs = cx.part(&part, ABOVE, handler);
+        let outputs = cx.part(&part, CONSENSUS_RULE_OFFSET, handler);
         outputs.first().map(|bit| *bit == ONE)
     }
 
-    /// The message that the instance asks about.
-    fn asked(&self) -> Id {
-        let sender = Process((self.turn as usize % self.delivered.len().max(1)) as u16);
+    /// Returns the id of the multicast whose delivery the current consensus instance decides on.
+    fn candidate(&self) -> MulticastId {
+        let sender = Process((self.current_instance as usize % self.delivered.len().max(1)) as u16);
         let delivered = self.delivered.get(sender.index()).copied().unwrap_or_default();
-        Id { sender, number: delivered.saturating_add(1) }
+        MulticastId { sender, number: delivered.saturating_add(1) }
     }
 
-    /// Does all that can be done: deliver what is decided, and begin the instance that is due.
+    /// Carries out known consensus decisions and starts consensus instances until no more progress
+    /// is possible.
     fn advance(&mut self, cx: &mut Cx<'_, C>) {
         loop {
-            let moved = match self.decided.get(&self.turn) {
-                Some(&comes) => self.conclude(comes, cx),
-                None => self.begin(cx),
+            let moved = match self.decided.get(&self.current_instance) {
+                Some(&deliver) => self.conclude(deliver, cx),
+                None => self.start_instance(cx),
             };
             if !moved {
                 return;
@@ -254,86 +269,90 @@ impl<C: Orders> ConsensusOrder<C> {
         }
     }
 
-    /// Acts on what the instance decided; false if the message is not here yet.
-    fn conclude(&mut self, comes: bool, cx: &mut Cx<'_, C>) -> bool {
-        if comes {
-            let id = self.asked();
+    /// Carries out the current instance's decision and moves to the next instance. Returns false if
+    /// the message to deliver has not arrived.
+    fn conclude(&mut self, deliver: bool, cx: &mut Cx<'_, C>) -> bool {
+        if deliver {
+            let id = self.candidate();
             let payload = self.waiting.remove(&id);
-            if payload.is_none() && !cx.is_flawed(IDS_ONLY) {
+            if payload.is_none() && !cx.has_mutation(IDS_ONLY) {
                 return false;
             }
             cx.cite(DELIVER);
             self.delivered[id.sender.index()] = id.number;
             payload.into_iter().for_each(|payload| cx.output(id.delivery(payload)));
         }
-        self.decided.remove(&self.turn);
-        if cx.stable().instances.contains_key(&self.turn) {
-            cx.persist(Record::Done(self.turn));
+        self.decided.remove(&self.current_instance);
+        if cx.stable().instances.contains_key(&self.current_instance) {
+            cx.persist(Record::Done(self.current_instance));
         }
-        self.turn = self.turn.saturating_add(1);
+        self.current_instance = self.current_instance.saturating_add(1);
         true
     }
 
-    /// Takes part in the instance whose turn it is, if there is reason to.
-    fn begin(&mut self, cx: &mut Cx<'_, C>) -> bool {
-        let turn = self.turn;
-        if self.running.contains_key(&turn) || !self.has_reason() {
+    /// Joins the current consensus instance if some sender's next message waits to be ordered or
+    /// others have reached the instance. Returns true if it did.
+    fn start_instance(&mut self, cx: &mut Cx<'_, C>) -> bool {
+        let current_instance = self.current_instance;
+        if self.running.contains_key(&current_instance) || !self.has_work() {
             return false;
         }
         cx.cite(TAKE_PART);
         cx.cite(PROPOSE);
-        let here = self.waiting.contains_key(&self.asked()) || cx.is_flawed(BLINDLY);
+        let here = self.waiting.contains_key(&self.candidate()) || cx.has_mutation(BLINDLY);
         let proposal = if here { ONE } else { ZERO };
         let mut begun = None;
-        // Nothing is decided yet: nothing has been proposed.
-        let _ = Self::part(turn, cx, |cx| begun = Some(C::start(cx)));
-        self.running.extend(begun.map(|instance| (turn, instance)));
-        self.inside(cx, |instance, cx| instance.on_input(proposal, cx));
-        for (from, message) in self.early.remove(&turn).unwrap_or_default() {
-            self.inside(cx, |instance, cx| instance.on_message(from, message, cx));
+        // Starting cannot decide, since nothing has been proposed yet.
+        let _ = Self::run_instance(current_instance, cx, |cx| begun = Some(C::start(cx)));
+        self.running.extend(begun.map(|instance| (current_instance, instance)));
+        self.with_instance(cx, |instance, cx| instance.on_input(proposal, cx));
+        for (from, message) in self.buffered.remove(&current_instance).unwrap_or_default() {
+            self.with_instance(cx, |instance, cx| instance.on_message(from, message, cx));
         }
         true
     }
 
-    /// True if a message is here whose turn may come, or others are at this instance or beyond.
-    fn has_reason(&self) -> bool {
+    /// Returns true if some sender's next message is waiting, or if other processes have reached
+    /// this instance or a later one.
+    fn has_work(&self) -> bool {
         let next = |(at, delivered): (usize, &u16)| {
-            let id = Id { sender: Process(at as u16), number: delivered.saturating_add(1) };
+            let id =
+                MulticastId { sender: Process(at as u16), number: delivered.saturating_add(1) };
             self.waiting.contains_key(&id)
         };
-        !self.early.is_empty()
+        !self.buffered.is_empty()
             || !self.decided.is_empty()
             || self.delivered.iter().enumerate().any(next)
     }
 
-    fn on_decided(&mut self, k: u32, comes: bool, cx: &mut Cx<'_, C>) {
-        if k < self.turn || self.decided.contains_key(&k) {
+    fn on_decided(&mut self, k: u32, deliver: bool, cx: &mut Cx<'_, C>) {
+        if k < self.current_instance || self.decided.contains_key(&k) {
             return;
         }
-        cx.cite(TOLD);
-        if !cx.is_flawed(NOT_ON) {
-            send_others(&Message::Decided(k, comes), cx);
+        cx.cite(RELAY_DECISION);
+        if !cx.has_mutation(NO_DECISION_RELAY) {
+            send_others(&Message::Decided(k, deliver), cx);
         }
-        self.decided.insert(k, comes);
-        self.early.remove(&k);
+        self.decided.insert(k, deliver);
+        self.buffered.remove(&k);
         self.running.remove(&k);
         self.advance(cx);
     }
 
     fn on_inner(&mut self, from: Process, k: u32, message: C::Message, cx: &mut Cx<'_, C>) {
-        if k < self.turn || self.decided.contains_key(&k) {
+        if k < self.current_instance || self.decided.contains_key(&k) {
             return;
         }
         if self.running.contains_key(&k) {
-            self.inside(cx, |instance, cx| instance.on_message(from, message, cx));
+            self.with_instance(cx, |instance, cx| instance.on_message(from, message, cx));
         } else {
-            self.early.entry(k).or_default().push((from, message));
+            self.buffered.entry(k).or_default().push((from, message));
         }
         self.advance(cx);
     }
 }
 
-impl<C: Orders> Protocol for ConsensusOrder<C> {
+impl<C: ConsensusForTotalOrder> Protocol for TotalOrderFromConsensus<C> {
     type Problem = Multicast;
     type Config = Config<C::Config>;
     type Message = Message<C::Message>;
@@ -347,65 +366,68 @@ impl<C: Orders> Protocol for ConsensusOrder<C> {
     }
 
     fn round(&self) -> u32 {
-        self.turn
+        self.current_instance
     }
 
     fn start(cx: &mut Cx<'_, C>) -> Self {
         Self {
-            multicast: Uniform::default(),
+            multicast: UniformReliableMulticast::default(),
             waiting: BTreeMap::new(),
             delivered: alloc::vec![0; cx.group.size()],
-            turn: 0,
+            current_instance: 0,
             running: BTreeMap::new(),
-            early: BTreeMap::new(),
+            buffered: BTreeMap::new(),
             decided: BTreeMap::new(),
         }
     }
 
     fn on_input(&mut self, payload: Value, cx: &mut Cx<'_, C>) {
-        self.below(cx, |multicast, cx| multicast.on_input(payload, cx));
+        self.with_multicast(cx, |multicast, cx| multicast.on_input(payload, cx));
     }
 
     fn on_message(&mut self, from: Process, message: Self::Message, cx: &mut Cx<'_, C>) {
         match message {
-            Message::Letter(letter) => {
-                if cx.is_flawed(IDENTIFIERS) {
-                    self.hold(letter.id, letter.payload);
+            Message::Broadcast(payload_message) => {
+                if cx.has_mutation(IDENTIFIERS) {
+                    self.hold(payload_message.id, payload_message.payload);
                 }
-                self.below(cx, |multicast, cx| multicast.on_message(from, letter, cx));
+                self.with_multicast(cx, |multicast, cx| {
+                    multicast.on_message(from, payload_message, cx)
+                });
             }
             Message::Inner(k, message) => self.on_inner(from, k, message, cx),
-            Message::Decided(k, comes) => self.on_decided(k, comes, cx),
+            Message::Decided(k, deliver) => self.on_decided(k, deliver, cx),
         }
     }
 
     fn on_timer(&mut self, timer: Self::Timer, cx: &mut Cx<'_, C>) {
-        if timer.instance == self.turn {
-            self.inside(cx, |instance, cx| instance.on_timer(timer.timer, cx));
+        if timer.instance == self.current_instance {
+            self.with_instance(cx, |instance, cx| instance.on_timer(timer.timer, cx));
             self.advance(cx);
         }
     }
 
     fn describe() -> Description {
-        orders::describe::<C>()
+        description::describe::<C>()
     }
 
     fn configure(setup: &Setup) -> Result<Self::Config, String> {
-        setup.only_or(&[], Common::NUMBERS)?;
+        setup.check_known_with(&[], Common::NUMERIC_KEYS)?;
         let bits = Setup { domain: Domain::BINARY, settings: Vec::new(), ..setup.clone() };
-        Ok(Config { common: Common::of(setup)?, consensus: C::configure(&bits)? })
+        Ok(Config { common: Common::from_setup(setup)?, consensus: C::configure(&bits)? })
     }
 
     fn requests(_: &Setup, config: &Self::Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
         config.common.requests(inputs)
     }
 
-    /// Each turn of all processes delivers one message of everybody who has one. That every
-    /// instance takes as long as one may is next to impossible, so a fortieth is allowed for.
-    fn calm_ticks(group: Group, config: &Self::Config) -> u64 {
-        let instances = u64::from(group.n).saturating_mul(config.common.each + 3);
-        let one = C::calm_ticks(group, &config.consensus);
+    /// Returns the time allowed for termination: one pass of n consensus instances per message of a
+    /// sender, and three more passes. All instances taking their worst-case time is extremely
+    /// unlikely, so each gets a fortieth of it, plus one full worst case in total.
+    fn recovery_ticks(group: Group, config: &Self::Config) -> u64 {
+        let instances = u64::from(group.n).saturating_mul(config.common.multicasts_per_process + 3);
+        let one = C::recovery_ticks(group, &config.consensus);
         let all = one.saturating_add((one / 40).saturating_mul(instances));
-        config.common.calm(group, 4).saturating_add(all)
+        config.common.deadline_after(group, 4).saturating_add(all)
     }
 }

@@ -1,9 +1,10 @@
-//! Interactive consistency from consensus: n times the generals from consensus, side by side.
+//! Interactive consistency from consensus: n parallel instances of the generals from consensus.
 //!
-//! Problem: interactive consistency, wherever consensus can be had with integrity.
+//! Problem: interactive consistency, wherever consensus with integrity is solvable.
 //! Source: Coulouris et al. 2012, 15.5.2, the relation between the problems.
 //!
-//! Everybody tells all its value, and for each process all agree on what that process said.
+//! Every process sends its value to all, and one consensus instance per process agrees on what that
+//! process sent.
 //!
 //! What differs: nothing; the inner consensus is eig.
 
@@ -13,11 +14,11 @@ use alloc::vec::Vec;
 use quorate_kernel::{Bound, Claim, Description, Faults, Rounds, Setup};
 
 use super::generals_from_consensus::GeneralsFromConsensus;
-use crate::tree::affordable;
-use crate::vector::side_by_side::{MUTANTS, RULES, SideBySide, Vector};
+use crate::eig_tree::check_tree_size;
+use crate::vector::parallel_generals::{MUTANTS, ParallelGenerals, ParallelisableGenerals, RULES};
 
-/// n generals from consensus side by side.
-pub type VectorFromConsensus = Vector<GeneralsFromConsensus>;
+/// Interactive consistency by n parallel instances of the generals from consensus.
+pub type VectorFromConsensus = ParallelGenerals<GeneralsFromConsensus>;
 
 fn claims() -> Vec<Claim> {
     let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);
@@ -30,18 +31,18 @@ fn claims() -> Vec<Claim> {
     .into()
 }
 
-impl SideBySide for GeneralsFromConsensus {
+impl ParallelisableGenerals for GeneralsFromConsensus {
     fn describe_vector() -> Description {
         Description {
             title: "everybody tells its value, and all agree on what each said",
             source: "Coulouris et al. 2012, 15.5.2",
-            notes: "The composition of vector-from-generals and generals-from-consensus, over eig: \
-                one round more than interactive-consistency, and n agreements at once. It closes \
-                the circle: any of the three problems solves the other two in the synchronous \
-                model at n > 3f.",
+            notes: "This composes vector-from-generals and generals-from-consensus, over eig. It \
+                takes one round more than interactive-consistency, and runs n agreements at once. \
+                It shows that in the synchronous model with n > 3f, any of the three problems \
+                solves the other two.",
             faults: Faults::Byzantine,
             bound: Bound::THIRD,
-            heavy: &[(4, 1)],
+            slow_groups: &[(4, 1)],
             rounds: "f+2",
             messages: "n(n-1) + (f+1)n^2(n-1)",
             mutants: MUTANTS.to_vec(),
@@ -52,6 +53,6 @@ impl SideBySide for GeneralsFromConsensus {
     }
 
     fn fits(setup: &Setup) -> Result<(), String> {
-        affordable(setup.group, None, u64::from(setup.group.n))
+        check_tree_size(setup.group, None, u64::from(setup.group.n))
     }
 }

@@ -1,4 +1,4 @@
-//! Protocols in which generals agree on an attack although messages may be lost.
+//! Coordinated attack (the two generals problem): agreement over links that may lose messages.
 
 use alloc::format;
 use alloc::string::String;
@@ -8,8 +8,8 @@ use quorate_kernel::Domain;
 pub mod two_generals;
 pub mod two_generals_random;
 
-/// Checks that there are two values, to retreat and to attack.
-fn attack_or_not(domain: Domain) -> Result<(), String> {
+/// Returns an error unless the domain has exactly two values, retreat and attack.
+fn require_binary(domain: Domain) -> Result<(), String> {
     match domain == Domain::BINARY {
         true => Ok(()),
         false => Err(format!("generals attack or retreat: 2 values, not {}", domain.size)),

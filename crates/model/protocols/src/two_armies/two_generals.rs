@@ -1,21 +1,21 @@
-//! Two generals who acknowledge each other's acknowledgements.
+//! The two generals protocol: a fixed number of alternating acknowledgements.
 //!
 //! Problem: coordinated attack. Source: Akkoyunlu, Ekanadham, Huber 1975; Gray 1978.
 //! Resilience: none, which is the point: the sender of the last message cannot know whether it
-//! came, and no number of messages changes that.
+//! arrived, and no number of messages changes that.
 //!
-//! The rule: message 1 proposes the attack, each later one acknowledges the one before, and both
-//! generals know how many there are to be. A general attacks if and only if it is ready to and
-//! got the last message that it could get. So losing the last message parts them, and losing any
-//! other lets both retreat.
+//! Message 1 proposes the attack, each later message acknowledges the previous one, and both
+//! generals know the total number. A general attacks if and only if it is ready and has received
+//! the last message addressed to it. So losing the last message makes them disagree, and losing any
+//! other makes both retreat.
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Process,
-    Protocol, Search, Setup, Timing, Value, Weaker, mutants, rules,
+    Bound, Claim, Context, Cost, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
+    Process, Protocol, Setup, Timing, Value, WeakerAssumption, mutants, rules,
 };
 use quorate_problems::CoordinatedAttack;
 
@@ -23,37 +23,37 @@ rules! {
     PROPOSE = "1": "the first general, if it is ready, proposes the attack";
     ACKNOWLEDGE = "2": "a general that is ready acknowledges the message that came, up to the last \
         one agreed";
-    ATTACK = "3a": "when no message can arrive any more, attack if ready and if the last message \
-        that one can get has come";
-    RETREAT = "3b": "when no message can arrive any more, retreat in all other cases";
+    ATTACK = "3a": "at the deadline, attack if ready and if the last expected message has arrived";
+    RETREAT = "3b": "at the deadline, retreat in all other cases";
 }
 
 mutants! {
     READY_ALONE = "ready-alone" breaks ATTACK: "attacks if it is ready, whatever came", "";
-    UNREADY = "acknowledges-unready" breaks ACKNOWLEDGE: "acknowledges what comes, ready or not",
-        "";
+    ACKS_UNREADY = "acknowledges-unready" breaks ACKNOWLEDGE: "acknowledges what comes, ready or \
+        not", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of the two generals protocol.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// Retreat and attack.
+    /// The binary domain: retreat and attack.
     pub domain: Domain,
-    /// The process that proposes.
+    /// The general that proposes the attack.
     pub general: Process,
-    /// The number of messages that there are if none is lost.
+    /// The number of messages in a run without losses.
     pub messages: u32,
-    /// The time at which both decide, in ticks.
-    pub over_ticks: u64,
+    /// The time at which both generals decide whether to attack, in ticks.
+    pub deadline_ticks: u64,
 }
 
-/// What is sent.
+/// A message of the two generals protocol.
 #[derive(Clone, Copy, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// Message 1: let us attack.
+    /// Message 1, which proposes the attack.
     Attack,
-    /// The message of this number, from 2: the one before it came.
+    /// An acknowledgement of the other general's previous message. It carries its own position in
+    /// the exchange, from 2.
     Acknowledge(u32),
 }
 
@@ -75,16 +75,17 @@ impl quorate_kernel::Message for Message {
     }
 }
 
-/// The one timer: the time of all messages is over.
+/// The timer at which both generals decide, after all messages must have arrived.
 #[derive(Clone, Copy, Data)]
-pub struct Over;
+pub struct Deadline;
 
-/// One general.
+/// The state of one of the two generals.
 #[derive(Clone, Data)]
 pub struct TwoGenerals {
-    /// True if it is ready to attack.
+    /// True if the general's input is to attack.
     ready: bool,
-    /// The number of the last message that came; 0 before the first.
+    /// The sequence number of the last message that this general accepted; 0 before the first. A
+    /// general that is not ready accepts none.
     heard: u32,
 }
 
@@ -92,15 +93,16 @@ type Cx<'a> = Context<'a, TwoGenerals>;
 
 impl TwoGenerals {
     fn send(number: u32, cx: &mut Cx<'_>) {
-        let words = if number == 1 { Message::Attack } else { Message::Acknowledge(number) };
+        let message = if number == 1 { Message::Attack } else { Message::Acknowledge(number) };
         for other in cx.group.others(cx.me) {
-            cx.send(other, words);
+            cx.send(other, message);
         }
     }
 }
 
-/// The number of the last message that a general can get: the first one gets the even ones.
-fn last_to(me: Process, config: &Config) -> u32 {
+/// Returns the number of the last message addressed to `me` in a run without losses. The proposing
+/// general receives the even numbers.
+fn last_message_to(me: Process, config: &Config) -> u32 {
     let even = me == config.general;
     config.messages - u32::from(config.messages.is_multiple_of(2) != even)
 }
@@ -109,7 +111,7 @@ impl Protocol for TwoGenerals {
     type Problem = CoordinatedAttack;
     type Config = Config;
     type Message = Message;
-    type Timer = Over;
+    type Timer = Deadline;
     type Stable = ();
 
     fn domain(config: &Config) -> Domain {
@@ -117,7 +119,7 @@ impl Protocol for TwoGenerals {
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        cx.set_timer(Over, cx.config.over_ticks);
+        cx.set_timer(Deadline, cx.config.deadline_ticks);
         Self { ready: false, heard: 0 }
     }
 
@@ -134,9 +136,9 @@ impl Protocol for TwoGenerals {
 
     fn on_message(&mut self, _: Process, message: Message, cx: &mut Cx<'_>) {
         let number = message.number();
-        let due = number > self.heard && number <= last_to(cx.me, cx.config);
-        let ready = self.ready || cx.is_flawed(UNREADY);
-        if !ready || !due || number % 2 != last_to(cx.me, cx.config) % 2 {
+        let due = number > self.heard && number <= last_message_to(cx.me, cx.config);
+        let ready = self.ready || cx.has_mutation(ACKS_UNREADY);
+        if !ready || !due || number % 2 != last_message_to(cx.me, cx.config) % 2 {
             return;
         }
         self.heard = number;
@@ -146,9 +148,9 @@ impl Protocol for TwoGenerals {
         }
     }
 
-    fn on_timer(&mut self, Over: Over, cx: &mut Cx<'_>) {
-        let agreed = self.ready && self.heard == last_to(cx.me, cx.config);
-        let alone = self.ready && cx.is_flawed(READY_ALONE);
+    fn on_timer(&mut self, Deadline: Deadline, cx: &mut Cx<'_>) {
+        let agreed = self.ready && self.heard == last_message_to(cx.me, cx.config);
+        let alone = self.ready && cx.has_mutation(READY_ALONE);
         let attacks = agreed || alone;
         cx.cite(if attacks { ATTACK } else { RETREAT });
         cx.output(Value(u16::from(attacks)));
@@ -160,26 +162,27 @@ impl Protocol for TwoGenerals {
             title: "acknowledge the acknowledgement: the last message can still be lost",
             source: "Akkoyunlu, Ekanadham, Huber 1975; Gray 1978; Lynch 1996, 5.1",
             timing: Timing::Synchronous,
-            notes: "Whoever sends the last message attacks without knowing that it came, and if it \
-                did not, attacks alone. One message more only changes who that is: drop the last \
-                message from a run in which both attack and its sender cannot tell, so both must \
-                attack still; and so on until no message is left, and they attack without a word. \
-                So no protocol does it if messages may be lost, however many it sends. Over links \
-                that lose nothing two messages are enough: with one the first general would never \
-                learn whether the other is ready. --set messages=K, from 2, is how many are sent. \
-                Real systems give up knowing at the same time: they retry, and make a repeated \
-                request harmless.",
+            notes: "The sender of the last message attacks without knowing that it arrived. If it \
+                did not, that general attacks alone. One more message only changes who that is.\n\n\
+                Take a run in which both attack, and drop the last message. Its sender cannot \
+                tell, so both must still attack. Repeat this until no message is left: they attack \
+                without communicating. So no protocol works if messages may be lost, however many \
+                it sends. Real systems give up simultaneous knowledge: they retry, and make \
+                repeated requests idempotent.\n\n\
+                Over links that lose nothing, two messages are enough. With one, the first general \
+                would never learn whether the other is ready. --set messages=K sets the number of \
+                messages, at least 2.",
             faults: Faults::None,
-            default_search: Some(Search {
+            default_search: Some(DefaultSearch {
                 inputs: "1,1",
                 links: Some(Links::Lossy),
-                ..Search::WHOLE
+                ..DefaultSearch::WHOLE
             }),
-            bound: PAIR,
+            bound: TWO_PROCESSES,
             rounds: "3, or as many as messages are set",
             messages: "3 unless set",
             special: Some("general"),
-            at_stake: Some(Value(1)),
+            default_input: Some(Value(1)),
             example: Some(EXAMPLE),
             mutants: MUTANTS.to_vec(),
             rules: RULES.to_vec(),
@@ -189,23 +192,23 @@ impl Protocol for TwoGenerals {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], &["messages"])?;
+        setup.check_known_with(&[], &["messages"])?;
         if setup.group.n != 2 {
             let n = setup.group.n;
             return Err(format!("these generals are two, not {n}; two-generals-random takes more"));
         }
-        super::attack_or_not(setup.domain)?;
+        super::require_binary(setup.domain)?;
         let messages = setup.number("messages", 3, 2, 1 << 20)?;
         Ok(Config {
             domain: setup.domain,
             general: setup.special,
             messages: messages as u32,
-            over_ticks: (messages * setup.delay_ticks).saturating_add(1),
+            deadline_ticks: (messages * setup.delay_ticks).saturating_add(1),
         })
     }
 
-    fn calm_ticks(_: Group, config: &Config) -> u64 {
-        config.over_ticks
+    fn recovery_ticks(_: Group, config: &Config) -> u64 {
+        config.deadline_ticks
     }
 
     fn cost(_: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
@@ -214,16 +217,17 @@ impl Protocol for TwoGenerals {
         ready.then_some(Cost { rounds: messages, messages })
     }
 
-    /// Each message has its time.
+    /// Returns the time allowed for each message, which counts as one round.
     fn round_ticks(config: &Config) -> Option<u64> {
-        Some(config.over_ticks / u64::from(config.messages))
+        Some(config.deadline_ticks / u64::from(config.messages))
     }
 }
 
-pub(super) const PAIR: Bound =
+pub(super) const TWO_PROCESSES: Bound =
     Bound { text: "n = 2", admits: &|group| group.n == 2 && group.f == 0 };
 
-/// The run that is shown if nothing is said of what fails.
+/// The protocol's default simulation scenario, in TOML, which runs when the user specifies no
+/// faults.
 const EXAMPLE: &str = r#"
 title = "Both armies are ready, and the last messenger is caught: one attacks alone"
 inputs = ["attack", "attack"]
@@ -231,9 +235,10 @@ message = ["p0>p1#1=lost"]
 "#;
 
 fn claims() -> Vec<Claim> {
-    let agree = Claim::new("agreement", Faults::None, PAIR)
-        .breaks_under(&[(Weaker::Links(Links::Lossy), (2, 0))]);
-    let lossy = |requirement| Claim::new(requirement, Faults::None, PAIR).over(Links::Lossy);
+    let agree = Claim::new("agreement", Faults::None, TWO_PROCESSES)
+        .breaks_under(&[(WeakerAssumption::Links(Links::Lossy), (2, 0))]);
+    let lossy =
+        |requirement| Claim::new(requirement, Faults::None, TWO_PROCESSES).over(Links::Lossy);
     [
         agree,
         lossy("irrevocability"),

@@ -1,11 +1,13 @@
-//! Generals who agree with high probability although any message may be lost.
+//! RandomAttack: randomised coordinated attack, which agrees with high probability under any
+//! message loss.
 //!
 //! Problem: coordinated attack. Source: Varghese, Lynch 1996; Lynch 1996, 5.2, RandomAttack.
-//! Resilience: any n, synchronous, any loss of messages; r rounds disagree with a probability of
-//! at most 1/r, whatever is lost, as long as what is lost does not depend on the key.
+//! Resilience: any n, synchronous, any message loss. With r rounds, the generals disagree with
+//! probability at most 1/r, provided that the losses do not depend on the key.
 //!
-//! Each general keeps a level: how deep it knows that all know that all know, and so on. Levels of
-//! two generals differ by one at most, and they attack from a secret level on.
+//! Each general tracks its information level: the depth to which it knows that all know that all
+//! know, and so on. The levels of two generals differ by at most one, and a general attacks if its
+//! level reaches a secret random key.
 
 use alloc::format;
 use alloc::string::String;
@@ -13,51 +15,53 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Message, Process,
-    Protocol, Search, Setup, Timing, Value, Weaker, mutants, rules,
+    Bound, Claim, Context, Cost, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
+    Message, Process, Protocol, Setup, Timing, Value, WeakerAssumption, mutants, rules,
 };
 use quorate_problems::CoordinatedAttack;
 
 rules! {
     DRAW = "1": "the first general draws the key, from 1 to r";
     SEND = "2": "each round, send everything known to all: the levels, who is ready, and the key";
-    RISE = "3": "once a level is known of every process, set the own level to the lowest of the \
-        others plus one";
-    ATTACK = "4a": "after r rounds, attack if all are ready and the own level has reached the key";
+    RAISE_LEVEL = "3": "once a level is known of every process, set one's level to the lowest of \
+        the others plus one";
+    ATTACK = "4a": "after r rounds, attack if all are ready and one's level has reached the key";
     RETREAT = "4b": "after r rounds, retreat in all other cases";
 }
 
 mutants! {
     READY_ALONE = "ready-alone" breaks ATTACK: "does not ask whether the others are ready", "";
-    SHY = "shy" breaks ATTACK: "attacks only if its level has passed the key", "";
+    ATTACKS_ABOVE_KEY = "shy" breaks ATTACK: "attacks only if its level has passed the key", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of RandomAttack, a randomised protocol for coordinated attack.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// Retreat and attack.
+    /// The binary domain: retreat and attack.
     pub domain: Domain,
-    /// The process that draws the key.
+    /// The general that draws the key: the random information level from which generals attack.
     pub general: Process,
-    /// The number of rounds.
+    /// The number of rounds of message exchange after which the generals decide.
     pub rounds: u32,
-    /// The number of ticks that a round lasts: one more than a message may take.
+    /// The length of a round in ticks, which is one more than the maximum message delay.
     pub round_ticks: u64,
 }
 
-/// All that a general knows, which is also what it sends.
+/// What a general knows in RandomAttack, which is also its message: each general's information
+/// level and input, and the random attack threshold (the key).
 #[derive(Clone, Data)]
 #[data(except(Message))]
-pub struct Knowledge {
-    /// The highest level of each general that is known; none before anything is.
+pub struct RandomAttackKnowledge {
+    /// The highest known information level (depth of mutual knowledge) of each general, or `None`
+    /// if nothing is known of it.
     levels: Vec<Option<u32>>,
-    /// What each general was given, if known.
+    /// The input of each general, if known.
     inputs: Vec<Option<Value>>,
-    /// From which level on to attack, if known.
+    /// The key, if known: the randomly drawn information level from which generals attack.
     key: Option<u32>,
 }
 
-impl Message for Knowledge {
+impl Message for RandomAttackKnowledge {
     fn label(&self, _: &dyn Fn(Value) -> String) -> String {
         let level = |level: &Option<u32>| level.map_or("-".into(), |level| format!("{level}"));
         let levels: Vec<String> = self.levels.iter().map(level).collect();
@@ -65,7 +69,7 @@ impl Message for Knowledge {
     }
 }
 
-impl Knowledge {
+impl RandomAttackKnowledge {
     fn merge(&mut self, other: &Self, me: Process) {
         for (at, (mine, theirs)) in self.levels.iter_mut().zip(&other.levels).enumerate() {
             if at != me.index() {
@@ -79,17 +83,17 @@ impl Knowledge {
     }
 }
 
-/// One general.
+/// The state of one general in RandomAttack.
 #[derive(Clone, Data)]
-pub struct TwoGeneralsRandom {
+pub struct RandomCoordinatedAttack {
     /// The round under way; 0 before the first.
     round: u32,
-    known: Knowledge,
+    known: RandomAttackKnowledge,
 }
 
-type Cx<'a> = Context<'a, TwoGeneralsRandom>;
+type Cx<'a> = Context<'a, RandomCoordinatedAttack>;
 
-impl TwoGeneralsRandom {
+impl RandomCoordinatedAttack {
     fn begin(&mut self, input: Value, cx: &mut Cx<'_>) {
         self.known.levels[cx.me.index()] = Some(0);
         self.known.inputs[cx.me.index()] = Some(input);
@@ -109,10 +113,10 @@ impl TwoGeneralsRandom {
         cx.set_timer(self.round, cx.config.round_ticks);
     }
 
-    fn rise(&mut self, cx: &Cx<'_>) {
+    fn raise_level(&mut self, cx: &Cx<'_>) {
         let lowest = cx.group.others(cx.me).map(|p| self.known.levels[p.index()]).min().flatten();
         if let Some(lowest) = lowest {
-            cx.cite(RISE);
+            cx.cite(RAISE_LEVEL);
             self.known.levels[cx.me.index()] = Some(lowest.saturating_add(1));
         }
     }
@@ -122,18 +126,18 @@ impl TwoGeneralsRandom {
         let reached = self.known.key.is_some_and(|key| level >= Some(key));
         let ready = |input: &Option<Value>| *input == Some(Value(1));
         let own = ready(&self.known.inputs[cx.me.index()]);
-        let all = self.known.inputs.iter().all(ready) || own && cx.is_flawed(READY_ALONE);
+        let all = self.known.inputs.iter().all(ready) || own && cx.has_mutation(READY_ALONE);
         let passed = self.known.key.is_some_and(|key| level > Some(key));
-        let attacks = all && if cx.is_flawed(SHY) { passed } else { reached };
+        let attacks = all && if cx.has_mutation(ATTACKS_ABOVE_KEY) { passed } else { reached };
         cx.cite(if attacks { ATTACK } else { RETREAT });
         cx.output(Value(u16::from(attacks)));
     }
 }
 
-impl Protocol for TwoGeneralsRandom {
+impl Protocol for RandomCoordinatedAttack {
     type Problem = CoordinatedAttack;
     type Config = Config;
-    type Message = Knowledge;
+    type Message = RandomAttackKnowledge;
     type Timer = u32;
     type Stable = ();
 
@@ -146,10 +150,12 @@ impl Protocol for TwoGeneralsRandom {
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        // Timer 0 gives an input one instant to come first.
+        // Timer 0 fires after an input at time 0, and starts the general with the default if there
+        // was none.
         cx.set_timer(0, 0);
         let n = cx.group.size();
-        let known = Knowledge { levels: vec![None; n], inputs: vec![None; n], key: None };
+        let known =
+            RandomAttackKnowledge { levels: vec![None; n], inputs: vec![None; n], key: None };
         Self { round: 0, known }
     }
 
@@ -160,7 +166,7 @@ impl Protocol for TwoGeneralsRandom {
         }
     }
 
-    fn on_message(&mut self, _: Process, message: Knowledge, cx: &mut Cx<'_>) {
+    fn on_message(&mut self, _: Process, message: RandomAttackKnowledge, cx: &mut Cx<'_>) {
         self.known.merge(&message, cx.me);
     }
 
@@ -171,7 +177,7 @@ impl Protocol for TwoGeneralsRandom {
         if timer == 0 {
             return self.begin(Value::DEFAULT, cx);
         }
-        self.rise(cx);
+        self.raise_level(cx);
         if timer == cx.config.rounds {
             return self.decide(cx);
         }
@@ -182,23 +188,24 @@ impl Protocol for TwoGeneralsRandom {
     fn describe() -> Description {
         Description {
             aliases: &["random-attack"],
-            title: "a secret level from which to attack: they part with probability 1/r",
+            title: "attack from a secret level on: disagreement has probability 1/r",
             source: "Varghese, Lynch 1996; Lynch 1996, 5.2",
             timing: Timing::Synchronous,
-            notes: "Whatever is lost, levels of two generals differ by one at most, so that they \
-                part only if the key is the higher of two different levels: with r rounds and a \
-                key drawn from r numbers with a probability of 1/r at most, and exactly that for \
-                the worst loss. No protocol of r rounds does better than 1/(r+1). So doubling the \
-                rounds halves the risk, and nothing ends it: agreement as such is promised only \
-                over links that lose nothing. If nothing is lost and all are ready, all attack for \
-                certain. --set rounds=R is how many rounds there are.",
+            notes: "Whatever is lost, the levels of two generals differ by at most one. So they \
+                disagree only if the key equals the higher of two different levels. With r rounds \
+                and a key drawn from r numbers, that has probability at most 1/r, and exactly 1/r \
+                for the worst losses. No protocol of r rounds does better than 1/(r+1).\n\n\
+                Doubling the rounds halves the risk but never removes it, so agreement is claimed \
+                only over links that lose nothing. If nothing is lost and all are ready, all \
+                attack with certainty.\n\n\
+                --set rounds=R sets the number of rounds.",
             faults: Faults::None,
-            default_search: Some(Search::NONE),
+            default_search: Some(DefaultSearch::NONE),
             bound: NO_FAULT,
             rounds: "r, 8 unless set",
             messages: "r n(n-1)",
             special: Some("general"),
-            at_stake: Some(Value(1)),
+            default_input: Some(Value(1)),
             example: Some(EXAMPLE),
             mutants: MUTANTS.to_vec(),
             rules: RULES.to_vec(),
@@ -208,11 +215,11 @@ impl Protocol for TwoGeneralsRandom {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], &["rounds"])?;
+        setup.check_known_with(&[], &["rounds"])?;
         if setup.group.n < 2 {
             return Err("one general agrees with itself; give at least n = 2".into());
         }
-        super::attack_or_not(setup.domain)?;
+        super::require_binary(setup.domain)?;
         Ok(Config {
             domain: setup.domain,
             general: setup.special,
@@ -221,7 +228,7 @@ impl Protocol for TwoGeneralsRandom {
         })
     }
 
-    fn calm_ticks(_: Group, config: &Config) -> u64 {
+    fn recovery_ticks(_: Group, config: &Config) -> u64 {
         (u64::from(config.rounds) + 1) * config.round_ticks
     }
 
@@ -238,7 +245,8 @@ impl Protocol for TwoGeneralsRandom {
 const NO_FAULT: Bound =
     Bound { text: "n >= 2, f = 0", admits: &|group| group.n >= 2 && group.f == 0 };
 
-/// The run that is shown if nothing is said of what fails.
+/// The protocol's default simulation scenario, in TOML, which runs when the user specifies no
+/// faults.
 const EXAMPLE: &str = r#"
 title = "A messenger is caught, and both attack all the same: the secret level was not his"
 n = 2
@@ -248,7 +256,7 @@ message = ["p0>p1#1=lost"]
 
 fn claims() -> Vec<Claim> {
     let agree = Claim::new("agreement", Faults::None, NO_FAULT)
-        .breaks_under(&[(Weaker::Links(Links::Lossy), (2, 0))]);
+        .breaks_under(&[(WeakerAssumption::Links(Links::Lossy), (2, 0))]);
     let lossy = |requirement| Claim::new(requirement, Faults::None, NO_FAULT).over(Links::Lossy);
     [
         agree,

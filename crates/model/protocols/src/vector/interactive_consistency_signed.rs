@@ -1,4 +1,4 @@
-//! Interactive consistency with signatures: everybody commands once.
+//! Interactive consistency with signatures: each process commands one instance of SM(f).
 //!
 //! Problem: interactive consistency with any f < n traitors, synchronous, signatures.
 //! Source: Pease, Shostak, Lamport 1980, section 5; Lamport, Shostak, Pease 1982, section 4.
@@ -13,11 +13,11 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{Bound, Claim, Description, Faults, Rounds};
 
-use super::side_by_side::{MUTANTS, RULES, SideBySide, Vector};
-use crate::generals::sm::Sm;
+use super::parallel_generals::{MUTANTS, ParallelGenerals, ParallelisableGenerals, RULES};
+use crate::generals::sm::SignedMessages;
 
-/// n generals with signed messages side by side.
-pub type InteractiveConsistencySigned = Vector<Sm>;
+/// Interactive consistency by n parallel instances of SM(f).
+pub type InteractiveConsistencySigned = ParallelGenerals<SignedMessages>;
 
 fn claims() -> Vec<Claim> {
     let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::ANY);
@@ -30,7 +30,7 @@ fn claims() -> Vec<Claim> {
     .into()
 }
 
-impl SideBySide for Sm {
+impl ParallelisableGenerals for SignedMessages {
     fn describe_vector() -> Description {
         Description {
             aliases: &["vector-from-generals-signed"],
@@ -41,11 +41,11 @@ impl SideBySide for Sm {
                 correct, see consensus-from-vector-signed.",
             faults: Faults::Byzantine,
             bound: Bound::ANY,
-            heavy: &[(4, 2), (4, 3)],
+            slow_groups: &[(4, 2), (4, 3)],
             rounds: "f+1",
             messages: "n(n-1)^2 for f > 0",
             mutants: MUTANTS.to_vec(),
-            rules: [RULES.to_vec(), Sm::describe().rules].concat(),
+            rules: [RULES.to_vec(), SignedMessages::describe().rules].concat(),
             claims: claims(),
             ..Description::new("interactive-consistency-signed")
         }

@@ -1,5 +1,6 @@
-//! Protocols in which every process proposes and all decide the vector of proposals.
+//! Interactive consistency protocols: every process proposes a value, and all decide the same
+//! vector of proposals.
 
 pub mod interactive_consistency;
 pub mod interactive_consistency_signed;
-pub mod side_by_side;
+pub mod parallel_generals;

@@ -1,25 +1,26 @@
-//! Fast Byzantine consensus: two delays if all n processes answer, three otherwise.
+//! Fast Byzantine Paxos (FaB): two message delays if all n processes respond, and three otherwise.
 //!
 //! Problem: consensus. Source: Martin, Alvisi 2006, with t = 0; repaired: Abraham et al. 2018.
-//! Resilience: as [`pbft`](super::pbft), whose rules it has.
+//! Resilience: that of [`pbft`](super::pbft), whose rules it shares.
 //!
-//! If all n processes accept a value in the first exchange, it is decided at once. Then all correct
-//! processes have accepted it, and the next leader hears so from f+1 at least. So a leader has two
-//! kinds of evidence to weigh: certificates, and what f+1 processes accepted. What comes from the
-//! later view counts.
+//! If all n processes accept a value in the first phase, it is decided at once. Then all correct
+//! processes have accepted it, and at least f+1 of them report that to the next leader. So a leader
+//! has two kinds of evidence: certificates, and values that f+1 processes accepted. The evidence
+//! from the later view wins.
 //!
-//! What differs: as published, evidence of different views was weighed alike, and a leader could be
-//! left without any value to propose. Zyzzyva decides in the same way, with clients that count.
+//! What differs: the paper gives evidence from different views equal weight, which can leave a
+//! leader with no value to propose. Zyzzyva has the same fast path, with the clients counting the
+//! votes.
 
-use quorate_kernel::{Bound, Description, Faults, Search, Timing};
+use quorate_kernel::{Bound, DefaultSearch, Description, Faults, Timing};
 
-use super::pbft::{Form, MUTANTS, OWN_MUTANTS, Pbft, RULES, claims};
+use super::pbft::{CLASSIC_MUTANTS, MUTANTS, Pbft, PbftVariant, RULES, claims};
 
-/// The form in which a first exchange may decide.
+/// Selects the variant of PBFT with a fast path, which can decide after the prepare phase.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Fast;
+pub struct FastPathVariant;
 
-impl Form for Fast {
+impl PbftVariant for FastPathVariant {
     const FAST: bool = true;
 
     fn describe() -> Description {
@@ -27,23 +28,23 @@ impl Form for Fast {
             aliases: &["fab-paxos", "fast-byzantine-paxos"],
             title: "two delays if all answer, three if a majority of the correct does",
             source: "Martin, Alvisi 2006; repaired: Abraham et al. 2018",
-            notes: "With n = 3f+1 a decision after one exchange needs the votes of all. Its price \
-                is a rule for the next leader that is easy to get wrong: FaB Paxos and Zyzzyva \
-                both did, in different ways, and the errors were found ten years later. One stops \
-                for ever, the other decides twice.",
+            notes: "With n = 3f+1, a decision after one phase needs the votes of all processes. \
+                The price is a view-change rule that is easy to get wrong. FaB Paxos and Zyzzyva \
+                both got it wrong, in different ways, and the errors were found ten years later. \
+                FaB Paxos can block for ever, and Zyzzyva can decide twice.",
             timing: Timing::Partial,
             faults: Faults::Byzantine,
-            default_search: Some(Search {
+            default_search: Some(DefaultSearch {
                 inputs: "0,1",
-                last_lies: true,
+                only_last_is_byzantine: true,
                 lies: Some(1),
-                ..Search::ROUND
+                ..DefaultSearch::ROUND
             }),
             bound: Bound::THIRD,
             rounds: "2 delays if nobody fails, else 3",
             messages: "3n(n-1)",
             special: Some("leader"),
-            mutants: MUTANTS[OWN_MUTANTS..].to_vec(),
+            mutants: MUTANTS[CLASSIC_MUTANTS..].to_vec(),
             rules: RULES.to_vec(),
             claims: claims(),
             ..Description::new("fab")
@@ -51,5 +52,5 @@ impl Form for Fast {
     }
 }
 
-/// Decides after one exchange if all n accept the proposal.
-pub type Fab = Pbft<Fast>;
+/// Fast Byzantine Paxos, which decides after one phase if all n processes accept the proposal.
+pub type FastByzantinePaxos = Pbft<FastPathVariant>;

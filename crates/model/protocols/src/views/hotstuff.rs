@@ -1,18 +1,18 @@
-//! Chained HotStuff, up to the first decision: one kind of vote, and three views in a row decide.
+//! Chained HotStuff, up to the first decision: one kind of vote, and three consecutive views
+//! decide.
 //!
 //! Problem: consensus. Source: Yin, Malkhi, Reiter, Gueta, Abraham 2019, algorithm 5.
-//! Resilience: n > 3f traitors; never two decisions, whatever messages do; decides once delays are
-//! bounded.
+//! Resilience: n > 3f traitors; safe under any message behaviour, and terminates after GST.
 //!
-//! Each leader adds a block to a chain and shows a quorum of votes for the block before it. So one
-//! vote serves three blocks at once. If three blocks of one chain come from three views in a row,
-//! the first of them is decided: no other chain can have got a certificate in between, and enough
+//! Each leader appends a block to a chain, with a quorum certificate for the previous block. So one
+//! vote serves three blocks at once. If three blocks of a chain come from three consecutive views,
+//! the first of them is decided: no other chain can have been certified in between, and enough
 //! processes have locked this one.
 //!
-//! What differs: a chain decides the value that its first leader proposed, and later blocks add
-//! nothing to it. Views without a block are left out of a chain, and not filled with dummy blocks,
-//! so that their numbers have to be compared. Signatures are not part of a message: a traitor shows
-//! only certificates that it has. Who decides shows the proof to all and halts.
+//! What differs: a chain decides the value that its first leader proposed, and later blocks carry
+//! no value. Views without a block are omitted from a chain instead of being filled with dummy
+//! blocks, so view numbers must be compared. Messages carry no signatures: a traitor can present
+//! only certificates that it has. A process that decides sends the proof to all and halts.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -20,14 +20,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Process, ProcessSet,
-    Protocol, Search, Setup, Timing, Turncoat, Value, Vocabulary, mutants, rules,
+    Bound, ByzantineContext, Claim, Context, Cost, Data, DefaultSearch, Description, Domain,
+    Faults, Group, LieSpace, Process, ProcessSet, Protocol, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::Consensus;
 
-use super::sealed::sealed;
+use super::signed_message_bit_flips::sealed;
 use super::{leader, quorum};
-use crate::multicast::letter::send_others;
+use crate::multicast::common::send_others;
 
 rules! {
     PROPOSE = "1": "the leader of a view adds a block to the certified chain that ends latest, and \
@@ -38,57 +38,58 @@ rules! {
     CERTIFY = "4": "a quorum voted for a chain: it is certified";
     DECIDE = "5": "a block and its two certified successors are of three views in a row: decide \
         the chain's value, and show the proof to all";
-    TOLD = "told": "another process proves a decision: decide the same";
-    NEXT = "6": "no proposal in time: enter the next view, and tell all which certified chain that \
-        you know ends latest";
+    LEARN_DECISION = "told": "another process proves a decision: decide the same";
+    NEXT = "6": "no proposal in time: enter the next view, and send the highest known certified \
+        chain to all";
     JOIN = "7": "f+1 processes are in later views: enter the first of these";
 }
 
 mutants! {
-    GAPS = "gaps" breaks DECIDE: "decides a block with two certified successors, of whatever views",
-        "several programs; found by tests of relab/hotstuff";
+    IGNORES_VIEW_GAPS = "gaps" breaks DECIDE: "decides a block with two certified successors, of \
+        whatever views", "several programs; found by tests of relab/hotstuff";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of HotStuff.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
     /// The leader of the first view.
-    pub first: Process,
-    /// The number of views that a leader has in a row.
-    pub turn: u32,
-    /// How long to wait for a proposal.
-    pub patience_ticks: u64,
+    pub first_leader: Process,
+    /// The number of consecutive views with the same leader. A decision needs four consecutive
+    /// views with correct leaders.
+    pub views_per_leader: u32,
+    /// The time for which a process waits for a proposal before it changes view.
+    pub view_timeout_ticks: u64,
 }
 
 impl Config {
     fn leader(&self, view: u32, group: Group) -> Process {
-        leader(view.saturating_sub(1) / self.turn.max(1) + 1, self.first, group)
+        leader(view.saturating_sub(1) / self.views_per_leader.max(1) + 1, self.first_leader, group)
     }
 }
 
-/// A chain of blocks: the value of the first, and the views of all.
+/// A chain of blocks, represented by the value of the first block and the view of each block.
 #[derive(Clone, Default, Data)]
-pub struct Chain {
+pub struct ChainOfBlocks {
     views: Vec<u32>,
     value: Value,
 }
 
-impl Chain {
-    /// The view of the last block; 0 before the first.
+impl ChainOfBlocks {
+    /// Returns the view of the last block, or 0 for the empty chain.
     fn last(&self) -> u32 {
         self.views.last().copied().unwrap_or(0)
     }
 
-    /// The chain without its last blocks.
-    fn without(&self, blocks: usize) -> Self {
+    /// Returns the chain with its last `blocks` blocks removed.
+    fn without_last(&self, blocks: usize) -> Self {
         let length = self.views.len().saturating_sub(blocks);
         let value = if length == 0 { Value::DEFAULT } else { self.value };
         Self { views: self.views[..length].to_vec(), value }
     }
 
-    /// True if it begins with all of another chain.
+    /// Returns true if `other` is a prefix of this chain.
     fn extends(&self, other: &Self) -> bool {
         other.views.is_empty() || self.value == other.value && self.views.starts_with(&other.views)
     }
@@ -103,20 +104,22 @@ impl Chain {
     }
 }
 
-/// What is sent.
+/// A message of HotStuff.
 #[derive(Clone, Data)]
 #[data(except(Bits, Message))]
 pub enum Message {
-    /// A chain with a new block, and the certificate of all before it.
-    Propose(Chain),
-    /// A vote for a chain.
-    Vote(Chain),
-    /// The sender enters this view, and knows this certified chain.
-    NewView(u32, Chain),
-    /// What was decided, with its proof.
+    /// The leader's proposal: a chain with a new last block. The quorum certificate for the rest of
+    /// the chain is implied.
+    Propose(ChainOfBlocks),
+    /// A vote for a proposed chain of blocks, sent to the next view's leader.
+    Vote(ChainOfBlocks),
+    /// Announces that the sender enters this view, with its highest certified chain.
+    NewView(u32, ChainOfBlocks),
+    /// Message that announces the decided value. The certificates that prove the decision are
+    /// implied.
     Decided(Value),
-    /// Something with a broken signature.
-    Garbled,
+    /// A message whose signature is invalid after a bit flip.
+    Corrupted,
 }
 
 sealed!(
@@ -125,7 +128,7 @@ sealed!(
         Vote(chain),
         NewView(view, chain),
         Decided(value),
-        Garbled,
+        Corrupted,
     }
 );
 
@@ -134,97 +137,103 @@ impl quorate_kernel::Message for Message {
         match self {
             Self::Propose(chain) => format!("propose {}", chain.show(name)),
             Self::Vote(chain) => format!("vote {}", chain.show(name)),
-            Self::NewView(view, chain) => format!("view {view}, knows {}", chain.show(name)),
+            Self::NewView(view, chain) => {
+                format!("new-view {view}, certified {}", chain.show(name))
+            }
             Self::Decided(value) => format!("decided {}", name(*value)),
-            Self::Garbled => "garbled".into(),
+            Self::Corrupted => "corrupted".into(),
         }
     }
 }
 
-/// The one timer: enter the next view.
+/// The timer that triggers a view change.
 #[derive(Clone, Copy, Data)]
-pub struct Impatience;
+pub struct ViewTimeout;
 
-/// One process.
+/// The state of one process of HotStuff.
 #[derive(Clone, Default, Data)]
 pub struct HotStuff {
     view: u32,
-    own: Option<Value>,
-    /// The last view in which it voted, and in which it proposed.
+    input: Option<Value>,
+    /// The last view in which this process voted. `proposed` is the last one in which it proposed.
     voted: u32,
     proposed: u32,
-    /// The certified chains that it knows, by the view in which they end. Only the last counts; a
-    /// traitor may show any.
-    certified: BTreeMap<u32, Chain>,
-    locked: Chain,
-    /// Votes for chains that end in this view or the last one.
-    votes: BTreeMap<Chain, ProcessSet>,
-    /// The processes that entered this view, and later ones.
+    /// The known certified chains, by the view of their last block. A correct process uses only the
+    /// highest, but a traitor may present any.
+    certified: BTreeMap<u32, ChainOfBlocks>,
+    locked: ChainOfBlocks,
+    /// The votes for chains that end in the current view, the previous one or a later one.
+    votes: BTreeMap<ChainOfBlocks, ProcessSet>,
+    /// For the current and each later view, the processes that have entered it.
     entered: BTreeMap<u32, ProcessSet>,
-    /// True if the leader's time in this view has begun.
-    timed: bool,
+    /// True once the view timer has been started in the current view.
+    timer_started: bool,
     decided: Option<Value>,
 }
 
 type Cx<'a> = Context<'a, HotStuff>;
 
-/// The number of processes that entered a view or a later one.
+/// Returns the number of processes that have entered `view` or a later one.
 fn reached(entered: &BTreeMap<u32, ProcessSet>, view: u32) -> usize {
     let mut all = ProcessSet::new();
-    for p in entered.range(view..).flat_map(|(_, who)| who.iter()) {
+    for p in entered.range(view..).flat_map(|(_, sender)| sender.iter()) {
         all.insert(p);
     }
     all.len()
 }
 
 impl HotStuff {
-    /// Enters a view; what came for earlier ones is of no use any more.
-    fn enter(&mut self, view: u32, cx: &mut Cx<'_>) {
+    /// Enters `view`. Discards the new-view messages of earlier views, and the votes from before
+    /// the previous view.
+    fn enter_view(&mut self, view: u32, cx: &mut Cx<'_>) {
         self.view = view;
-        self.timed = false;
+        self.timer_started = false;
         self.entered = self.entered.split_off(&view);
         self.votes.retain(|chain, _| chain.last() + 1 >= view);
-        cx.cancel_timer(Impatience);
+        cx.cancel_timer(ViewTimeout);
     }
 
-    /// From now on the leader has its time.
-    fn wait(&mut self, cx: &mut Cx<'_>) {
-        self.timed = true;
-        cx.set_timer(Impatience, cx.config.patience_ticks);
+    fn start_view_timer(&mut self, cx: &mut Cx<'_>) {
+        self.timer_started = true;
+        cx.set_timer(ViewTimeout, cx.config.view_timeout_ticks);
     }
 
-    /// Notes that somebody has entered a view. Once a quorum is in one's own view or beyond it, all
-    /// others are or soon will be.
-    fn note(&mut self, who: Process, view: u32, cx: &mut Cx<'_>) {
-        self.entered.entry(view).or_default().insert(who);
-        if !self.timed && reached(&self.entered, self.view) >= quorum(cx.group) {
-            self.wait(cx);
+    /// Records that `sender` has entered `view`. The view timer starts once a quorum has reached
+    /// the current view, because all other correct processes will then soon reach it too.
+    fn record_view_entry(&mut self, sender: Process, view: u32, cx: &mut Cx<'_>) {
+        self.entered.entry(view).or_default().insert(sender);
+        if !self.timer_started && reached(&self.entered, self.view) >= quorum(cx.group) {
+            self.start_view_timer(cx);
         }
     }
 
-    /// The certified chain that ends latest.
-    fn latest(&self) -> Chain {
+    /// Returns the certified chain whose last block has the highest view, or the empty chain if
+    /// none is known.
+    fn highest_certified(&self) -> ChainOfBlocks {
         self.certified.last_key_value().map(|(_, chain)| chain.clone()).unwrap_or_default()
     }
 
-    /// Learns of a certified chain.
-    fn learn(&mut self, chain: Chain) {
+    /// Records a certified chain.
+    fn learn(&mut self, chain: ChainOfBlocks) {
         if !chain.views.is_empty() {
             self.certified.insert(chain.last(), chain);
         }
     }
 
-    /// Proposes, if it leads the view and knows what a quorum knows.
-    fn lead(&mut self, cx: &mut Cx<'_>) {
+    /// Proposes a block, once per view, if this process leads the view and has either a quorum of
+    /// new-view messages or a quorum certificate from the previous view. Starting a new chain also
+    /// needs an input.
+    fn propose_if_leader(&mut self, cx: &mut Cx<'_>) {
         let here = self.entered.get(&self.view).map_or(0, ProcessSet::len);
-        let asked = here >= quorum(cx.group) || self.latest().last() + 1 == self.view;
-        let leads = cx.config.leader(self.view, cx.group) == cx.me;
-        if !leads || !asked || self.proposed >= self.view {
+        let justified =
+            here >= quorum(cx.group) || self.highest_certified().last() + 1 == self.view;
+        let is_leader = cx.config.leader(self.view, cx.group) == cx.me;
+        if !is_leader || !justified || self.proposed >= self.view {
             return;
         }
-        let mut chain = self.latest();
+        let mut chain = self.highest_certified();
         if chain.views.is_empty() {
-            let Some(own) = self.own else { return };
+            let Some(own) = self.input else { return };
             chain.value = own;
         }
         cx.cite(PROPOSE);
@@ -234,33 +243,34 @@ impl HotStuff {
         self.on_propose(chain, cx);
     }
 
-    fn on_propose(&mut self, chain: Chain, cx: &mut Cx<'_>) {
+    fn on_propose(&mut self, chain: ChainOfBlocks, cx: &mut Cx<'_>) {
         let view = chain.last();
-        self.learn(chain.without(1));
-        if chain.views.len() > 2 && chain.without(2).last() > self.locked.last() {
+        self.learn(chain.without_last(1));
+        if chain.views.len() > 2 && chain.without_last(2).last() > self.locked.last() {
             cx.cite(LOCK);
-            self.locked = chain.without(2);
+            self.locked = chain.without_last(2);
         }
         if let [.., a, b, c, _] = chain.views[..]
-            && (c == a + 2 && b == a + 1 || cx.is_flawed(GAPS))
+            && (c == a + 2 && b == a + 1 || cx.has_mutation(IGNORES_VIEW_GAPS))
         {
             cx.cite(DECIDE);
             return self.halt(chain.value, cx);
         }
-        let free = chain.extends(&self.locked) || chain.without(1).last() > self.locked.last();
-        if view < self.view || self.voted >= view || !free {
+        let is_safe =
+            chain.extends(&self.locked) || chain.without_last(1).last() > self.locked.last();
+        if view < self.view || self.voted >= view || !is_safe {
             return;
         }
         cx.cite(VOTE);
         self.voted = view;
         if view > self.view {
-            self.enter(view, cx);
-            self.wait(cx);
+            self.enter_view(view, cx);
+            self.start_view_timer(cx);
         }
         cx.send(cx.config.leader(view + 1, cx.group), Message::Vote(chain));
     }
 
-    fn on_vote(&mut self, from: Process, chain: Chain, cx: &mut Cx<'_>) {
+    fn on_vote(&mut self, from: Process, chain: ChainOfBlocks, cx: &mut Cx<'_>) {
         let votes = self.votes.entry(chain.clone()).or_default();
         votes.insert(from);
         if votes.len() < quorum(cx.group) {
@@ -271,26 +281,26 @@ impl HotStuff {
         let next = chain.last() + 1;
         self.learn(chain);
         if next > self.view {
-            self.enter(next, cx);
-            self.wait(cx);
+            self.enter_view(next, cx);
+            self.start_view_timer(cx);
         }
-        self.lead(cx);
+        self.propose_if_leader(cx);
     }
 
-    /// Leaves the view for a later one.
+    /// Enters the later view `to`, and sends new-view to the others.
     fn change_view(&mut self, to: u32, cx: &mut Cx<'_>) {
-        self.enter(to, cx);
-        self.note(cx.me, to, cx);
-        send_others(&Message::NewView(to, self.latest()), cx);
-        self.lead(cx);
+        self.enter_view(to, cx);
+        self.record_view_entry(cx.me, to, cx);
+        send_others(&Message::NewView(to, self.highest_certified()), cx);
+        self.propose_if_leader(cx);
     }
 
-    fn on_new_view(&mut self, from: Process, view: u32, chain: Chain, cx: &mut Cx<'_>) {
+    fn on_new_view(&mut self, from: Process, view: u32, chain: ChainOfBlocks, cx: &mut Cx<'_>) {
         self.learn(chain);
         if view < self.view {
             return;
         }
-        self.note(from, view, cx);
+        self.record_view_entry(from, view, cx);
         let next = self.view.saturating_add(1);
         let ahead = reached(&self.entered, next) > usize::from(cx.group.f);
         let first = self.entered.range(next..).next().map(|(view, _)| *view);
@@ -298,13 +308,14 @@ impl HotStuff {
             cx.cite(JOIN);
             return self.change_view(view, cx);
         }
-        self.lead(cx);
+        self.propose_if_leader(cx);
     }
 
-    /// Hands out the decision, and forgets all but the certificates: a traitor may still show them.
+    /// Outputs and announces the decision, and discards all state except the view number and the
+    /// certified chains, which a traitor may still present.
     fn halt(&mut self, value: Value, cx: &mut Cx<'_>) {
         cx.output(value);
-        cx.cancel_timer(Impatience);
+        cx.cancel_timer(ViewTimeout);
         send_others(&Message::Decided(value), cx);
         let certified = core::mem::take(&mut self.certified);
         *self = Self { view: self.view, certified, decided: Some(value), ..Self::default() };
@@ -315,10 +326,10 @@ impl Protocol for HotStuff {
     type Problem = Consensus;
     type Config = Config;
     type Message = Message;
-    type Timer = Impatience;
+    type Timer = ViewTimeout;
     type Stable = ();
 
-    const PAST: bool = true;
+    const HAS_OBSOLETE_MESSAGES: bool = true;
 
     fn domain(config: &Config) -> Domain {
         config.domain
@@ -330,52 +341,52 @@ impl Protocol for HotStuff {
 
     fn start(cx: &mut Cx<'_>) -> Self {
         let mut new = Self::default();
-        new.enter(1, cx);
-        new.wait(cx);
+        new.enter_view(1, cx);
+        new.start_view_timer(cx);
         new
     }
 
     fn on_input(&mut self, input: Value, cx: &mut Cx<'_>) {
-        if self.decided.is_none() && self.own.is_none() {
-            self.own = Some(input);
-            self.lead(cx);
+        if self.decided.is_none() && self.input.is_none() {
+            self.input = Some(input);
+            self.propose_if_leader(cx);
         }
     }
 
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
-        if self.is_past(from, &message) {
+        if self.is_obsolete(from, &message) {
             return;
         }
-        let known = |value: Value| cx.config.domain.contains(value);
+        let in_domain = |value: Value| cx.config.domain.contains(value);
         match message {
             Message::Propose(chain) => {
-                let leads = cx.config.leader(chain.last(), cx.group) == from;
-                if leads && known(chain.value) && chain.views.is_sorted_by(|a, b| a < b) {
+                let is_leader = cx.config.leader(chain.last(), cx.group) == from;
+                if is_leader && in_domain(chain.value) && chain.views.is_sorted_by(|a, b| a < b) {
                     self.on_propose(chain, cx);
                 }
             }
-            Message::Vote(chain) if known(chain.value) => self.on_vote(from, chain, cx),
+            Message::Vote(chain) if in_domain(chain.value) => self.on_vote(from, chain, cx),
             Message::NewView(view, chain) => self.on_new_view(from, view, chain, cx),
-            Message::Decided(value) if known(value) => {
-                cx.cite(TOLD);
+            Message::Decided(value) if in_domain(value) => {
+                cx.cite(LEARN_DECISION);
                 self.halt(value, cx);
             }
             _ => {}
         }
     }
 
-    fn on_timer(&mut self, Impatience: Impatience, cx: &mut Cx<'_>) {
+    fn on_timer(&mut self, ViewTimeout: ViewTimeout, cx: &mut Cx<'_>) {
         if self.decided.is_none() {
             cx.cite(NEXT);
             self.change_view(self.view.saturating_add(1), cx);
         }
     }
 
-    fn is_past(&self, from: Process, message: &Message) -> bool {
+    fn is_obsolete(&self, from: Process, message: &Message) -> bool {
         self.decided.is_some()
             || match message {
                 Message::Propose(_) | Message::Decided(_) => false,
-                Message::Garbled => true,
+                Message::Corrupted => true,
                 Message::Vote(chain) => {
                     chain.last() + 1 < self.view
                         || self.votes.get(chain).is_some_and(|votes| votes.contains(from))
@@ -386,37 +397,39 @@ impl Protocol for HotStuff {
             }
     }
 
-    /// A leader may go on from any certified chain that it knows, and begin a chain with any value;
-    /// a report may keep certificates back. Out of turn, any vote that the receiver counts.
+    /// Returns the messages that a Byzantine process may send without forging a signature. A leader
+    /// may extend any certified chain that it knows, or start a chain with any value. A new-view
+    /// message may withhold certificates. Unsolicited messages are the votes that the receiver
+    /// would count.
     fn lies<'a>(
-        liar: Turncoat<'a, Self>,
+        traitor: ByzantineContext<'a, Self>,
         _: Process,
         honest: Option<&Message>,
-    ) -> Vocabulary<'a, Message> {
-        let Turncoat { me, state, .. } = liar;
-        let domain = liar.config.domain;
-        let words: Vec<Message> = match honest {
+    ) -> LieSpace<'a, Message> {
+        let ByzantineContext { me, state, .. } = traitor;
+        let domain = traitor.config.domain;
+        let messages: Vec<Message> = match honest {
             Some(Message::Propose(chain)) => {
                 let view = chain.last();
-                let next = |chain: Chain, value| {
+                let next = |chain: ChainOfBlocks, value| {
                     let views = chain.views.into_iter().chain([view]).collect();
-                    Message::Propose(Chain { views, value })
+                    Message::Propose(ChainOfBlocks { views, value })
                 };
-                let old = state.known().filter(|chain| !chain.views.is_empty());
-                let new = domain.values().map(|value| next(Chain::default(), value));
+                let old = state.provable_chains().filter(|chain| !chain.views.is_empty());
+                let new = domain.values().map(|value| next(ChainOfBlocks::default(), value));
                 let old = old.filter(|chain| chain.last() < view);
                 old.map(|chain| next(chain.clone(), chain.value)).chain(new).collect()
             }
             Some(Message::NewView(view, _)) => {
-                state.known().map(|chain| Message::NewView(*view, chain)).collect()
+                state.provable_chains().map(|chain| Message::NewView(*view, chain)).collect()
             }
             Some(message) => [message.clone()].into(),
             None => {
                 let votes = state.votes.keys().cloned().map(Message::Vote);
-                votes.filter(|word| !state.is_past(me, word)).collect()
+                votes.filter(|lie| !state.is_obsolete(me, lie)).collect()
             }
         };
-        Vocabulary::one_of(words)
+        LieSpace::one_of(messages)
     }
 
     fn describe() -> Description {
@@ -424,20 +437,21 @@ impl Protocol for HotStuff {
             aliases: &["chained-hotstuff"],
             title: "a chain of blocks, each with a quorum's votes for the last one",
             source: "Yin, Malkhi, Reiter, Gueta, Abraham 2019",
-            notes: "All votes go to the next leader, so that a view costs 2(n-1) messages and not \
-                n(n-1). A block is decided three views later. In the paper views without a block \
-                are filled with dummy blocks, and \"parent\" means \"of the view before\". \
-                Programs leave the dummy blocks out; if they do not compare views then, two chains \
-                that take turns are both decided. A decision takes four views in a row whose \
-                leaders are correct, so each leader has four; with --set turn=1 they change in \
-                every view, and with n = 4 one crash stops everything.",
+            notes: "All votes go to the next leader, so a view costs 2(n-1) messages instead of \
+                n(n-1). A block is decided three views later.\n\n\
+                In the paper, views without a block are filled with dummy blocks, and \"parent\" \
+                means \"of the view before\". Implementations omit the dummy blocks. If they then \
+                do not compare view numbers, two alternating chains can both be decided.\n\n\
+                A decision takes four consecutive views with correct leaders, so each leader has \
+                four views. With --set turn=1 the leader changes in every view, and with n = 4 one \
+                crash prevents all decisions.",
             timing: Timing::Partial,
             faults: Faults::Byzantine,
-            default_search: Some(Search {
+            default_search: Some(DefaultSearch {
                 inputs: "0,1",
-                last_lies: true,
+                only_last_is_byzantine: true,
                 lies: Some(1),
-                ..Search::ROUND
+                ..DefaultSearch::ROUND
             }),
             bound: Bound::THIRD,
             rounds: "7 delays",
@@ -451,30 +465,37 @@ impl Protocol for HotStuff {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], &["patience", "turn"])?;
-        let patience_ticks = setup.number("patience", 6 * setup.delay_ticks, 1, 1 << 40)?;
-        let turn = setup.number("turn", 4, 1, 1 << 16)? as u32;
-        Ok(Config { domain: setup.domain, first: setup.special, turn, patience_ticks })
+        setup.check_known_with(&[], &["patience", "turn"])?;
+        let view_timeout_ticks = setup.number("patience", 6 * setup.delay_ticks, 1, 1 << 40)?;
+        let views_per_leader = setup.number("turn", 4, 1, 1 << 16)? as u32;
+        Ok(Config {
+            domain: setup.domain,
+            first_leader: setup.special,
+            views_per_leader,
+            view_timeout_ticks,
+        })
     }
 
-    /// The turns of f+1 leaders, the one that was under way, and what it takes to meet in a view.
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        let views = u64::from(config.turn).saturating_mul(u64::from(group.f) + 3);
-        2 * views.saturating_mul(config.patience_ticks)
+    /// Returns the time allowed for termination: the views of f+1 leaders and of the leader at GST,
+    /// and the time to synchronise views.
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        let views = u64::from(config.views_per_leader).saturating_mul(u64::from(group.f) + 3);
+        2 * views.saturating_mul(config.view_timeout_ticks)
     }
 
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        let leads = inputs.get(config.first.index()).is_some_and(Option::is_some);
+        let is_leader = inputs.get(config.first_leader.index()).is_some_and(Option::is_some);
         let n = u64::from(group.n);
         let rounds = if n == 1 { 0 } else { 7 };
-        leads.then_some(Cost { rounds, messages: (n - 1) * (n + 7) })
+        is_leader.then_some(Cost { rounds, messages: (n - 1) * (n + 7) })
     }
 }
 
 impl HotStuff {
-    /// The certified chains that a process in this state can show, the empty one included.
-    fn known(&self) -> impl Iterator<Item = Chain> + '_ {
-        self.certified.values().cloned().chain([Chain::default()])
+    /// Returns the certified chains that a process in this state can present, including the empty
+    /// one.
+    fn provable_chains(&self) -> impl Iterator<Item = ChainOfBlocks> + '_ {
+        self.certified.values().cloned().chain([ChainOfBlocks::default()])
     }
 }
 

@@ -1,18 +1,17 @@
-//! Practical Byzantine fault tolerance, for a single request.
+//! Practical Byzantine Fault Tolerance (PBFT), for a single request.
 //!
-//! Problem: consensus. Source: Castro, Liskov 1999, sections 4.2 and 4.4.
-//! Resilience: n > 3f traitors, signed messages; never two decisions, whatever messages do; decides
-//! once delays are bounded.
+//! Problem: consensus. Source: Castro, Liskov 1999, sections 4.2 and 4.4. Resilience: n > 3f
+//! traitors, signed messages; safe under any message behaviour, and terminates after GST.
 //!
-//! Two quorums share a correct process, and a correct process votes once in a view: so in one view
-//! only one value gets a quorum of PREPAREs. Before anybody decides, a quorum has stored such a
-//! certificate. The next leader asks a quorum: it hears of the certificate, and must propose the
-//! same value again.
+//! Two quorums share a correct process, and a correct process votes once per view. So only one
+//! value can get a quorum of PREPAREs in a view. Before any process decides, a quorum has stored
+//! such a certificate. The next leader hears from a quorum, so it learns of the certificate and
+//! must propose the same value again.
 //!
-//! What differs: there is one request, so sequence numbers, checkpoints and clients are left out,
-//! and a process that has decided shows the proof to all and halts. Signatures are not part of a
-//! message: a traitor reports only certificates that it has, and as a leader it proposes only what
-//! some quorum of reports allows. The leader's proposal counts as its PREPARE.
+//! What differs: there is one request, so sequence numbers, checkpoints and clients are omitted. A
+//! process that decides sends the proof to all and halts. Messages carry no signatures: a traitor
+//! reports only certificates that it has, and as leader it proposes only what some quorum of
+//! reports allows. The leader's proposal counts as its PREPARE.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -20,22 +19,22 @@ use alloc::string::String;
 use core::marker::PhantomData;
 
 use quorate_kernel::{
-    Context, Cost, Data, Description, Domain, Group, Process, ProcessSet, Protocol, Setup,
-    Turncoat, Value, Vocabulary, mutants, rules,
+    ByzantineContext, Context, Cost, Data, Description, Domain, Group, LieSpace, Process,
+    ProcessSet, Protocol, Setup, Value, mutants, rules,
 };
 use quorate_problems::Consensus;
 
-use super::sealed::sealed;
+use super::signed_message_bit_flips::sealed;
 use super::{count, leader, quorum};
-use crate::multicast::letter::send_others;
+use crate::multicast::common::send_others;
 
-mod choice;
-mod lies;
-mod listed;
+mod byzantine_messages;
+mod description;
+mod safe_values;
 
-pub(crate) use self::listed::{OWN_MUTANTS, claims};
+pub(crate) use self::description::{CLASSIC_MUTANTS, claims};
 
-use self::choice::Scale;
+use self::safe_values::ViewChangeEvidenceRule;
 
 rules! {
     PRE_PREPARE = "pre-prepare": "the leader of a view proposes: its own value in the first view, \
@@ -45,8 +44,8 @@ rules! {
     COMMIT = "commit": "a quorum sent PREPARE for the accepted value: it is prepared; send COMMIT \
         to all";
     DECIDE = "committed": "a quorum sent COMMIT for a value: decide it";
-    TELL = "reply": "show the proof of a decision to all, and halt";
-    TOLD = "told": "another process proves a decision: decide the same";
+    ANNOUNCE = "reply": "show the proof of a decision to all, and halt";
+    LEARN_DECISION = "told": "another process proves a decision: decide the same";
     VIEW_CHANGE = "view-change": "no decision in time: leave the view, and report to all the last \
         prepared value";
     JOIN = "join": "f+1 processes are in later views: enter the first of these";
@@ -55,86 +54,91 @@ rules! {
 }
 
 mutants! {
-    KEEPS_TO_ITSELF = "keeps-to-itself" breaks TELL: "does not help those that the leader left out",
-        "Castro, Liskov 1999, with read-only requests; found by Berger, Reiser, Bessani 2021";
+    KEEPS_TO_ITSELF = "keeps-to-itself" breaks ANNOUNCE: "does not help those that the leader left \
+        out", "Castro, Liskov 1999, with read-only requests; found by Berger, Reiser, Bessani 2021";
     ONE_EXCHANGE = "one-exchange" breaks COMMIT, DECIDE: "decides as soon as a value is prepared, \
         without the second exchange", "NEO's dBFT 1.0, 2016; found by Wang et al. 2020";
-    STAYS = "committed-stays" breaks VIEW_CHANGE: "whoever sent COMMIT never leaves the view",
-        "NEO's dBFT 2.0, 2019; found by its developers 2023";
-    TWO_F = "two-f-plus-one" breaks COMMIT, DECIDE: "takes 2f+1 for a quorum, whatever n is",
+    COMMITTED_STAYS = "committed-stays" breaks VIEW_CHANGE: "never leaves a view in which it has \
+        sent COMMIT", "NEO's dBFT 2.0, 2019; found by its developers 2023";
+    TWO_F_PLUS_ONE = "two-f-plus-one" breaks COMMIT, DECIDE: "takes 2f+1 for a quorum, whatever n \
+        is", "IBFT, 2017; found by Saltini, Hyland-Wood 2019";
+    UNREPORTED_LOCK = "unreported-lock" breaks VIEW_CHANGE, NEW_VIEW: "does not report what is \
+        prepared, and accepts nothing else from then on",
         "IBFT, 2017; found by Saltini, Hyland-Wood 2019";
-    LOCKED = "unreported-lock" breaks VIEW_CHANGE, NEW_VIEW: "does not report what is prepared, \
-        and accepts nothing else from then on", "IBFT, 2017; found by Saltini, Hyland-Wood 2019";
-    OLD_EVIDENCE = "old-evidence" breaks NEW_VIEW: "takes a certificate of whatever view before \
-        what f+1 accepted later", "Zyzzyva, 2007; found by Abraham et al. 2017";
-    BOTH = "both-conditions" breaks NEW_VIEW: "refuses a value if most answers name another, and \
-        also if there is a certificate for another", "FaB Paxos, 2005; found by Abraham et al. \
-        2017";
+    OLD_EVIDENCE = "old-evidence" breaks NEW_VIEW: "prefers a certificate of any view to what f+1 \
+        processes accepted later", "Zyzzyva, 2007; found by Abraham et al. 2017";
+    BOTH_CONDITIONS = "both-conditions" breaks NEW_VIEW: "refuses a value if most answers name \
+        another, and also if there is a certificate for another",
+        "FaB Paxos, 2005; found by Abraham et al. 2017";
 }
 
-/// A value, and the view in which something happened to it.
-pub type Evidence = (u32, Value);
+/// A view, and the value that was accepted or prepared in it.
+pub type ValueInView = (u32, Value);
 
-/// How many views ahead of its own a process keeps messages for.
-const AHEAD: u32 = 8;
+/// The number of views beyond the current one for which messages are buffered.
+const MAX_VIEWS_AHEAD: u32 = 8;
 
-/// The form of the protocol.
-pub trait Form: Data {
-    /// True if a value is decided after the first exchange where all n accepted it.
+/// A variant of PBFT: with or without a fast path.
+pub trait PbftVariant: Data {
+    /// True if a value is decided after the prepare phase when all n processes have accepted it.
     const FAST: bool;
 
-    /// The description of this form.
+    /// Returns the catalogue description of this PBFT variant: its name, source, rules and
+    /// correctness claims.
     fn describe() -> Description;
 }
 
-/// The form with two exchanges.
+/// Selects classic PBFT, which always runs both the prepare and the commit phase.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct TwoExchanges;
+pub struct ClassicPbftVariant;
 
-impl Form for TwoExchanges {
+impl PbftVariant for ClassicPbftVariant {
     const FAST: bool = false;
 
     fn describe() -> Description {
-        listed::describe()
+        description::describe()
     }
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of PBFT.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
     /// The leader of the first view.
-    pub first: Process,
-    /// How long to wait for a decision before leaving a view.
-    pub patience_ticks: u64,
+    pub first_leader: Process,
+    /// The time for which a process waits for a decision before it changes view.
+    pub view_timeout_ticks: u64,
 }
 
-/// What a process reports of earlier views.
+/// The evidence from earlier views that a process sends in VIEW-CHANGE.
 #[derive(Clone, Copy, Default, Data)]
-pub struct Report {
-    /// What it accepted last; said only where a first exchange can decide.
-    pub accepted: Option<Evidence>,
-    /// What was prepared last, as far as it knows: it has the votes to prove it.
-    pub prepared: Option<Evidence>,
+pub struct ViewChangeReport {
+    /// The view and value of the last proposal that the process accepted. Only the variant with a
+    /// fast path (FaB) reports it.
+    pub accepted: Option<ValueInView>,
+    /// The latest view and value for which the process holds a prepared certificate (a quorum of
+    /// PREPAREs).
+    pub prepared: Option<ValueInView>,
 }
 
-/// What is sent, with the view that it is about.
+/// A PBFT message. Where the first field is a `u32`, it is the view.
 #[derive(Clone, Data)]
 #[data(except(Bits, Message))]
 pub enum Message {
-    /// The leader's proposal.
+    /// PRE-PREPARE: the leader's proposal of a value in a view.
     PrePrepare(u32, Value),
-    /// A vote of the first exchange.
+    /// A vote in the prepare phase.
     Prepare(u32, Value),
-    /// A vote of the second exchange.
+    /// A vote in the commit phase.
     Commit(u32, Value),
-    /// A process enters a view, with its report.
-    ViewChange(u32, Report),
-    /// What was decided, with its proof.
+    /// Announces that the sender enters the view, with its evidence from earlier views.
+    ViewChange(u32, ViewChangeReport),
+    /// Message that announces the decided value. The quorum of votes that proves the decision is
+    /// implied.
     Decided(Value),
-    /// Something with a broken signature.
-    Garbled,
+    /// A message whose signature is invalid after a bit flip.
+    Corrupted,
 }
 
 sealed!(
@@ -144,7 +148,7 @@ sealed!(
         Commit(view, value),
         ViewChange(view, report),
         Decided(value),
-        Garbled,
+        Corrupted,
     }
 );
 
@@ -165,71 +169,79 @@ impl quorate_kernel::Message for Message {
                 text
             }
             Self::Decided(value) => format!("decided {}", name(*value)),
-            Self::Garbled => "garbled".into(),
+            Self::Corrupted => "corrupted".into(),
         }
     }
 }
 
-/// The one timer: leave the view.
+/// The timer that triggers a view change.
 #[derive(Clone, Copy, Data)]
-pub struct Impatience;
+pub struct ViewTimeout;
 
-/// What came in a view, by sender. The leader's proposal is among the PREPAREs.
+/// The messages received for one view, by sender. The leader's proposal counts as its PREPARE.
 #[derive(Clone, Default, Data)]
-pub struct Votes {
+pub struct ViewVotes {
     prepares: BTreeMap<Process, Value>,
     commits: BTreeMap<Process, Value>,
-    /// The first quorum of reports; their contents are the leader's to know.
-    reports: BTreeMap<Process, Report>,
+    /// The first quorum of VIEW-CHANGE reports. Only the view's leader stores their contents.
+    reports: BTreeMap<Process, ViewChangeReport>,
 }
 
-/// One process.
+/// The state of one process of PBFT.
 #[derive(Clone, Data)]
-pub struct Pbft<F: Form> {
+pub struct Pbft<F: PbftVariant> {
     view: u32,
-    own: Option<Value>,
-    /// The last proposal that it accepted.
-    accepted: Option<Evidence>,
-    /// What was prepared in each view. Only the last counts; a traitor may report any.
+    input: Option<Value>,
+    /// The view and value of the last proposal that this process accepted.
+    accepted: Option<ValueInView>,
+    /// The value prepared in each view. A correct process reports only the last, but a traitor may
+    /// report any.
     prepared: BTreeMap<u32, Value>,
-    /// The votes of this view and of later ones.
-    votes: BTreeMap<u32, Votes>,
-    /// True if the leader's time in this view has begun.
-    timed: bool,
+    /// The PREPARE, COMMIT and VIEW-CHANGE messages received for the current view and later ones,
+    /// by view.
+    votes: BTreeMap<u32, ViewVotes>,
+    /// True once the view timer has been started in the current view.
+    timer_started: bool,
     decided: Option<Value>,
-    form: PhantomData<F>,
+    variant: PhantomData<F>,
 }
 
 type Cx<'a, F> = Context<'a, Pbft<F>>;
 
-/// Two sets of so many share a correct process.
-fn enough<F: Form>(cx: &Cx<'_, F>) -> usize {
-    if cx.is_flawed(TWO_F) { 2 * usize::from(cx.group.f) + 1 } else { quorum(cx.group) }
+/// Returns the quorum size, for which any two quorums share a correct process.
+fn quorum_size<F: PbftVariant>(cx: &Cx<'_, F>) -> usize {
+    if cx.has_mutation(TWO_F_PLUS_ONE) { 2 * usize::from(cx.group.f) + 1 } else { quorum(cx.group) }
 }
 
-impl<F: Form> Pbft<F> {
-    /// True if it has accepted a proposal in its view.
+impl<F: PbftVariant> Pbft<F> {
+    /// Returns true if this process has accepted a proposal in the current view.
     fn has_accepted(&self) -> bool {
         self.accepted.is_some_and(|(at, _)| at == self.view)
     }
 
-    fn last_prepared(&self) -> Option<Evidence> {
+    fn last_prepared(&self) -> Option<ValueInView> {
         self.prepared.last_key_value().map(|(view, value)| (*view, *value))
     }
 
-    /// Proposes, if it leads the view and may.
-    fn lead(&mut self, cx: &mut Cx<'_, F>) {
-        if leader(self.view, cx.config.first, cx.group) != cx.me || self.has_accepted() {
+    /// Sends PRE-PREPARE if this process leads the view and has a value that it may propose.
+    fn propose_if_leader(&mut self, cx: &mut Cx<'_, F>) {
+        if leader(self.view, cx.config.first_leader, cx.group) != cx.me || self.has_accepted() {
             return;
         }
         let value = if self.view == 1 {
-            self.own
+            self.input
         } else {
             let reports = self.votes.get(&self.view).map(|votes| &votes.reports);
-            let Some(reports) = reports.filter(|all| all.len() >= enough(cx)) else { return };
+            let Some(reports) = reports.filter(|all| all.len() >= quorum_size(cx)) else { return };
             cx.cite(NEW_VIEW);
-            let own = self.last_prepared().map(|(_, value)| value).or(self.own);
-            choice::of(reports.values(), Scale::of(cx), cx.group, cx.config.domain).pick(own)
+            let own = self.last_prepared().map(|(_, value)| value).or(self.input);
+            safe_values::from_reports(
+                reports.values(),
+                ViewChangeEvidenceRule::current(cx),
+                cx.group,
+                cx.config.domain,
+            )
+            .pick(own)
         };
         let Some(value) = value else { return };
         cx.cite(PRE_PREPARE);
@@ -237,14 +249,14 @@ impl<F: Form> Pbft<F> {
         self.accept(value, cx);
     }
 
-    /// Votes for what the leader of the view proposes.
+    /// Accepts the leader's proposal, and sends PREPARE unless this process is the leader.
     fn accept(&mut self, value: Value, cx: &mut Cx<'_, F>) {
         let locked = self.last_prepared().is_some_and(|(_, prepared)| prepared != value);
-        if locked && cx.is_flawed(LOCKED) {
+        if locked && cx.has_mutation(UNREPORTED_LOCK) {
             return;
         }
         self.accepted = Some((self.view, value));
-        let leader = leader(self.view, cx.config.first, cx.group);
+        let leader = leader(self.view, cx.config.first_leader, cx.group);
         let prepares = &mut self.votes.entry(self.view).or_default().prepares;
         prepares.insert(leader, value);
         if leader != cx.me {
@@ -252,29 +264,30 @@ impl<F: Form> Pbft<F> {
             prepares.insert(cx.me, value);
             send_others(&Message::Prepare(self.view, value), cx);
         }
-        self.tally(cx);
+        self.count_votes(cx);
     }
 
-    /// Counts the votes of the view.
-    fn tally(&mut self, cx: &mut Cx<'_, F>) {
+    /// Sends COMMIT or decides if the current view has the necessary votes.
+    fn count_votes(&mut self, cx: &mut Cx<'_, F>) {
         let view = self.view;
         let votes = self.votes.entry(view).or_default();
         let accepted = self.accepted.filter(|(at, _)| *at == view).map(|(_, value)| value);
         if let Some(value) = accepted {
             let all = count(&votes.prepares, value);
-            if all >= enough(cx) && !self.prepared.contains_key(&view) {
+            if all >= quorum_size(cx) && !self.prepared.contains_key(&view) {
                 cx.cite(COMMIT);
                 self.prepared.insert(view, value);
                 votes.commits.insert(cx.me, value);
                 send_others(&Message::Commit(view, value), cx);
             }
             let fast = F::FAST && all == cx.group.size();
-            let at_once = cx.is_flawed(ONE_EXCHANGE) && all >= enough(cx);
+            let at_once = cx.has_mutation(ONE_EXCHANGE) && all >= quorum_size(cx);
             if fast || at_once {
                 return self.decide(value, cx);
             }
         }
-        let decided = cx.config.domain.values().find(|v| count(&votes.commits, *v) >= enough(cx));
+        let decided =
+            cx.config.domain.values().find(|v| count(&votes.commits, *v) >= quorum_size(cx));
         if let Some(value) = decided {
             self.decide(value, cx);
         }
@@ -285,12 +298,12 @@ impl<F: Form> Pbft<F> {
         self.halt(value, cx);
     }
 
-    /// Hands out the decision, and forgets all that led to it.
+    /// Outputs and announces the decision, and discards all other state except the view number.
     fn halt(&mut self, value: Value, cx: &mut Cx<'_, F>) {
         cx.output(value);
-        cx.cancel_timer(Impatience);
-        if !cx.is_flawed(KEEPS_TO_ITSELF) {
-            cx.cite(TELL);
+        cx.cancel_timer(ViewTimeout);
+        if !cx.has_mutation(KEEPS_TO_ITSELF) {
+            cx.cite(ANNOUNCE);
             send_others(&Message::Decided(value), cx);
         }
         let view = self.view;
@@ -300,56 +313,61 @@ impl<F: Form> Pbft<F> {
     fn new() -> Self {
         Self {
             view: 1,
-            own: None,
+            input: None,
             accepted: None,
             prepared: BTreeMap::new(),
             votes: BTreeMap::new(),
-            timed: false,
+            timer_started: false,
             decided: None,
-            form: PhantomData,
+            variant: PhantomData,
         }
     }
 
-    /// Begins a view; what came for earlier ones is of no use any more.
-    fn enter(&mut self, view: u32, cx: &mut Cx<'_, F>) {
+    /// Enters `view`, and discards the messages of earlier views.
+    fn enter_view(&mut self, view: u32, cx: &mut Cx<'_, F>) {
         self.view = view;
         self.votes = self.votes.split_off(&view);
-        self.timed = false;
-        cx.cancel_timer(Impatience);
+        self.timer_started = false;
+        cx.cancel_timer(ViewTimeout);
     }
 
-    /// From now on the leader has its time.
-    fn wait(&mut self, cx: &mut Cx<'_, F>) {
-        self.timed = true;
-        cx.set_timer(Impatience, cx.config.patience_ticks);
+    fn start_view_timer(&mut self, cx: &mut Cx<'_, F>) {
+        self.timer_started = true;
+        cx.set_timer(ViewTimeout, cx.config.view_timeout_ticks);
     }
 
-    /// The number of processes that have reported to enter a view or a later one.
+    /// Returns the number of processes that have sent VIEW-CHANGE for `view` or a later one.
     fn reached(&self, view: u32) -> usize {
         let later = self.votes.range(view..);
-        let who = later.flat_map(|(_, votes)| votes.reports.keys().copied());
-        who.collect::<ProcessSet>().len()
+        let senders = later.flat_map(|(_, votes)| votes.reports.keys().copied());
+        senders.collect::<ProcessSet>().len()
     }
 
-    /// Leaves the view for a later one.
+    /// Enters the later view `to`, and sends VIEW-CHANGE to the others.
     fn change_view(&mut self, to: u32, cx: &mut Cx<'_, F>) {
-        if cx.is_flawed(STAYS) && self.prepared.contains_key(&self.view) {
+        if cx.has_mutation(COMMITTED_STAYS) && self.prepared.contains_key(&self.view) {
             return;
         }
         cx.cite(VIEW_CHANGE);
-        self.enter(to, cx);
+        self.enter_view(to, cx);
         let accepted = self.accepted.filter(|_| F::FAST);
-        let prepared = self.last_prepared().filter(|_| !cx.is_flawed(LOCKED));
-        let report = Report { accepted, prepared };
+        let prepared = self.last_prepared().filter(|_| !cx.has_mutation(UNREPORTED_LOCK));
+        let report = ViewChangeReport { accepted, prepared };
         send_others(&Message::ViewChange(to, report), cx);
-        self.on_report(cx.me, to, report, cx);
+        self.on_view_change(cx.me, to, report, cx);
     }
 
-    fn on_report(&mut self, from: Process, view: u32, report: Report, cx: &mut Cx<'_, F>) {
+    fn on_view_change(
+        &mut self,
+        from: Process,
+        view: u32,
+        report: ViewChangeReport,
+        cx: &mut Cx<'_, F>,
+    ) {
         let reports = &mut self.votes.entry(view).or_default().reports;
-        if reports.len() < enough(cx) {
-            let leads = leader(view, cx.config.first, cx.group) == cx.me;
-            reports.insert(from, if leads { report } else { Report::default() });
+        if reports.len() < quorum_size(cx) {
+            let is_leader = leader(view, cx.config.first_leader, cx.group) == cx.me;
+            reports.insert(from, if is_leader { report } else { ViewChangeReport::default() });
         }
         // Follow f+1 others into later views.
         let next = self.view.saturating_add(1);
@@ -359,18 +377,18 @@ impl<F: Form> Pbft<F> {
             cx.cite(JOIN);
             return self.change_view(first, cx);
         }
-        if !self.timed && self.reached(self.view) >= enough(cx) {
-            // All others are here or beyond, or soon will be.
-            self.wait(cx);
+        if !self.timer_started && self.reached(self.view) >= quorum_size(cx) {
+            // A quorum has reached this view, so all correct processes have or soon will.
+            self.start_view_timer(cx);
         }
-        self.lead(cx);
+        self.propose_if_leader(cx);
     }
 
     fn on_pre_prepare(&mut self, view: u32, value: Value, cx: &mut Cx<'_, F>) {
-        let stays = cx.is_flawed(STAYS) && self.prepared.contains_key(&self.view);
+        let stays = cx.has_mutation(COMMITTED_STAYS) && self.prepared.contains_key(&self.view);
         if view > self.view && !stays {
-            self.enter(view, cx);
-            self.wait(cx);
+            self.enter_view(view, cx);
+            self.start_view_timer(cx);
         }
         if view == self.view && !self.has_accepted() {
             self.accept(value, cx);
@@ -378,14 +396,14 @@ impl<F: Form> Pbft<F> {
     }
 }
 
-impl<F: Form> Protocol for Pbft<F> {
+impl<F: PbftVariant> Protocol for Pbft<F> {
     type Problem = Consensus;
     type Config = Config;
     type Message = Message;
-    type Timer = Impatience;
+    type Timer = ViewTimeout;
     type Stable = ();
 
-    const PAST: bool = true;
+    const HAS_OBSOLETE_MESSAGES: bool = true;
 
     fn domain(config: &Config) -> Domain {
         config.domain
@@ -397,58 +415,60 @@ impl<F: Form> Protocol for Pbft<F> {
 
     fn start(cx: &mut Cx<'_, F>) -> Self {
         let mut new = Self::new();
-        new.wait(cx);
+        new.start_view_timer(cx);
         new
     }
 
     fn on_input(&mut self, input: Value, cx: &mut Cx<'_, F>) {
-        if self.decided.is_none() && self.own.is_none() {
-            self.own = Some(input);
-            self.lead(cx);
+        if self.decided.is_none() && self.input.is_none() {
+            self.input = Some(input);
+            self.propose_if_leader(cx);
         }
     }
 
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_, F>) {
-        if self.is_past(from, &message) {
+        if self.is_obsolete(from, &message) {
             return;
         }
         let domain = cx.config.domain;
-        let leads = |view| leader(view, cx.config.first, cx.group) == from;
+        let is_leader = |view| leader(view, cx.config.first_leader, cx.group) == from;
         match message {
             Message::PrePrepare(_, value)
             | Message::Prepare(_, value)
             | Message::Commit(_, value)
             | Message::Decided(value)
                 if !domain.contains(value) => {}
-            Message::PrePrepare(view, value) if leads(view) => self.on_pre_prepare(view, value, cx),
+            Message::PrePrepare(view, value) if is_leader(view) => {
+                self.on_pre_prepare(view, value, cx)
+            }
             Message::PrePrepare(..) => {}
             Message::Prepare(view, value) => {
                 let votes = self.votes.entry(view).or_default();
                 votes.prepares.entry(from).or_insert(value);
-                self.tally(cx);
+                self.count_votes(cx);
             }
             Message::Commit(view, value) => {
                 let votes = self.votes.entry(view).or_default();
                 votes.commits.entry(from).or_insert(value);
-                self.tally(cx);
+                self.count_votes(cx);
             }
-            Message::ViewChange(view, report) => self.on_report(from, view, report, cx),
+            Message::ViewChange(view, report) => self.on_view_change(from, view, report, cx),
             Message::Decided(value) => {
-                cx.cite(TOLD);
+                cx.cite(LEARN_DECISION);
                 self.halt(value, cx);
             }
-            Message::Garbled => {}
+            Message::Corrupted => {}
         }
     }
 
-    fn on_timer(&mut self, Impatience: Impatience, cx: &mut Cx<'_, F>) {
+    fn on_timer(&mut self, ViewTimeout: ViewTimeout, cx: &mut Cx<'_, F>) {
         if self.decided.is_none() {
             self.change_view(self.view.saturating_add(1), cx);
         }
     }
 
-    fn is_past(&self, from: Process, message: &Message) -> bool {
-        let open = self.view..=self.view.saturating_add(AHEAD);
+    fn is_obsolete(&self, from: Process, message: &Message) -> bool {
+        let open = self.view..=self.view.saturating_add(MAX_VIEWS_AHEAD);
         let votes = |view: &u32| self.votes.get(view);
         self.decided.is_some()
             || match message {
@@ -456,20 +476,20 @@ impl<F: Form> Protocol for Pbft<F> {
                     *view < self.view || *view == self.view && self.has_accepted()
                 }
                 Message::Prepare(view, _) => {
-                    let counted = |votes: &Votes| votes.prepares.contains_key(&from);
+                    let counted = |votes: &ViewVotes| votes.prepares.contains_key(&from);
                     let prepared = !F::FAST && self.prepared.contains_key(view);
                     !open.contains(view) || prepared || votes(view).is_some_and(counted)
                 }
                 Message::Commit(view, _) => {
-                    let counted = |votes: &Votes| votes.commits.contains_key(&from);
+                    let counted = |votes: &ViewVotes| votes.commits.contains_key(&from);
                     !open.contains(view) || votes(view).is_some_and(counted)
                 }
                 Message::ViewChange(view, _) => {
-                    let counted = |votes: &Votes| votes.reports.contains_key(&from);
+                    let counted = |votes: &ViewVotes| votes.reports.contains_key(&from);
                     !open.contains(view) || votes(view).is_some_and(counted)
                 }
                 Message::Decided(_) => false,
-                Message::Garbled => true,
+                Message::Corrupted => true,
             }
     }
 
@@ -477,30 +497,32 @@ impl<F: Form> Protocol for Pbft<F> {
         F::describe()
     }
 
-    /// A view takes five delays if its leader is correct.
+    /// Builds the configuration. The default timeout exceeds the five delays that a view with a
+    /// correct leader takes.
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], &["patience"])?;
-        let patience_ticks = setup.number("patience", 8 * setup.delay_ticks, 1, 1 << 40)?;
-        Ok(Config { domain: setup.domain, first: setup.special, patience_ticks })
+        setup.check_known_with(&[], &["patience"])?;
+        let view_timeout_ticks = setup.number("patience", 8 * setup.delay_ticks, 1, 1 << 40)?;
+        Ok(Config { domain: setup.domain, first_leader: setup.special, view_timeout_ticks })
     }
 
     fn lies<'a>(
-        liar: Turncoat<'a, Self>,
+        traitor: ByzantineContext<'a, Self>,
         to: Process,
         honest: Option<&Message>,
-    ) -> Vocabulary<'a, Message> {
-        lies::lies(liar, to, honest)
+    ) -> LieSpace<'a, Message> {
+        byzantine_messages::lies(traitor, to, honest)
     }
 
-    /// Of f+2 leaders in a row one is correct and has all its time.
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        2 * (u64::from(group.f) + 3) * config.patience_ticks
+    /// Returns the time allowed for termination after GST: 2(f+3) view timeouts. That covers f+2
+    /// successive leaders, one of which is correct and has a whole view, with a margin.
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        2 * (u64::from(group.f) + 3) * config.view_timeout_ticks
     }
 
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        let leads = inputs.get(config.first.index()).is_some_and(Option::is_some);
+        let is_leader = inputs.get(config.first_leader.index()).is_some_and(Option::is_some);
         let n = u64::from(group.n);
-        let rounds = super::delays(group, if F::FAST { 2 } else { 3 });
-        leads.then_some(Cost { rounds, messages: 3 * n * (n - 1) })
+        let rounds = super::decision_delays(group, if F::FAST { 2 } else { 3 });
+        is_leader.then_some(Cost { rounds, messages: 3 * n * (n - 1) })
     }
 }

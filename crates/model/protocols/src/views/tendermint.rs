@@ -1,33 +1,35 @@
-//! Tendermint, for one block: locks, and a leader that proposes again what nearly was decided.
+//! Tendermint consensus, for one block: locks, and a proposer that re-proposes the latest valid
+//! value.
 //!
-//! Problem: consensus. Source: Buchman, Kwon, Milosevic 2018, algorithm 1.
-//! Resilience: n > 3f traitors; never two decisions, whatever messages do; decides once delays are
-//! bounded.
+//! Problem: consensus. Source: Buchman, Kwon, Milosevic 2018, algorithm 1. Resilience: n > 3f
+//! traitors; safe under any message behaviour, and terminates after GST.
 //!
-//! There is no change of leaders to agree on: rounds follow each other, and each has its proposer.
-//! Who sees a quorum of prevotes for a value locks it, and prevotes for nothing else until a later
-//! quorum shows that this is safe. So what was decided stays locked at enough processes. Who sees
-//! such a quorum also proposes this value when its turn comes: then all locks give way to it.
+//! There is no view-change protocol: rounds follow each other, and each has its own proposer. A
+//! process that sees a quorum of prevotes for a value locks it, and prevotes for no other value
+//! until a later quorum shows that this is safe. So a decided value stays locked at enough
+//! processes. A process that has seen such a quorum also proposes that value in its turn, and older
+//! locks then yield to it.
 //!
-//! What differs: the paper relies on gossip, by which all get what one correct process has. Here
-//! the votes that matter travel with what they allow: prevotes with a precommit, precommits with a
-//! decision or a new round. Signatures are not part of a message: a traitor shows only votes that
-//! it has. Timeouts do not grow, since the bound that comes in the end is known.
+//! What differs: the paper relies on gossip, which gives all processes every message that one
+//! correct process has. Here the relevant votes travel with the message that they justify: prevotes
+//! with a precommit, and precommits with a decision or a new round. Messages carry no signatures: a
+//! traitor can present only votes that it has. Timeouts do not grow, since the bound on delays
+//! after GST is known.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 
 use quorate_kernel::{
-    Bound, Context, Cost, Data, Description, Domain, Faults, Group, Process, Protocol, Search,
-    Setup, Timing, Turncoat, Value, Vocabulary, mutants, rules,
+    Bound, ByzantineContext, Context, Cost, Data, DefaultSearch, Description, Domain, Faults,
+    Group, LieSpace, Process, Protocol, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::Consensus;
 
-use super::sealed::sealed;
+use super::signed_message_bit_flips::sealed;
 use super::{count, leader, quorum};
-use crate::multicast::letter::send_others;
-use crate::views::delays;
+use crate::multicast::common::send_others;
+use crate::views::decision_delays;
 use alloc::vec::Vec;
 
 rules! {
@@ -38,52 +40,55 @@ rules! {
     LOCK = "36-43": "a quorum prevoted the proposal: lock it, and precommit it";
     NIL = "44-46": "a quorum prevoted nil, or the time for prevotes is over: precommit nil";
     DECIDE = "49-54": "a quorum precommitted a value: decide it, and show the proof to all";
-    TOLD = "told": "another process proves a decision: decide the same";
+    LEARN_DECISION = "told": "another process proves a decision: decide the same";
     NEXT = "65-67": "a quorum precommitted, but not one value, and time is over: enter the next \
         round, and show this to all";
     JOIN = "55-56": "others have entered a later round: follow them, and pass it on";
-    WAIT = "57-60": "no proposal in time: prevote for nil";
+    PROPOSE_TIMEOUT = "57-60": "no proposal in time: prevote for nil";
 }
 
 mutants! {
-    ANYTHING = "proposes-anything" breaks PROPOSE, LOCK: "proposes a new value unless one is \
-        locked, and unlocks when a quorum prevoted another value later", "Tendermint, 2016; found \
-        by Cachin, Vukolic 2017";
+    PROPOSES_ANYTHING = "proposes-anything" breaks PROPOSE, LOCK: "proposes a new value unless one \
+        is locked, and unlocks when a quorum prevoted another value later",
+        "Tendermint, 2016; found by Cachin, Vukolic 2017";
 }
 
 /// A value, and the round in which a quorum prevoted it.
-pub type Evidence = (u32, Value);
+pub type PrevotedValue = (u32, Value);
 
-/// How many rounds ahead of its own a process keeps messages for.
-const AHEAD: u32 = 8;
+/// The number of rounds beyond the current one for which messages are buffered.
+const MAX_ROUNDS_AHEAD: u32 = 8;
 
-/// The configuration; it never changes.
+/// The immutable configuration of Tendermint.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
     /// The proposer of the first round.
-    pub first: Process,
-    /// How long each step of a round waits.
-    pub patience_ticks: u64,
+    pub first_proposer: Process,
+    /// The timeout of each step of a round.
+    pub step_timeout_ticks: u64,
 }
 
-/// What is sent, with its round.
+/// A Tendermint message. Where the first field is a `u32`, it is the round.
 #[derive(Clone, Data)]
 #[data(except(Bits, Message))]
 pub enum Message {
-    /// A value, and the round in which a quorum prevoted it, if one did.
+    /// A proposed value, with the round in which a quorum prevoted it (validRound), if any.
     Proposal(u32, Value, Option<u32>),
-    /// The first vote; nil if it names no value.
+    /// A prevote, the first vote of a Tendermint round: for a value, or `None` for nil.
     Prevote(u32, Option<Value>),
-    /// The second vote, with the prevotes for the value.
+    /// A precommit, the second vote of a Tendermint round: for a value, or `None` for nil. A quorum
+    /// of prevotes for the value is implied.
     Precommit(u32, Option<Value>),
-    /// The sender enters this round, with the precommits of the last one.
+    /// Announces that the sender enters this round. The precommits of the previous round are
+    /// implied.
     Next(u32),
-    /// What was decided, with its proof.
+    /// Message that announces the decided value. The quorum of precommits that proves the decision
+    /// is implied.
     Decided(Value),
-    /// Something with a broken signature.
-    Garbled,
+    /// A message whose signature is invalid after a bit flip.
+    Corrupted,
 }
 
 sealed!(
@@ -93,7 +98,7 @@ sealed!(
         Precommit(round, value),
         Next(round),
         Decided(value),
-        Garbled,
+        Corrupted,
     }
 );
 
@@ -109,92 +114,94 @@ impl quorate_kernel::Message for Message {
             Self::Precommit(round, value) => format!("precommit {round}: {}", or_nil(value)),
             Self::Next(round) => format!("round {round}"),
             Self::Decided(value) => format!("decided {}", name(*value)),
-            Self::Garbled => "garbled".into(),
+            Self::Corrupted => "corrupted".into(),
         }
     }
 }
 
-/// The steps of a round, and what ends them if nothing else does.
+/// A step of a Tendermint round. It also identifies the timer that ends the step.
 #[derive(Clone, Copy, Default, Data)]
-pub enum Step {
-    /// Waits for the proposal.
+pub enum RoundStep {
+    /// The process waits for the round's proposal.
     #[default]
     Propose,
-    /// Has prevoted.
+    /// The process has prevoted, and waits for a quorum of prevotes.
     Prevote,
-    /// Has precommitted.
+    /// The process has precommitted, and waits for a quorum of precommits.
     Precommit,
-    /// A quorum has precommitted, and not for one value.
-    Over,
+    /// A quorum has precommitted, but not for one value. The next round starts on a timeout.
+    PrecommitWait,
 }
 
-/// What came in a round, by sender.
+/// The proposal and votes received for one round.
 #[derive(Clone, Default, Data)]
-pub struct Votes {
+pub struct RoundVotes {
     proposal: Option<(Value, Option<u32>)>,
     prevotes: BTreeMap<Process, Option<Value>>,
     precommits: BTreeMap<Process, Option<Value>>,
 }
 
-/// One process.
+/// The state of one process of Tendermint.
 #[derive(Clone, Default, Data)]
 pub struct Tendermint {
     round: u32,
-    step: Step,
-    own: Option<Value>,
-    locked: Option<Evidence>,
-    /// What a quorum prevoted in each round, as far as it knows. Only the last counts; a traitor
-    /// may show any.
+    step: RoundStep,
+    input: Option<Value>,
+    locked: Option<PrevotedValue>,
+    /// The value that a quorum is known to have prevoted in each round. A correct process uses only
+    /// the last, but a traitor may present any.
     prevoted: BTreeMap<u32, Value>,
-    /// The votes of this round and of later ones.
-    votes: BTreeMap<u32, Votes>,
+    /// The proposals, prevotes and precommits received for the current round and later ones, by
+    /// round.
+    votes: BTreeMap<u32, RoundVotes>,
     decided: Option<Value>,
 }
 
 type Cx<'a> = Context<'a, Tendermint>;
 
 impl Tendermint {
-    fn begin(&mut self, round: u32, cx: &mut Cx<'_>) {
+    fn start_round(&mut self, round: u32, cx: &mut Cx<'_>) {
         send_others(&Message::Next(round), cx);
         self.round = round;
         self.votes = self.votes.split_off(&round);
-        self.enter(Step::Propose, cx);
+        self.enter_step(RoundStep::Propose, cx);
         self.propose(cx);
         self.advance(cx);
     }
 
-    fn enter(&mut self, step: Step, cx: &mut Cx<'_>) {
+    fn enter_step(&mut self, step: RoundStep, cx: &mut Cx<'_>) {
         cx.cancel_timer(self.step);
         self.step = step;
-        cx.set_timer(step, cx.config.patience_ticks);
+        cx.set_timer(step, cx.config.step_timeout_ticks);
     }
 
     fn propose(&mut self, cx: &mut Cx<'_>) {
-        let leads = leader(self.round, cx.config.first, cx.group) == cx.me;
+        let is_proposer = leader(self.round, cx.config.first_proposer, cx.group) == cx.me;
         let votes = self.votes.entry(self.round).or_default();
-        if !leads || votes.proposal.is_some() {
+        if !is_proposer || votes.proposal.is_some() {
             return;
         }
         let last = self.prevoted.last_key_value().map(|(round, value)| (*round, *value));
-        let known = if cx.is_flawed(ANYTHING) { self.locked } else { last };
-        let (at, value) = (known.map(|(at, _)| at), known.map(|(_, value)| value).or(self.own));
+        let known = if cx.has_mutation(PROPOSES_ANYTHING) { self.locked } else { last };
+        let (at, value) = (known.map(|(at, _)| at), known.map(|(_, value)| value).or(self.input));
         let Some(value) = value else { return };
         cx.cite(PROPOSE);
         votes.proposal = Some((value, at));
         send_others(&Message::Proposal(self.round, value, at), cx);
     }
 
-    /// Takes every step for which enough has come.
+    /// Takes every step whose proposal or quorum has arrived.
     fn advance(&mut self, cx: &mut Cx<'_>) {
-        self.answer(cx);
+        self.prevote_proposal(cx);
         self.count_prevotes(cx);
         self.count_precommits(cx);
     }
 
-    /// Prevotes, once the proposal is there.
-    fn answer(&mut self, cx: &mut Cx<'_>) {
+    /// Prevotes once the proposal has arrived: for its value if the lock allows that, and otherwise
+    /// for nil.
+    fn prevote_proposal(&mut self, cx: &mut Cx<'_>) {
         let votes = self.votes.entry(self.round).or_default();
-        let Some((value, at)) = votes.proposal.filter(|_| self.step == Step::Propose) else {
+        let Some((value, at)) = votes.proposal.filter(|_| self.step == RoundStep::Propose) else {
             return;
         };
         let free = self.locked.is_none_or(|(since, locked)| {
@@ -208,14 +215,14 @@ impl Tendermint {
     fn prevote(&mut self, vote: Option<Value>, cx: &mut Cx<'_>) {
         self.votes.entry(self.round).or_default().prevotes.insert(cx.me, vote);
         send_others(&Message::Prevote(self.round, vote), cx);
-        self.enter(Step::Prevote, cx);
+        self.enter_step(RoundStep::Prevote, cx);
     }
 
     fn precommit(&mut self, vote: Option<Value>, cx: &mut Cx<'_>) {
         self.votes.entry(self.round).or_default().precommits.insert(cx.me, vote);
         send_others(&Message::Precommit(self.round, vote), cx);
         cx.cancel_timer(self.step);
-        self.step = Step::Precommit;
+        self.step = RoundStep::Precommit;
     }
 
     fn count_prevotes(&mut self, cx: &mut Cx<'_>) {
@@ -224,9 +231,9 @@ impl Tendermint {
         let agreed = values.find(|value| count(&votes.prevotes, Some(*value)) >= quorum(cx.group));
         let none = count(&votes.prevotes, None) >= quorum(cx.group);
         if let Some(value) = agreed {
-            self.learn(self.round, value, cx);
+            self.record_polka(self.round, value, cx);
         }
-        if self.step != Step::Prevote {
+        if self.step != RoundStep::Prevote {
             return;
         }
         if let Some(value) = agreed {
@@ -239,11 +246,11 @@ impl Tendermint {
         }
     }
 
-    /// A quorum prevoted a value.
-    fn learn(&mut self, round: u32, value: Value, cx: &mut Cx<'_>) {
+    /// Records that a quorum prevoted `value` in `round` (a "polka").
+    fn record_polka(&mut self, round: u32, value: Value, cx: &mut Cx<'_>) {
         self.prevoted.insert(round, value);
-        let older = |(since, locked): Evidence| since < round && locked != value;
-        if cx.is_flawed(ANYTHING) && self.locked.is_some_and(older) {
+        let older = |(since, locked): PrevotedValue| since < round && locked != value;
+        if cx.has_mutation(PROPOSES_ANYTHING) && self.locked.is_some_and(older) {
             self.locked = None;
         }
     }
@@ -256,15 +263,15 @@ impl Tendermint {
         if let Some(value) = agreed {
             cx.cite(DECIDE);
             self.halt(value, cx);
-        } else if self.step == Step::Precommit && votes.precommits.len() >= quorum(cx.group) {
-            self.enter(Step::Over, cx);
+        } else if self.step == RoundStep::Precommit && votes.precommits.len() >= quorum(cx.group) {
+            self.enter_step(RoundStep::PrecommitWait, cx);
         }
     }
 
-    /// Hands out the decision, and forgets all that led to it.
+    /// Outputs and announces the decision, and discards all other state except the round number.
     fn halt(&mut self, value: Value, cx: &mut Cx<'_>) {
         cx.output(value);
-        for step in [Step::Propose, Step::Prevote, Step::Over] {
+        for step in [RoundStep::Propose, RoundStep::Prevote, RoundStep::PrecommitWait] {
             cx.cancel_timer(step);
         }
         send_others(&Message::Decided(value), cx);
@@ -276,10 +283,10 @@ impl Protocol for Tendermint {
     type Problem = Consensus;
     type Config = Config;
     type Message = Message;
-    type Timer = Step;
+    type Timer = RoundStep;
     type Stable = ();
 
-    const PAST: bool = true;
+    const HAS_OBSOLETE_MESSAGES: bool = true;
 
     fn domain(config: &Config) -> Domain {
         config.domain
@@ -291,27 +298,27 @@ impl Protocol for Tendermint {
 
     fn start(cx: &mut Cx<'_>) -> Self {
         let mut new = Self { round: 1, ..Self::default() };
-        new.enter(Step::Propose, cx);
+        new.enter_step(RoundStep::Propose, cx);
         new
     }
 
     fn on_input(&mut self, input: Value, cx: &mut Cx<'_>) {
-        if self.decided.is_none() && self.own.is_none() {
-            self.own = Some(input);
+        if self.decided.is_none() && self.input.is_none() {
+            self.input = Some(input);
             self.propose(cx);
             self.advance(cx);
         }
     }
 
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
-        if self.is_past(from, &message) {
+        if self.is_obsolete(from, &message) {
             return;
         }
         let known = |value: Option<Value>| value.is_none_or(|v| cx.config.domain.contains(v));
         match message {
             Message::Proposal(round, value, at) => {
-                let leads = leader(round, cx.config.first, cx.group) == from;
-                if leads && known(Some(value)) {
+                let is_proposer = leader(round, cx.config.first_proposer, cx.group) == from;
+                if is_proposer && known(Some(value)) {
                     let votes = self.votes.entry(round).or_default();
                     votes.proposal = votes.proposal.or(Some((value, at)));
                 }
@@ -322,15 +329,15 @@ impl Protocol for Tendermint {
             Message::Precommit(round, value) if known(value) => {
                 self.votes.entry(round).or_default().precommits.insert(from, value);
                 if let Some(value) = value {
-                    self.learn(round, value, cx);
+                    self.record_polka(round, value, cx);
                 }
             }
             Message::Next(round) => {
                 cx.cite(JOIN);
-                return self.begin(round, cx);
+                return self.start_round(round, cx);
             }
             Message::Decided(value) if known(Some(value)) => {
-                cx.cite(TOLD);
+                cx.cite(LEARN_DECISION);
                 return self.halt(value, cx);
             }
             _ => return,
@@ -338,30 +345,30 @@ impl Protocol for Tendermint {
         self.advance(cx);
     }
 
-    fn on_timer(&mut self, step: Step, cx: &mut Cx<'_>) {
+    fn on_timer(&mut self, step: RoundStep, cx: &mut Cx<'_>) {
         if self.step != step || self.decided.is_some() {
             return;
         }
         match step {
-            Step::Propose => {
-                cx.cite(WAIT);
+            RoundStep::Propose => {
+                cx.cite(PROPOSE_TIMEOUT);
                 self.prevote(None, cx);
             }
-            Step::Prevote => {
+            RoundStep::Prevote => {
                 cx.cite(NIL);
                 self.precommit(None, cx);
             }
-            Step::Precommit => {}
-            Step::Over => {
+            RoundStep::Precommit => {}
+            RoundStep::PrecommitWait => {
                 cx.cite(NEXT);
-                return self.begin(self.round.saturating_add(1), cx);
+                return self.start_round(self.round.saturating_add(1), cx);
             }
         }
         self.advance(cx);
     }
 
-    fn is_past(&self, from: Process, message: &Message) -> bool {
-        let open = self.round..=self.round.saturating_add(AHEAD);
+    fn is_obsolete(&self, from: Process, message: &Message) -> bool {
+        let open = self.round..=self.round.saturating_add(MAX_ROUNDS_AHEAD);
         let votes = |round: &u32| self.votes.get(round);
         self.decided.is_some()
             || match message {
@@ -369,30 +376,32 @@ impl Protocol for Tendermint {
                     !open.contains(round) || votes(round).is_some_and(|all| all.proposal.is_some())
                 }
                 Message::Prevote(round, _) => {
-                    let counted = |all: &Votes| all.prevotes.contains_key(&from);
+                    let counted = |all: &RoundVotes| all.prevotes.contains_key(&from);
                     !open.contains(round) || votes(round).is_some_and(counted)
                 }
                 Message::Precommit(round, _) => {
-                    let counted = |all: &Votes| all.precommits.contains_key(&from);
+                    let counted = |all: &RoundVotes| all.precommits.contains_key(&from);
                     !open.contains(round) || votes(round).is_some_and(counted)
                 }
                 Message::Next(round) => *round <= self.round,
                 Message::Decided(_) => false,
-                Message::Garbled => true,
+                Message::Corrupted => true,
             }
     }
 
-    /// In place of a message, one of the same kind; out of turn, any vote that the receiver counts,
-    /// and any proposal in a round of one's own.
+    /// Returns the messages that a Byzantine process may send: one of the same kind in place of an
+    /// honest one or, unsolicited, any prevote, a precommit for nil, and any new proposal in a
+    /// round that the traitor leads. Unsolicited messages are limited to those that the receiver
+    /// would count.
     fn lies<'a>(
-        liar: Turncoat<'a, Self>,
+        traitor: ByzantineContext<'a, Self>,
         _: Process,
         honest: Option<&Message>,
-    ) -> Vocabulary<'a, Message> {
-        let Turncoat { me, group, state, .. } = liar;
-        let values = || liar.config.domain.values();
+    ) -> LieSpace<'a, Message> {
+        let ByzantineContext { me, group, state, .. } = traitor;
+        let values = || traitor.config.domain.values();
         let votes = || [None].into_iter().chain(values().map(Some));
-        let words: Vec<Message> = match honest {
+        let messages: Vec<Message> = match honest {
             Some(Message::Proposal(round, ..)) => {
                 let new = values().map(|value| Message::Proposal(*round, value, None));
                 let old = state.prevoted.range(..round);
@@ -403,43 +412,46 @@ impl Protocol for Tendermint {
                 votes().map(|value| Message::Prevote(*round, value)).collect()
             }
             Some(Message::Precommit(round, _)) => {
-                let shown = |value: &Option<Value>| {
-                    value.is_none_or(|value| state.shows(me, liar.pens.len(), group, value))
+                let provable = |value: &Option<Value>| {
+                    value.is_none_or(|value| {
+                        state.can_prove_prevotes(me, traitor.keys.len(), group, value)
+                    })
                 };
-                votes().filter(shown).map(|value| Message::Precommit(*round, value)).collect()
+                votes().filter(provable).map(|value| Message::Precommit(*round, value)).collect()
             }
-            Some(Message::Next(_) | Message::Decided(_) | Message::Garbled) => {
+            Some(Message::Next(_) | Message::Decided(_) | Message::Corrupted) => {
                 honest.into_iter().cloned().collect()
             }
             None => {
                 let round = state.round;
-                let leads = leader(round, liar.config.first, group) == me;
-                let proposals = values().filter(|_| leads);
+                let is_proposer = leader(round, traitor.config.first_proposer, group) == me;
+                let proposals = values().filter(|_| is_proposer);
                 let proposals = proposals.map(|value| Message::Proposal(round, value, None));
                 let prevotes = votes().map(|value| Message::Prevote(round, value));
-                let words = proposals.chain(prevotes).chain([Message::Precommit(round, None)]);
-                words.filter(|word| !state.is_past(me, word)).collect()
+                let messages = proposals.chain(prevotes).chain([Message::Precommit(round, None)]);
+                messages.filter(|message| !state.is_obsolete(me, message)).collect()
             }
         };
-        Vocabulary::one_of(words)
+        LieSpace::one_of(messages)
     }
 
     fn describe() -> Description {
         Description {
             title: "locks that give way to a value which a later quorum prevoted",
             source: "Buchman, Kwon, Milosevic 2018",
-            notes: "A lock keeps what may have been decided, and it can keep a value that was not. \
-                So locks must come together in the end: a proposer proposes the last value that it \
-                knows a quorum to have prevoted, locked or not. As first written up in 2016 it \
-                proposed anything new, and a single traitor could have one process locked in each \
-                round, always another one, for ever.",
+            notes: "A lock protects a value that may have been decided, but it can also hold one \
+                that was not. So locks must eventually converge: a proposer proposes the last \
+                value that it knows a quorum to have prevoted, whether or not it has locked it.\n\n\
+                In the first description, of 2016, a proposer without a lock proposed a new value. \
+                A single traitor could then get a different process locked in each round, for \
+                ever.",
             timing: Timing::Partial,
             faults: Faults::Byzantine,
-            default_search: Some(Search {
+            default_search: Some(DefaultSearch {
                 inputs: "0,1",
-                last_lies: true,
+                only_last_is_byzantine: true,
                 lies: Some(1),
-                ..Search::ROUND
+                ..DefaultSearch::ROUND
             }),
             bound: Bound::THIRD,
             rounds: "3 delays",
@@ -453,33 +465,33 @@ impl Protocol for Tendermint {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[], &["patience"])?;
-        let patience_ticks = setup.number("patience", 6 * setup.delay_ticks, 1, 1 << 40)?;
-        Ok(Config { domain: setup.domain, first: setup.special, patience_ticks })
+        setup.check_known_with(&[], &["patience"])?;
+        let step_timeout_ticks = setup.number("patience", 6 * setup.delay_ticks, 1, 1 << 40)?;
+        Ok(Config { domain: setup.domain, first_proposer: setup.special, step_timeout_ticks })
     }
 
-    /// Of f+1 proposers in a row one is correct, and another turn may go by until all locks know of
-    /// each other.
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        4 * (2 * u64::from(group.n) + 2) * config.patience_ticks
+    /// Returns the time allowed for termination: a rotation of proposers to reach a correct one,
+    /// and a second rotation for the locks to converge.
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        4 * (2 * u64::from(group.n) + 2) * config.step_timeout_ticks
     }
 
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        let leads = inputs.get(config.first.index()).is_some_and(Option::is_some);
+        let is_proposer = inputs.get(config.first_proposer.index()).is_some_and(Option::is_some);
         let n = u64::from(group.n);
-        let rounds = delays(group, 3);
-        leads.then_some(Cost { rounds, messages: (n - 1) * (3 * n + 1) })
+        let rounds = decision_delays(group, 3);
+        is_proposer.then_some(Cost { rounds, messages: (n - 1) * (3 * n + 1) })
     }
 }
 
 impl Tendermint {
-    /// The values that a traitor can show a quorum of prevotes for in this round: all traitors sign
-    /// for it.
-    fn shows(&self, me: Process, traitors: usize, group: Group, value: Value) -> bool {
+    /// Returns true if a traitor can present a quorum of prevotes for `value` in the current round,
+    /// counting the signatures of all traitors.
+    fn can_prove_prevotes(&self, me: Process, traitors: usize, group: Group, value: Value) -> bool {
         let known = self.prevoted.get(&self.round) == Some(&value);
         let votes = self.votes.get(&self.round).map(|votes| &votes.prevotes);
-        let own = votes.is_some_and(|votes| votes.get(&me) == Some(&Some(value)));
-        let others = votes.map_or(0, |votes| count(votes, Some(value))) - usize::from(own);
+        let input = votes.is_some_and(|votes| votes.get(&me) == Some(&Some(value)));
+        let others = votes.map_or(0, |votes| count(votes, Some(value))) - usize::from(input);
         known || others + traitors >= quorum(group)
     }
 }

@@ -1,27 +1,32 @@
+//! Tests every round-based protocol against its declared costs, claims and symmetry.
+
 use std::collections::BTreeSet;
 
-use quorate_kernel::{Claim, Faults, Group, Liar, Message, Problem, Process, engine};
-use quorate_protocols::{Catalogued, Visitor, cards, visit};
+use quorate_kernel::{ByzantineView, Claim, Faults, Group, Message, Problem, Process, engine};
+use quorate_protocols::{CataloguedRoundProtocol, RoundProtocolVisitor, descriptors, visit};
 
-use crate::driver::{Experiment, Random, broken, fault_event, group, inputs, outcomes, run, setup};
+use crate::lockstep_engine::{
+    RandomAdversary, RunSetup, find_violations, group, inputs, outcomes, run, run_with_bit_flips,
+    setup,
+};
 
-/// Does the same with every protocol of the catalogue.
-fn each<V: Visitor<Out = ()> + Clone>(visitor: V) {
-    for card in cards().into_iter().filter(|card| card.in_rounds) {
-        visit(card.name, visitor.clone()).expect("a card has a protocol");
-        for alias in card.aliases {
+/// Applies `visitor` to every round-based protocol of the catalogue, under its name and each alias.
+fn for_each_protocol<V: RoundProtocolVisitor<Out = ()> + Clone>(visitor: V) {
+    for descriptor in descriptors().into_iter().filter(|descriptor| descriptor.in_rounds) {
+        visit(descriptor.name, visitor.clone()).expect("every descriptor has a protocol");
+        for alias in descriptor.aliases {
             assert!(visit(alias, visitor.clone()).is_some());
         }
     }
 }
 
 #[derive(Clone)]
-struct CostsWhatItSays;
+struct CostMatchesFormula;
 
-impl Visitor for CostsWhatItSays {
+impl RoundProtocolVisitor for CostMatchesFormula {
     type Out = ();
 
-    fn visit<R: Catalogued>(self) {
+    fn visit<R: CataloguedRoundProtocol>(self) {
         for (n, f) in [(1, 0), (2, 0), (2, 1), (3, 1), (4, 1), (4, 2), (5, 1), (5, 3), (6, 2)] {
             let group = group(n, f);
             let config = R::configure(&setup(group, 2, &[])).expect("two values always fit");
@@ -29,7 +34,7 @@ impl Visitor for CostsWhatItSays {
                 let values: Vec<u16> = (0..n).map(|at| mask >> at & 1).collect();
                 let inputs = inputs::<R>(&values);
                 let last = R::rounds(group, &config);
-                let quiet = Experiment::<R> {
+                let failure_free = RunSetup::<R> {
                     group,
                     config: &config,
                     last,
@@ -37,7 +42,7 @@ impl Visitor for CostsWhatItSays {
                     faulty: &[],
                     faults: Faults::None,
                 };
-                let run = run(&quiet, &mut Random(1), None);
+                let run = run(&failure_free, &mut RandomAdversary(1), None);
                 let cost = R::cost(group, &config, &inputs).expect("these are small");
                 assert_eq!(
                     run.messages,
@@ -59,10 +64,11 @@ impl Visitor for CostsWhatItSays {
                 );
                 let promised: BTreeSet<&str> =
                     R::describe().claims.iter().map(|claim| claim.requirement).collect();
-                let broken: Vec<_> = run.broken.iter().filter(|r| promised.contains(*r)).collect();
+                let violated: Vec<_> =
+                    run.violated.iter().filter(|r| promised.contains(*r)).collect();
                 assert!(
-                    broken.is_empty(),
-                    "{} n={n} f={f} {values:?} {broken:?}",
+                    violated.is_empty(),
+                    "{} n={n} f={f} {values:?} {violated:?}",
                     R::describe().name
                 );
                 assert!(run.cited != 0, "{}", R::describe().name);
@@ -78,16 +84,16 @@ impl Visitor for CostsWhatItSays {
 
 #[test]
 fn a_run_without_failures_costs_what_the_formula_says() {
-    each(CostsWhatItSays);
+    for_each_protocol(CostMatchesFormula);
 }
 
 #[derive(Clone)]
-struct EndsWhenever;
+struct DecidesForAnyRoundCount;
 
-impl Visitor for EndsWhenever {
+impl RoundProtocolVisitor for DecidesForAnyRoundCount {
     type Out = ();
 
-    fn visit<R: Catalogued>(self) {
+    fn visit<R: CataloguedRoundProtocol>(self) {
         for (n, f) in [(1, 0), (2, 1), (3, 1), (4, 1), (5, 2)] {
             let group = group(n, f);
             let config = R::configure(&setup(group, 2, &[])).expect("two values always fit");
@@ -98,7 +104,7 @@ impl Visitor for EndsWhenever {
                     [(vec![], Faults::None), (vec![Process(0)], Faults::Byzantine)]
                 {
                     let faulty = if n == 1 { &[][..] } else { &faulty[..] };
-                    let experiment = Experiment::<R> {
+                    let experiment = RunSetup::<R> {
                         group,
                         config: &config,
                         last,
@@ -106,7 +112,7 @@ impl Visitor for EndsWhenever {
                         faulty,
                         faults,
                     };
-                    let run = run(&experiment, &mut Random(u64::from(last)), None);
+                    let run = run(&experiment, &mut RandomAdversary(u64::from(last)), None);
                     if faulty.is_empty() {
                         let all = run.decisions.iter().all(Option::is_some);
                         assert!(all, "{} n={n} f={f} last={last}", R::describe().name);
@@ -119,29 +125,29 @@ impl Visitor for EndsWhenever {
 
 #[test]
 fn a_run_of_any_length_ends_with_decisions() {
-    each(EndsWhenever);
+    for_each_protocol(DecidesForAnyRoundCount);
 }
 
 #[derive(Clone)]
-struct BreaksWhereItSays;
+struct AssertBoundsAreTight;
 
-impl BreaksWhereItSays {
-    fn breaks<R: Catalogued>(claim: &Claim, n: u16, f: u16, less: u16) {
+impl AssertBoundsAreTight {
+    fn assert_violated<R: CataloguedRoundProtocol>(claim: &Claim, n: u16, f: u16, fewer: u16) {
         let names = [claim.requirement];
-        let found = broken::<R>(group(n, f), claim.faults, less, 3_000, &names);
+        let found = find_violations::<R>(group(n, f), claim.faults, fewer, 3_000, &names);
         assert!(
             found.contains(claim.requirement),
-            "{}: {} does not break at n={n} f={f}, {less} rounds less; what does: {found:?}",
+            "{}: {} does not break at n={n} f={f}, {fewer} rounds less; what does: {found:?}",
             R::describe().name,
             claim.requirement
         );
     }
 }
 
-impl Visitor for BreaksWhereItSays {
+impl RoundProtocolVisitor for AssertBoundsAreTight {
     type Out = ();
 
-    fn visit<R: Catalogued>(self) {
+    fn visit<R: CataloguedRoundProtocol>(self) {
         let known: Vec<_> = R::Problem::requirements().iter().map(|r| r.name).collect();
         for claim in R::describe().claims {
             assert!(
@@ -152,28 +158,28 @@ impl Visitor for BreaksWhereItSays {
             );
             for (n, f) in claim.breaks {
                 assert!(!(claim.within.admits)(group(*n, *f)), "{} {n} {f}", R::describe().name);
-                Self::breaks::<R>(&claim, *n, *f, 0);
+                Self::assert_violated::<R>(&claim, *n, *f, 0);
             }
             for (n, f) in claim.breaks_early {
                 assert!((claim.within.admits)(group(*n, *f)), "{} {n} {f}", R::describe().name);
-                Self::breaks::<R>(&claim, *n, *f, 1);
+                Self::assert_violated::<R>(&claim, *n, *f, 1);
             }
         }
     }
 }
 
 #[test]
-fn claims_break_where_they_end() {
-    each(BreaksWhereItSays);
+fn claims_are_violated_beyond_their_bounds() {
+    for_each_protocol(AssertBoundsAreTight);
 }
 
 #[derive(Clone)]
-struct HoldsWhereItSays;
+struct AssertClaimsHold;
 
-impl Visitor for HoldsWhereItSays {
+impl RoundProtocolVisitor for AssertClaimsHold {
     type Out = ();
 
-    fn visit<R: Catalogued>(self) {
+    fn visit<R: CataloguedRoundProtocol>(self) {
         for (n, f) in [(1, 0), (2, 0), (2, 1), (3, 1), (3, 2), (4, 1), (4, 2), (5, 1)] {
             let group: Group = group(n, f);
             let holds: Vec<Claim> = R::describe()
@@ -187,13 +193,14 @@ impl Visitor for HoldsWhereItSays {
                 if promised.is_empty() {
                     continue;
                 }
-                // The conformance suite searches all of it; a sample of the large ones will do.
+                // The conformance suite searches exhaustively, so a sample is enough for the large
+                // cases.
                 let budget = match faults {
                     _ if n < 4 => 300,
                     Faults::Omission | Faults::GeneralOmission | Faults::Byzantine => 10,
                     _ => 100,
                 };
-                let found = broken::<R>(group, faults, 0, budget, &[]);
+                let found = find_violations::<R>(group, faults, 0, budget, &[]);
                 let wrong: Vec<_> = found.iter().filter(|name| promised.contains(*name)).collect();
                 assert!(
                     wrong.is_empty(),
@@ -207,23 +214,23 @@ impl Visitor for HoldsWhereItSays {
 
 #[test]
 fn claims_hold_within_their_bounds() {
-    each(HoldsWhereItSays);
+    for_each_protocol(AssertClaimsHold);
 }
 
 #[derive(Clone)]
-struct SurvivesUpsets;
+struct SurvivesBitFlips;
 
-impl Visitor for SurvivesUpsets {
+impl RoundProtocolVisitor for SurvivesBitFlips {
     type Out = ();
 
-    fn visit<R: Catalogued>(self) {
+    fn visit<R: CataloguedRoundProtocol>(self) {
         for (n, f) in [(1, 0), (2, 1), (4, 1), (5, 2)] {
             let group = group(n, f);
             let config = R::configure(&setup(group, 2, &[])).expect("two values always fit");
             let inputs = inputs::<R>(&vec![1; usize::from(n)]);
             for seed in 0..100 {
                 let last = R::rounds(group, &config);
-                fault_event::<R>(group, &config, last, &inputs, &mut Random(seed));
+                run_with_bit_flips::<R>(group, &config, last, &inputs, &mut RandomAdversary(seed));
             }
         }
     }
@@ -231,27 +238,28 @@ impl Visitor for SurvivesUpsets {
 
 #[test]
 fn no_flipped_bit_makes_a_protocol_panic() {
-    each(SurvivesUpsets);
+    for_each_protocol(SurvivesBitFlips);
 }
 
 #[derive(Clone)]
-struct LabelsDiffer;
+struct LieLabelsAreDistinct;
 
-impl Visitor for LabelsDiffer {
+impl RoundProtocolVisitor for LieLabelsAreDistinct {
     type Out = ();
 
-    fn visit<R: Catalogued>(self) {
+    fn visit<R: CataloguedRoundProtocol>(self) {
         let group = group(4, 2);
         let config = R::configure(&setup(group, 2, &[])).expect("two values always fit");
-        let pens = [engine::pen(Process(0)), engine::pen(Process(3))];
+        let keys = [engine::signing_key(Process(0)), engine::signing_key(Process(3))];
         for round in 1..=R::rounds(group, &config) {
             let last = R::rounds(group, &config);
             for me in [Process(0), Process(3)] {
                 let seen = &[];
-                let liar = Liar { me, group, config: &config, last, pens: &pens, seen };
-                let words = R::vocabulary(liar, round, Process(1));
+                let traitor =
+                    ByzantineView { me, group, config: &config, last, keys: &keys, received: seen };
+                let lies = R::lies(traitor, round, Process(1));
                 let labels: Vec<String> =
-                    words.words().take(2_000).map(|w| w.label(&|v| v.to_string())).collect();
+                    lies.lies().take(2_000).map(|w| w.label(&|v| v.to_string())).collect();
                 let different: BTreeSet<&String> = labels.iter().collect();
                 assert_eq!(different.len(), labels.len(), "{} round {round}", R::describe().name);
             }
@@ -260,23 +268,23 @@ impl Visitor for LabelsDiffer {
 }
 
 #[test]
-fn the_words_of_a_traitor_read_differently() {
-    each(LabelsDiffer);
+fn distinct_lies_have_distinct_labels() {
+    for_each_protocol(LieLabelsAreDistinct);
 }
 
 #[derive(Clone)]
-struct TwinsAreAlike;
+struct SymmetryIsSound;
 
-impl Visitor for TwinsAreAlike {
+impl RoundProtocolVisitor for SymmetryIsSound {
     type Out = ();
 
-    fn visit<R: Catalogued>(self) {
+    fn visit<R: CataloguedRoundProtocol>(self) {
         let group = group(3, 1);
         let config = R::configure(&setup(group, 2, &[])).expect("two values always fit");
         let faults =
             if R::describe().faults == Faults::None { Faults::Crash } else { R::describe().faults };
         for (a, b) in [(0, 1), (0, 2), (1, 2)] {
-            if !R::alike(Process(a), Process(b), group, &config) {
+            if !R::are_symmetric(Process(a), Process(b), group, &config) {
                 assert!(!R::ANONYMOUS, "{}: {a} and {b} are not alike", R::describe().name);
                 continue;
             }
@@ -292,8 +300,8 @@ impl Visitor for TwinsAreAlike {
             for (mask, faulty) in (0u16..8).flat_map(|mask| (0u16..3).map(move |p| (mask, p))) {
                 let values: Vec<u16> = (0..3).map(|at| mask >> at & 1).collect();
                 let swapped: Vec<u16> = (0..3).map(|at| values[usize::from(swap(at))]).collect();
-                let of = |values: &[u16], faulty: u16| {
-                    let experiment = Experiment::<R> {
+                let outcomes_of = |values: &[u16], faulty: u16| {
+                    let experiment = RunSetup::<R> {
                         group,
                         config: &config,
                         last: R::rounds(group, &config),
@@ -303,7 +311,8 @@ impl Visitor for TwinsAreAlike {
                     };
                     outcomes(&experiment, 5_000)
                 };
-                let (Some(one), Some(other)) = (of(&values, faulty), of(&swapped, swap(faulty)))
+                let (Some(one), Some(other)) =
+                    (outcomes_of(&values, faulty), outcomes_of(&swapped, swap(faulty)))
                 else {
                     break;
                 };
@@ -314,6 +323,6 @@ impl Visitor for TwinsAreAlike {
 }
 
 #[test]
-fn swapping_processes_that_are_alike_changes_no_verdict() {
-    each(TwinsAreAlike);
+fn swapping_symmetric_processes_changes_no_verdict() {
+    for_each_protocol(SymmetryIsSound);
 }

@@ -1,8 +1,8 @@
-//! The protocols against their own cards: costs, claims from both sides of the bound, and the
-//! cases that the literature and the course work out by hand.
+//! Tests the protocols against their declared properties: costs, correctness claims on both sides
+//! of each resilience bound, and the examples that the literature works out by hand.
 #![allow(missing_docs)]
 
-mod cases;
 mod claims;
-mod driver;
-mod judged;
+mod lockstep_engine;
+mod monitor_outputs;
+mod textbook_examples;

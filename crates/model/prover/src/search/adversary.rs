@@ -1,36 +1,37 @@
-//! Who can do what: an adversary says whom each process hears in a round.
+//! Adversaries, which choose the heard-of set of every process in each round.
 
+pub(crate) mod byzantine;
 pub(crate) mod crash;
-pub(crate) mod layers;
-pub(crate) mod liar;
+pub(crate) mod message_loss;
 pub(crate) mod omission;
 
 use crate::certificate::Execution;
 
-/// Processes, one bit each.
-pub(crate) type Set = u16;
+/// A set of processes as a bit mask.
+pub(crate) type ProcessSet = u16;
 
-/// The largest group: sets have 16 bits, and no larger one comes to an end.
+/// The maximum number of processes in a proof search. Process sets have 16 bits, and larger
+/// searches would not finish.
 pub(crate) const PROCESSES_MAX: usize = 12;
 
-/// Nothing came, or nobody is there.
+/// The view id that represents a missing message, or a process that has crashed or is Byzantine.
 pub(crate) const NONE: u32 = u32::MAX;
 
-/// Both values may be decided.
-pub(crate) const ANYTHING: u8 = 0b11;
+/// The bit mask of allowed decisions that permits both 0 and 1.
+pub(crate) const BOTH_VALUES: u8 = 0b11;
 
-/// All of n processes.
-pub(crate) fn all(n: usize) -> Set {
-    ((1_u32 << n) - 1) as Set
+/// Returns the set of all `n` processes.
+pub(crate) fn all(n: usize) -> ProcessSet {
+    ((1_u32 << n) - 1) as ProcessSet
 }
 
-/// The processes of a set, in order.
-pub(crate) fn members(set: Set) -> impl Iterator<Item = usize> {
-    (0..Set::BITS as usize).filter(move |p| set & (1 << p) != 0)
+/// Iterates over the members of a set in ascending order.
+pub(crate) fn members(set: ProcessSet) -> impl Iterator<Item = usize> {
+    (0..ProcessSet::BITS as usize).filter(move |p| set & (1 << p) != 0)
 }
 
-/// The subsets of a set, the set itself first and none last.
-pub(crate) fn subsets(set: Set) -> impl Iterator<Item = Set> {
+/// Iterates over all subsets, from the full set to the empty one.
+pub(crate) fn subsets(set: ProcessSet) -> impl Iterator<Item = ProcessSet> {
     let mut next = Some(set);
     std::iter::from_fn(move || {
         let now = next?;
@@ -39,183 +40,197 @@ pub(crate) fn subsets(set: Set) -> impl Iterator<Item = Set> {
     })
 }
 
-/// What an adversary has to remember.
+/// The state that an adversary carries from round to round.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Situation {
-    /// The processes that have not crashed.
-    pub(crate) alive: Set,
-    /// The processes that are faulty without having crashed.
-    pub(crate) faulty: Set,
-    /// True if anything was lost.
+pub(crate) struct AdversaryState {
+    /// The processes that have not crashed and are not Byzantine.
+    pub(crate) alive: ProcessSet,
+    /// The processes that are faulty without having crashed. Under a limit on the total number of
+    /// lost messages, no process is faulty, and this field counts the losses in unary.
+    pub(crate) faulty: ProcessSet,
+    /// Whether any message has been lost. Only the models of the two generals set it.
     pub(crate) lost: bool,
-    /// What all proposed, if they proposed the same.
-    pub(crate) said: Option<u8>,
+    /// The common input of the processes that validity considers, if all of them have the same one.
+    /// It is always `None` with more than two input values.
+    pub(crate) unanimous_input: Option<u8>,
 }
 
-impl Situation {
-    /// The same, with process `order[p]` in the place of p.
-    pub(crate) fn renamed(self, order: &[usize]) -> Self {
-        let place = |set: Set| {
+impl AdversaryState {
+    /// Returns the adversary's state with process `order[p]` renamed to `p`.
+    pub(crate) fn permuted(self, order: &[usize]) -> Self {
+        let permute = |set: ProcessSet| {
             let there = order.iter().enumerate().filter(|(_, old)| set & (1 << **old) != 0);
             there.fold(0, |sum, (new, _)| sum | 1 << new)
         };
-        Self { alive: place(self.alive), faulty: place(self.faulty), ..self }
+        Self { alive: permute(self.alive), faulty: permute(self.faulty), ..self }
     }
 }
 
-/// What a process hears in a round.
+/// The messages that one process receives in a round.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Hearing {
-    /// Of whom it hears what they have seen, itself among them.
-    pub(crate) from: Set,
-    /// What the liar claims to have seen, as the number of a view; nothing, if it is silent or
-    /// there is none.
+pub(crate) struct Reception {
+    /// The heard-of set: the processes whose messages this process receives in the round, including
+    /// itself.
+    pub(crate) from: ProcessSet,
+    /// The id of the view that the Byzantine process claims to this receiver, or `NONE` if it is
+    /// silent or no process is Byzantine.
     pub(crate) claim: u32,
 }
 
-/// Of these it hears, and nobody lies.
-pub(crate) fn honest(from: Set) -> Hearing {
-    Hearing { from, claim: NONE }
+/// Returns the reception of truthful messages from `from`.
+pub(crate) fn honest(from: ProcessSet) -> Reception {
+    Reception { from, claim: NONE }
 }
 
-/// What a liar can say.
+/// The kind of false messages that a Byzantine process can send: none, oral or signed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Speech {
-    /// Nobody lies.
+pub(crate) enum ByzantineMessageModel {
+    /// There is no Byzantine process.
     Honest,
-    /// It claims to have seen anything that can be seen.
+    /// Oral (unsigned) messages: the Byzantine process can claim any well-formed view.
     Oral,
-    /// It claims anything of itself, but passes on only what others signed; or says nothing.
+    /// Signed messages: the Byzantine process can lie about itself or stay silent, but can relay
+    /// only what others signed.
     Signed,
 }
 
-/// What can happen in a round: every process that completes it hears one of the things
-/// that are listed for it, whichever the others hear.
+/// A set of the adversary's options in one round, as a product of independent choices: each process
+/// that completes the round receives one of its listed message sets, regardless of what the others
+/// receive.
 #[derive(Clone, Debug)]
-pub(crate) struct Block {
-    /// For each process what it can hear; nothing for one that does not complete the round.
-    pub(crate) heard: Vec<Vec<Hearing>>,
-    /// What is so afterwards.
-    pub(crate) next: Situation,
+pub(crate) struct RoundChoices {
+    /// For each process, the sets of messages that it may receive in the round. Empty if it does
+    /// not complete the round.
+    pub(crate) heard: Vec<Vec<Reception>>,
+    /// The adversary's state after the round.
+    pub(crate) next: AdversaryState,
 }
 
-impl Block {
-    /// The number of ways.
-    pub(crate) fn ways(&self) -> u64 {
+impl RoundChoices {
+    /// Returns the number of ways to choose one set of received messages for each process in the
+    /// round.
+    pub(crate) fn combinations(&self) -> u64 {
         let each = self.heard.iter().map(|options| options.len().max(1) as u64);
         each.fold(1, u64::saturating_mul)
     }
 
-    /// One of the ways: what each process hears, or nothing.
-    pub(crate) fn way(&self, mut number: u64) -> Vec<Hearing> {
-        let option = |options: &Vec<Hearing>| {
+    /// Decodes a mixed-radix index into the messages that each process receives in the round.
+    pub(crate) fn combination(&self, mut number: u64) -> Vec<Reception> {
+        let option = |options: &Vec<Reception>| {
             let count = options.len().max(1) as u64;
-            let place = (number % count) as usize;
+            let index = (number % count) as usize;
             number /= count;
-            options.get(place).copied().unwrap_or(honest(0))
+            options.get(index).copied().unwrap_or(honest(0))
         };
         self.heard.iter().map(option).collect()
     }
 }
 
-/// Whom each process hears, in every round of an execution, and the situations around the rounds.
+/// An execution as the heard-of sets of each round and the adversary's states between rounds.
 #[derive(Clone, Debug)]
-pub(crate) struct Path {
+pub(crate) struct ExecutionPath {
     pub(crate) inputs: Vec<u8>,
-    pub(crate) situations: Vec<Situation>,
-    pub(crate) heard: Vec<Vec<Set>>,
-    /// What the liar says, in the words of a certificate.
+    pub(crate) situations: Vec<AdversaryState>,
+    pub(crate) heard: Vec<Vec<ProcessSet>>,
+    /// The messages of the Byzantine process, in certificate syntax.
     pub(crate) lies: Vec<String>,
 }
 
-/// Everything that n processes can propose of so many values; of the few that are enough for most
-/// impossibilities only those in order, and the most different first.
-pub(crate) fn proposals(n: usize, values: u8, few: bool) -> Vec<Vec<u8>> {
+/// Returns all input vectors of `n` processes over `values` values. If `reduced`, returns only the
+/// non-increasing ones, which suffice for most impossibility proofs. Those with the most distinct
+/// values then come first.
+pub(crate) fn proposals(n: usize, values: u8, reduced: bool) -> Vec<Vec<u8>> {
     let mut all = vec![Vec::new()];
     for _ in 0..n {
         let longer =
             |inputs: Vec<u8>| (0..values).map(move |value| [&[value], &inputs[..]].concat());
         all = all.into_iter().flat_map(longer).collect();
-        all.retain(|inputs: &Vec<u8>| !few || inputs.is_sorted_by(|a, b| a >= b));
+        all.retain(|inputs: &Vec<u8>| !reduced || inputs.is_sorted_by(|a, b| a >= b));
     }
     all.sort_by_key(|inputs| inputs.iter().rev().copied().collect::<Vec<u8>>());
-    if few {
+    if reduced {
         let kinds = |inputs: &Vec<u8>| (0..values).filter(|value| inputs.contains(value)).count();
         all.sort_by_key(|inputs| std::cmp::Reverse(kinds(inputs)));
     }
     all
 }
 
-/// What may happen to n processes.
+/// A fault model, as the set of choices that the adversary has in each round.
 pub(crate) trait Adversary {
-    /// The number of processes.
+    /// Returns the number of processes.
     fn n(&self) -> usize;
 
-    /// The number of values that can be proposed.
+    /// Returns the number of possible input values.
     fn values(&self) -> u8 {
         2
     }
 
-    /// The proposals that it may start with.
+    /// Returns the input vectors to explore.
     fn inputs(&self) -> Vec<Vec<u8>> {
         proposals(self.n(), self.values(), false)
     }
 
-    /// What can be so at the beginning.
-    fn starts(&self) -> Vec<Situation> {
-        vec![Situation { alive: all(self.n()), faulty: 0, lost: false, said: None }]
+    /// Returns the adversary's possible initial states.
+    fn initial_states(&self) -> Vec<AdversaryState> {
+        vec![AdversaryState { alive: all(self.n()), faulty: 0, lost: false, unanimous_input: None }]
     }
 
-    /// What all propose who matter, if they propose the same and that decides what may be decided:
-    /// of more than two values those that have been heard of may be.
-    fn said(&self, inputs: &[u8], start: Situation) -> Option<u8> {
+    /// Returns the common input of the relevant processes, if validity makes it the only allowed
+    /// decision. With more than two values it is `None`: any value heard of may be decided.
+    fn unanimous_input(&self, inputs: &[u8], start: AdversaryState) -> Option<u8> {
         if self.values() > 2 {
             return None;
         }
-        let mut matter = members(start.alive).map(|p| inputs[p]);
-        let first = matter.next()?;
-        matter.all(|input| input == first).then_some(first)
+        let mut relevant = members(start.alive).map(|p| inputs[p]);
+        let first = relevant.next()?;
+        relevant.all(|input| input == first).then_some(first)
     }
 
-    /// What a liar can say.
-    fn speech(&self) -> Speech {
-        Speech::Honest
+    /// Returns the kind of lies that a Byzantine process can tell.
+    fn lie_model(&self) -> ByzantineMessageModel {
+        ByzantineMessageModel::Honest
     }
 
-    /// The number of different executions that begin in one situation.
-    fn beginnings(&self) -> u128 {
+    /// Returns the number of distinct input vectors for each initial state of the adversary.
+    fn input_count(&self) -> u128 {
         self.inputs().len() as u128
     }
 
-    /// The number of things that a liar can say to one process in a round.
-    fn words(&self, _round: u16) -> u128 {
+    /// Returns the number of different messages that a Byzantine process can send to one receiver
+    /// in a round.
+    fn lie_count(&self, _round: u16) -> u128 {
         1
     }
 
-    /// What can happen in a round, counted from 1.
-    fn round(&self, situation: Situation, round: u16) -> Vec<Block>;
+    /// Returns the adversary's choices in a round, counted from 1.
+    fn round(&self, situation: AdversaryState, round: u16) -> Vec<RoundChoices>;
 
-    /// The processes that are correct in the end.
-    fn correct(&self, situation: Situation) -> Set {
+    /// Returns the processes that are correct if the execution ends in this state.
+    fn correct(&self, situation: AdversaryState) -> ProcessSet {
         situation.alive
     }
 
-    /// What may be decided, one bit for each value: the one that all propose, if they do.
-    fn allowed(&self, situation: Situation) -> u8 {
-        situation.said.map_or(ANYTHING, |value| 1 << value)
+    /// Returns the decisions that validity allows, as a bit mask.
+    fn allowed(&self, situation: AdversaryState) -> u8 {
+        situation.unanimous_input.map_or(BOTH_VALUES, |value| 1 << value)
     }
 
-    /// True if processes can exchange their names.
-    fn is_fair(&self) -> bool {
+    /// Returns whether the model is invariant under permutations of the processes.
+    fn is_symmetric(&self) -> bool {
         true
     }
 
-    /// The execution in words.
-    fn told(&self, path: &Path) -> Execution;
+    /// Converts the search's record of an execution (its heard-of sets) to the certificate's form:
+    /// inputs, faulty processes and faults.
+    fn to_execution(&self, path: &ExecutionPath) -> Execution;
 }
 
-/// The messages that are not heard: round from 1, from whom, to whom.
-pub(crate) fn unheard(path: &Path, n: usize) -> impl Iterator<Item = (usize, usize, usize)> + '_ {
+/// Iterates over the `(round, from, to)` of an execution for which `from` is missing from the
+/// heard-of set of `to`, with rounds from 1. This includes messages that were never sent.
+pub(crate) fn undelivered(
+    path: &ExecutionPath,
+    n: usize,
+) -> impl Iterator<Item = (usize, usize, usize)> + '_ {
     let rounds = path.heard.iter().enumerate();
     rounds.flat_map(move |(at, heard)| {
         (0..n).flat_map(move |to| {

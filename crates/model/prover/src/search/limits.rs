@@ -1,61 +1,63 @@
-//! The limits at which a search for a proof gives up.
+//! Time and memory limits of the proof search.
 
 use std::fmt;
 use std::time::Instant;
 
-/// The limits at which a search for a proof gives up.
+/// The time and memory limits of a proof search.
 #[derive(Clone, Copy, Debug)]
-pub struct Limits {
-    /// A point in time.
+pub struct ProofSearchLimits {
+    /// The time at which the search stops, if any.
     pub deadline: Option<Instant>,
-    /// The bytes that may be held.
+    /// The maximum number of bytes that the search may hold.
     pub bytes: usize,
 }
 
-impl Limits {
-    /// Without end.
+impl ProofSearchLimits {
+    /// Limits that impose neither a deadline nor a memory bound on the proof search.
     pub const NONE: Self = Self { deadline: None, bytes: usize::MAX };
 
-    /// Looks whether to go on, holding so many bytes.
-    pub(crate) fn look(self, bytes: usize) -> Result<(), Stopped> {
+    /// Returns an error if `bytes` exceeds the memory limit or the deadline has passed.
+    pub(crate) fn check(self, bytes: usize) -> Result<(), SearchStopped> {
         if bytes > self.bytes {
-            return Err(Stopped::Memory);
+            return Err(SearchStopped::Memory);
         }
         match self.deadline {
-            Some(deadline) if Instant::now() >= deadline => Err(Stopped::Time),
+            Some(deadline) if Instant::now() >= deadline => Err(SearchStopped::Time),
             _ => Ok(()),
         }
     }
 }
 
-/// The reason why a search was given up. Nothing is known then.
+/// The reason why a proof search ended without an answer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Stopped {
-    /// The time is spent.
+pub enum SearchStopped {
+    /// The proof search stopped because its deadline passed.
     Time,
-    /// The memory is spent.
+    /// The proof search stopped because it exceeded its memory limit.
     Memory,
-    /// There are more views or executions than can be numbered.
+    /// The proof search stopped because the question is too large: it has too many processes,
+    /// values, losses, views or executions.
     Size,
-    /// There is no graph for other numbers of liars than one.
-    Liars,
-    /// Neither an algorithm nor an impossibility was found by the means that there are.
-    Open,
+    /// The proof search stopped because the view graph supports only models with exactly one
+    /// Byzantine process.
+    UnsupportedByzantineCount,
+    /// The available methods found neither an algorithm nor an impossibility proof.
+    Inconclusive,
 }
 
-impl fmt::Display for Stopped {
+impl fmt::Display for SearchStopped {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(match self {
             Self::Time => "the time is spent",
             Self::Memory => "the memory is spent",
             Self::Size => "there are more views than can be numbered",
-            Self::Liars => "the graph of views is built for one liar only",
-            Self::Open => {
-                "to decide the least value heard of is not enough, and no set of executions shows \
-                 by parity that nothing is"
+            Self::UnsupportedByzantineCount => "the graph of views supports exactly one traitor",
+            Self::Inconclusive => {
+                "deciding the least value heard of does not work, and no parity argument shows \
+                 impossibility"
             }
         })
     }
 }
 
-impl std::error::Error for Stopped {}
+impl std::error::Error for SearchStopped {}

@@ -1,18 +1,19 @@
-//! The search: the graph of views, its components, and what shows the answer.
+//! The proof search: builds the graph of views, finds its components and extracts the evidence for
+//! the answer.
 
 mod adversary;
-mod answers;
-mod claims;
-mod components;
-mod covering;
-mod early;
-mod graph;
+mod byzantine_claims;
+mod connected_components;
+mod covering_argument;
+mod drawable_view_graph;
+mod early_deciding;
+mod evidence;
 mod limits;
 mod prove;
-mod states;
-mod views;
-mod web;
+mod state_space;
+mod view_graph;
+mod view_interning;
 
-pub use limits::{Limits, Stopped};
-pub use prove::{Counts, Means, Proof, prove, prove_by};
-pub use web::{Web, WebView, draw_views};
+pub use drawable_view_graph::{DrawableView, DrawableViewGraph, drawable_graph};
+pub use limits::{ProofSearchLimits, SearchStopped};
+pub use prove::{ExecutionsExamined, ProofSearchResult, ProofSearchStatistics, prove, prove_by};

@@ -1,228 +1,274 @@
-//! From a question to its answer.
+//! Answers a solvability question by trying the proof methods in turn.
 
 use std::collections::HashMap;
 
-use super::adversary::crash::Crash;
-use super::adversary::layers::{Kind, Layers, SNAPSHOTS_MAX};
-use super::adversary::liar::Liar;
-use super::adversary::omission::Omission;
-use super::adversary::{Adversary, PROCESSES_MAX, Situation, Speech};
-use super::answers::chain::chain;
-use super::answers::parity::parity;
-use super::answers::table::table;
-use super::answers::values::least;
-use super::components::Components;
-use super::covering::covering;
-use super::graph::Graph;
-use super::limits::{Limits, Stopped};
-use super::states::States;
-use super::views::Names;
-use crate::certificate::{Answer, Model, Question};
+use super::adversary::byzantine::ByzantineAdversary;
+use super::adversary::crash::CrashAdversary;
+use super::adversary::message_loss::{LossPattern, MessageAdversary, SNAPSHOTS_MAX};
+use super::adversary::omission::OmissionAdversary;
+use super::adversary::{Adversary, AdversaryState, ByzantineMessageModel, PROCESSES_MAX};
+use super::connected_components::ViewGraphComponents;
+use super::covering_argument::covering_chain;
+use super::evidence::chain::shortest_chain;
+use super::evidence::extract_decision_table::decision_table;
+use super::evidence::set_agreement::decide_minimum;
+use super::evidence::sperner_parity::parity;
+use super::limits::{ProofSearchLimits, SearchStopped};
+use super::state_space::StateSpace;
+use super::view_graph::ViewGraph;
+use super::view_interning::ViewAnonymity;
+use crate::certificate::{Answer, Question, RoundModel};
 
-/// More lost messages than this are not counted.
-const FEW_MAX: u16 = 15;
+/// The largest supported bound on the number of lost messages.
+const LOSSES_MAX: u16 = 15;
 
-/// The most values that can be proposed, and ways to propose them.
+/// The maximum number of distinct input values that the prover supports.
 const VALUES_MAX: usize = 8;
+/// The maximum number of input vectors that the prover enumerates without a reduction.
 const INPUTS_MAX: u128 = 1 << 22;
 
-/// Up to so many executions the whole graph is built at once.
-const WHOLE_UP_TO: u128 = 2_000_000;
+/// The number of executions up to which the prover builds the full view graph without trying a
+/// reduction first. This applies only to consensus (k = 1).
+const FULL_GRAPH_RUNS_MAX: u128 = 2_000_000;
 
-/// What was looked at.
+/// The part of the execution space that a proof examined.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Means {
-    /// Every execution, and everything that can be seen.
+pub enum ExecutionsExamined {
+    /// The proof examines all executions and all views, without any reduction.
     Whole,
-    /// Fewer executions: at most k crashes in a round, and sorted proposals. They are enough to
-    /// show that no algorithm agrees, and for nothing else.
+    /// The proof examines only executions with at most k crashes per round and sorted inputs. This
+    /// can prove impossibility, but not solvability.
     FewExecutions,
-    /// Every execution, but views without the names of who said what. This is enough to show that
-    /// an algorithm agrees, and for nothing else.
+    /// The proof examines all executions, but with anonymous views that omit the senders' names.
+    /// This can prove solvability, but not impossibility.
     WithoutNames,
-    /// Three executions, made by running every process twice: a third of the processes may lie, or
-    /// half of them if they sign.
+    /// The impossibility proof consists of three executions from a covering or partition argument.
+    /// With Byzantine faults it applies if n <= 3f, or if n <= 2f with signatures.
     Covering,
 }
 
-/// How much was looked at.
+/// Statistics on the size of a proof search: its executions, states, views and memory.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Counts {
-    /// Executions of the model.
+pub struct ProofSearchStatistics {
+    /// The number of executions that the proof method covers, for the given n, f and number of
+    /// rounds. With `FewExecutions`, these are only some of those that the round model allows.
     pub runs: u128,
-    /// States before the last round.
+    /// The number of distinct global states at the start of the last round.
     pub states: u64,
-    /// Views that were joined, each as often as it was.
+    /// The total number of views in all hyperedges of the view graph (sets of views that must
+    /// agree), counting a view once per hyperedge.
     pub unions: u64,
-    /// Views after the last round.
+    /// The number of distinct process views in which a decision is made: the vertices of the view
+    /// graph.
     pub views: u64,
-    /// Components of the graph.
+    /// The number of connected components of the view graph.
     pub components: u64,
-    /// The bytes held at the end.
+    /// The memory that the proof search held when it ended, in bytes.
     pub bytes: u64,
 }
 
-/// An answer, and how it was found.
+/// The answer to a solvability question, and how it was found.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Proof {
-    /// The answer, with what shows it.
+pub struct ProofSearchResult {
+    /// Whether the agreement problem is solvable, with a decision table or an impossibility proof
+    /// as evidence.
     pub answer: Answer,
-    /// What was looked at.
-    pub means: Means,
-    /// How much.
-    pub counts: Counts,
+    /// The proof method that settled whether the problem is solvable.
+    pub method: ExecutionsExamined,
+    /// The numbers of executions, states and views that the proof search covered, and its memory
+    /// use.
+    pub counts: ProofSearchStatistics,
 }
 
-/// Answers a question.
+/// Answers a solvability question with the cheapest method that settles it.
 ///
 /// # Errors
 ///
-/// If the limits are reached, or there are too many processes. Nothing is known then.
+/// Fails without an answer if a limit is reached, the question is too large or unsupported, or no
+/// method settles it.
 ///
 /// # Panics
 ///
-/// If there are fewer than two processes, no rounds, or not fewer faulty processes than processes.
-pub fn prove(question: Question, limits: Limits) -> Result<Proof, Stopped> {
-    if let Some(proof) = prove_by(question, Means::Covering, limits)? {
+/// Panics if n < 2, if there are no rounds, or if f >= n for a bound on faulty processes.
+pub fn prove(
+    question: Question,
+    limits: ProofSearchLimits,
+) -> Result<ProofSearchResult, SearchStopped> {
+    if let Some(proof) = prove_by(question, ExecutionsExamined::Covering, limits)? {
         return Ok(proof);
     }
-    let runs = runs(&*adversary(question, false)?, question.rounds, limits)?;
-    if runs <= WHOLE_UP_TO && question.k == 1 {
-        return prove_by(question, Means::Whole, limits)?.ok_or(Stopped::Open);
+    let runs = count_runs(&*adversary(question, false)?, question.rounds, limits)?;
+    if runs <= FULL_GRAPH_RUNS_MAX && question.k == 1 {
+        return prove_by(question, ExecutionsExamined::Whole, limits)?
+            .ok_or(SearchStopped::Inconclusive);
     }
-    for means in [Means::WithoutNames, Means::FewExecutions] {
-        if let Some(proof) = prove_by(question, means, limits)? {
+    for method in [ExecutionsExamined::WithoutNames, ExecutionsExamined::FewExecutions] {
+        if let Some(proof) = prove_by(question, method, limits)? {
             return Ok(proof);
         }
     }
-    prove_by(question, Means::Whole, limits)?.ok_or(Stopped::Open)
+    prove_by(question, ExecutionsExamined::Whole, limits)?.ok_or(SearchStopped::Inconclusive)
 }
 
-/// Answers a question by one means, if that is enough.
+/// Decides whether an agreement problem is solvable, using only the given proof method. Returns
+/// `None` if that method does not settle it.
 ///
 /// # Errors
 ///
-/// If the limits are reached, or there are too many processes. Nothing is known then.
+/// Fails without an answer if a limit is reached or the question is too large or unsupported.
 ///
 /// # Panics
 ///
-/// If there are fewer than two processes, no rounds, or not fewer faulty processes than processes.
+/// Panics if n < 2, if there are no rounds, or if f >= n for a bound on faulty processes.
 pub fn prove_by(
     question: Question,
-    means: Means,
-    limits: Limits,
-) -> Result<Option<Proof>, Stopped> {
-    let fits = question.f < question.n || question.model == Model::LossFew;
+    method: ExecutionsExamined,
+    limits: ProofSearchLimits,
+) -> Result<Option<ProofSearchResult>, SearchStopped> {
+    let fits = question.f < question.n || question.model == RoundModel::LossFew;
     assert!(question.n > 1 && fits && question.rounds > 0);
-    let one_value = question.model.has_liars() || question.model.is_for_two();
-    if question.k > 1 && (one_value || question.model == Model::LateOrder) {
-        return Err(Stopped::Open);
+    let one_value = question.model.is_byzantine() || question.model.is_two_generals();
+    if question.k > 1 && (one_value || question.model == RoundModel::LateOrder) {
+        return Err(SearchStopped::Inconclusive);
     }
-    if means == Means::Covering {
+    if method == ExecutionsExamined::Covering {
         let answer = |chain| Answer::Impossible { chain };
-        let proof = |chain| Proof { answer: answer(chain), means, counts: Counts::default() };
-        return Ok(covering(&question)?.map(proof));
+        let proof = |chain| ProofSearchResult {
+            answer: answer(chain),
+            method,
+            counts: ProofSearchStatistics::default(),
+        };
+        return Ok(covering_chain(&question)?.map(proof));
     }
-    let few = means == Means::FewExecutions;
-    let names = if means == Means::WithoutNames { Names::Dropped } else { Names::Kept };
-    if few && question.model != Model::Crash && question.k == 1 {
+    let reduced = method == ExecutionsExamined::FewExecutions;
+    let names = if method == ExecutionsExamined::WithoutNames {
+        ViewAnonymity::Anonymous
+    } else {
+        ViewAnonymity::Named
+    };
+    if reduced && question.model != RoundModel::Crash && question.k == 1 {
         return Ok(None);
     }
-    let adversary = adversary(question, few)?;
-    if names == Names::Dropped && (!adversary.is_fair() || !question.early.is_empty()) {
+    let adversary = adversary(question, reduced)?;
+    if names == ViewAnonymity::Anonymous
+        && (!adversary.is_symmetric() || !question.early.is_empty())
+    {
         return Ok(None);
     }
-    let mut states = States::new(&*adversary, question, names, limits)?;
+    let mut states = StateSpace::new(&*adversary, question, names, limits)?;
     for _ in 1..question.rounds {
         states.extend()?;
     }
-    let graph = Graph::new(&mut states)?;
-    let mut components = Components::new(&graph);
-    let counts = Counts {
-        runs: runs(&*adversary, question.rounds, limits)?,
+    let graph = ViewGraph::new(&mut states)?;
+    let mut components = ViewGraphComponents::new(&graph);
+    let counts = ProofSearchStatistics {
+        runs: count_runs(&*adversary, question.rounds, limits)?,
         states: states.layers.last().map_or(0, |layer| layer.len() as u64),
-        unions: graph.unions() as u64,
-        views: graph.count() as u64,
+        unions: graph.member_count() as u64,
+        views: graph.vertex_count() as u64,
         components: components.count() as u64,
         bytes: (states.bytes() + graph.bytes() + components.bytes()) as u64,
     };
     if question.k > 1 {
-        let answer = set_agreement(&mut states, &graph, means)?;
-        return Ok(answer.map(|answer| Proof { answer, means, counts }));
+        let answer = set_agreement(&mut states, &graph, method)?;
+        return Ok(answer.map(|answer| ProofSearchResult { answer, method, counts }));
     }
-    let answer = match (components.is_impossible(), means) {
-        (true, Means::WithoutNames) | (false, Means::FewExecutions) => return Ok(None),
+    let answer = match (components.is_impossible(), method) {
+        (true, ExecutionsExamined::WithoutNames) | (false, ExecutionsExamined::FewExecutions) => {
+            return Ok(None);
+        }
         (true, _) => {
-            let chain = chain(&mut states, &graph)?;
+            let chain = shortest_chain(&mut states, &graph)?;
             Answer::Impossible { chain: chain.expect("a component joins 0 and 1") }
         }
-        (false, _) => Answer::Solvable { table: table(&states, &graph, components.decisions()) },
+        (false, _) => {
+            Answer::Solvable { table: decision_table(&states, &graph, components.decisions()) }
+        }
     };
-    Ok(Some(Proof { answer, means, counts }))
+    Ok(Some(ProofSearchResult { answer, method, counts }))
 }
 
-/// How many of k + 1 values have to be decided, as far as it is found.
+/// Settles k-set agreement for k > 1 by the minimum rule or by a parity argument, if either
+/// applies.
 fn set_agreement(
-    states: &mut States<'_>,
-    graph: &Graph,
-    means: Means,
-) -> Result<Option<Answer>, Stopped> {
-    if means != Means::FewExecutions
-        && let Some(decisions) = least(states, graph)?
+    states: &mut StateSpace<'_>,
+    graph: &ViewGraph,
+    method: ExecutionsExamined,
+) -> Result<Option<Answer>, SearchStopped> {
+    if method != ExecutionsExamined::FewExecutions
+        && let Some(decisions) = decide_minimum(states, graph)?
     {
-        return Ok(Some(Answer::Solvable { table: table(states, graph, decisions) }));
+        return Ok(Some(Answer::Solvable { table: decision_table(states, graph, decisions) }));
     }
-    if means == Means::WithoutNames {
+    if method == ExecutionsExamined::WithoutNames {
         return Ok(None);
     }
     Ok(parity(states, graph)?.map(|simplices| Answer::Parity { simplices }))
 }
 
-pub(super) fn adversary(question: Question, few: bool) -> Result<Box<dyn Adversary>, Stopped> {
+pub(super) fn adversary(
+    question: Question,
+    reduced: bool,
+) -> Result<Box<dyn Adversary>, SearchStopped> {
     let (n, f) = (usize::from(question.n), usize::from(question.f));
-    let values = u8::try_from(question.k.saturating_add(1)).map_err(|_| Stopped::Size)?;
+    let values = u8::try_from(question.k.saturating_add(1)).map_err(|_| SearchStopped::Size)?;
     let inputs = u128::from(values).saturating_pow(question.n.into());
-    if usize::from(values) > VALUES_MAX || !few && inputs > INPUTS_MAX {
-        return Err(Stopped::Size);
+    if usize::from(values) > VALUES_MAX || !reduced && inputs > INPUTS_MAX {
+        return Err(SearchStopped::Size);
     }
-    let snapshots = matches!(question.model, Model::Snapshot | Model::ImmediateSnapshot);
+    let snapshots = matches!(question.model, RoundModel::Snapshot | RoundModel::ImmediateSnapshot);
     if n > PROCESSES_MAX || snapshots && n > SNAPSHOTS_MAX {
-        return Err(Stopped::Size);
+        return Err(SearchStopped::Size);
     }
-    let layers = |kind| -> Box<dyn Adversary> { Box::new(Layers { n, kind, values, few }) };
+    let layers =
+        |kind| -> Box<dyn Adversary> { Box::new(MessageAdversary { n, kind, values, reduced }) };
     Ok(match question.model {
-        Model::Crash => Box::new(Crash { n, f, few, values }),
-        Model::Omission => Box::new(Omission { n, f, general: false, values, few }),
-        Model::GeneralOmission => Box::new(Omission { n, f, general: true, values, few }),
-        Model::Loss => layers(Kind::Sets(question.losses)),
-        Model::LossFew if question.f > FEW_MAX => return Err(Stopped::Size),
-        Model::LossFew => layers(Kind::Few(question.f)),
-        Model::LossInTurn => layers(Kind::InTurn),
-        Model::Late => layers(Kind::Late(question.f)),
-        Model::LateOrder => layers(Kind::LateOrder(question.f)),
-        Model::LateSigned => return Err(Stopped::Open),
-        Model::ImmediateSnapshot => layers(Kind::ImmediateSnapshot),
-        Model::Snapshot => layers(Kind::Snapshot),
-        Model::Byzantine | Model::Signed if f != 1 => return Err(Stopped::Liars),
-        Model::Byzantine => Box::new(Liar { n, speech: Speech::Oral }),
-        Model::Signed => Box::new(Liar { n, speech: Speech::Signed }),
+        RoundModel::Crash => Box::new(CrashAdversary { n, f, reduced, values }),
+        RoundModel::Omission => {
+            Box::new(OmissionAdversary { n, f, general: false, values, reduced })
+        }
+        RoundModel::GeneralOmission => {
+            Box::new(OmissionAdversary { n, f, general: true, values, reduced })
+        }
+        RoundModel::Loss => layers(LossPattern::PerRound(question.losses)),
+        RoundModel::LossFew if question.f > LOSSES_MAX => return Err(SearchStopped::Size),
+        RoundModel::LossFew => layers(LossPattern::Bounded(question.f)),
+        RoundModel::LossInTurn => layers(LossPattern::Alternating),
+        RoundModel::Late => layers(LossPattern::Late(question.f)),
+        RoundModel::LateOrder => layers(LossPattern::LateOrder(question.f)),
+        RoundModel::LateSigned => return Err(SearchStopped::Inconclusive),
+        RoundModel::ImmediateSnapshot => layers(LossPattern::ImmediateSnapshot),
+        RoundModel::Snapshot => layers(LossPattern::Snapshot),
+        RoundModel::Byzantine | RoundModel::Signed if f != 1 => {
+            return Err(SearchStopped::UnsupportedByzantineCount);
+        }
+        RoundModel::Byzantine => {
+            Box::new(ByzantineAdversary { n, lie_model: ByzantineMessageModel::Oral })
+        }
+        RoundModel::Signed => {
+            Box::new(ByzantineAdversary { n, lie_model: ByzantineMessageModel::Signed })
+        }
     })
 }
 
-/// The number of executions.
-fn runs(adversary: &dyn Adversary, rounds: u16, limits: Limits) -> Result<u128, Stopped> {
-    let mut at: HashMap<Situation, u128> = HashMap::new();
-    for start in adversary.starts() {
-        *at.entry(start).or_default() += adversary.beginnings();
+/// Counts the executions of the model, saturating at `u128::MAX`.
+fn count_runs(
+    adversary: &dyn Adversary,
+    rounds: u16,
+    limits: ProofSearchLimits,
+) -> Result<u128, SearchStopped> {
+    let mut at: HashMap<AdversaryState, u128> = HashMap::new();
+    for start in adversary.initial_states() {
+        *at.entry(start).or_default() += adversary.input_count();
     }
     for round in 1..=rounds {
-        let mut next: HashMap<Situation, u128> = HashMap::new();
+        let mut next: HashMap<AdversaryState, u128> = HashMap::new();
         for (situation, count) in at {
-            limits.look(0)?;
+            limits.check(0)?;
             for block in adversary.round(situation, round) {
-                let hearing = block.heard.iter().filter(|options| !options.is_empty()).count();
-                let lies = adversary.words(round).saturating_pow(hearing as u32);
-                let more = count.saturating_mul(block.ways().into()).saturating_mul(lies);
+                let receivers = block.heard.iter().filter(|options| !options.is_empty()).count();
+                let lies = adversary.lie_count(round).saturating_pow(receivers as u32);
+                let more = count.saturating_mul(block.combinations().into()).saturating_mul(lies);
                 let sum = next.entry(block.next).or_default();
                 *sum = sum.saturating_add(more);
             }

@@ -1,104 +1,117 @@
-//! Whether a certificate is true, checked without any code of the search.
+//! Verifies certificates of solvability or impossibility without using any code of the proof
+//! search.
 //!
-//! A chain is replayed link by link: each execution must be one of the model, the first and the
-//! last must force their decisions, and each named process must be one that has to agree in both of
-//! its executions and must have seen exactly the same in them. This takes time linear in the chain.
+//! A chain is replayed link by link, in linear time. Each execution must be admissible, the two
+//! ends must force different decisions, and each witness must be subject to agreement and have the
+//! same view in both of its executions.
 //!
-//! A table is held against every execution. Executions that lead to the same views and leave the
-//! same open are looked at once, and what the processes hear in the last round is looked at process
-//! by process, so the time grows with the states before the last round, and not with executions.
+//! A decision table is checked against every execution. Executions that reach the same state are
+//! merged, and the last round is checked per process, so the time grows with the number of states
+//! before the last round rather than with the number of executions.
 
-mod happens;
-mod lies;
-mod model;
-pub(crate) mod parity;
+mod claimable_views;
+pub(crate) mod decision_table;
+mod model_conditions;
 mod replay;
-mod state;
-pub(crate) mod table;
+mod round_choices;
+pub(crate) mod sperner_parity;
+mod table_check_state;
 
 use std::fmt;
 
-use crate::certificate::{Answer, Certificate, Link, Model, Question, SCHEMA, VERSION};
-pub(crate) use model::forced;
-use model::{admissible, agrees, decides};
-pub(crate) use replay::{Fault, Kind, Replayed, Seen, replay};
+use crate::certificate::{Answer, Certificate, ChainLink, Question, RoundModel, SCHEMA, VERSION};
+pub(crate) use model_conditions::forced_decision;
+use model_conditions::{check_admissible, must_agree, must_have_decided};
+pub(crate) use replay::{
+    CertificateFault, CertificateFaultKind, ExecutionViews, ViewInterner, replay,
+};
 
-/// The largest group that is read; a set of processes is a word.
+/// The largest number of processes accepted in a certificate. A set of processes must fit in a
+/// machine word.
 const N_MAX: u16 = 32;
-/// The most values that may be decided; a set of values is a word.
+/// The largest k of k-set agreement accepted in a certificate. A set of values must fit in a
+/// machine word.
 const K_MAX: u16 = 15;
-/// The most rounds that are read.
+/// The largest number of rounds accepted in a certificate.
 const ROUNDS_MAX: u16 = 1_000;
 
-/// The reason why a certificate is not to be believed.
+/// The reason why a certificate was rejected.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Refused {
-    /// The first bad link of a chain, from 0.
+pub struct InvalidCertificate {
+    /// The index of the first invalid link of the indistinguishability chain, or of the first
+    /// invalid simplex, if one is at fault.
     pub link: Option<usize>,
-    /// What is wrong.
-    pub because: String,
+    /// A description of why the certificate is invalid.
+    pub reason: String,
 }
 
-impl fmt::Display for Refused {
+impl fmt::Display for InvalidCertificate {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.link {
-            Some(link) => write!(out, "link {link}: {}", self.because),
-            None => out.write_str(&self.because),
+            Some(link) => write!(out, "link {link}: {}", self.reason),
+            None => out.write_str(&self.reason),
         }
     }
 }
 
-impl std::error::Error for Refused {}
+impl std::error::Error for InvalidCertificate {}
 
-/// What was checked.
+/// The result of verifying a valid certificate: how many executions or states were checked.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Verified {
-    /// Executions of a chain, or states before the last round that a table was held against.
+pub struct VerifiedCertificateSummary {
+    /// The number of executions that the verifier replayed or, for a decision table, of global
+    /// states before the last round.
     pub checked: u64,
 }
 
-/// Checks a certificate.
+/// Verifies a certificate that an agreement problem is solvable or impossible, independently of the
+/// proof search.
 ///
 /// # Errors
 ///
-/// If it is damaged, or does not show what it says.
-pub fn verify(certificate: &Certificate) -> Result<Verified, Refused> {
-    let whole = |because: String| Refused { link: None, because };
+/// Fails if the certificate is corrupted or its evidence does not prove its answer.
+pub fn verify(certificate: &Certificate) -> Result<VerifiedCertificateSummary, InvalidCertificate> {
+    let global_error = |reason: String| InvalidCertificate { link: None, reason };
     let Certificate { schema, version, question, answer, .. } = certificate;
     if (schema.as_str(), *version) != (SCHEMA, VERSION) {
-        return Err(whole(format!(
-            "this is {schema} version {version}, and {SCHEMA} version {VERSION} can be checked"
+        return Err(global_error(format!(
+            "found {schema} version {version}, but expected {SCHEMA} version {VERSION}"
         )));
     }
     if certificate.digest != certificate.computed_digest() {
-        return Err(whole("the file is damaged: its digest does not fit".into()));
+        return Err(global_error("the file is damaged: its digest does not fit".into()));
     }
-    sensible(question).map_err(whole)?;
+    validate_question(question).map_err(global_error)?;
     match answer {
-        Answer::Impossible { chain } => checked_chain(question, chain),
-        Answer::Parity { simplices } => parity::checked(question, simplices),
-        Answer::Solvable { table } => table::checked(question, table).map_err(whole),
+        Answer::Impossible { chain } => verify_chain(question, chain),
+        Answer::Parity { simplices } => sperner_parity::verify_parity(question, simplices),
+        Answer::Solvable { table } => {
+            decision_table::verify_table(question, table).map_err(global_error)
+        }
     }
 }
 
-/// True if the numbers of a question fit together.
-fn sensible(question: &Question) -> Result<(), String> {
+/// Checks that the parameters of a solvability question (model, n, f, rounds, k and deadlines) are
+/// in range and consistent.
+fn validate_question(question: &Question) -> Result<(), String> {
     let Question { model, n, f, rounds, k, early, losses, .. } = *question;
-    let too_many = f >= n && model != Model::LossFew;
+    let too_many = f >= n && model != RoundModel::LossFew;
     if !(2..=N_MAX).contains(&n) || too_many || !(1..=ROUNDS_MAX).contains(&rounds) {
-        return Err(format!("there is no question with n = {n}, f = {f} and {rounds} rounds"));
+        return Err(format!("n = {n}, f = {f}, rounds = {rounds} is out of range"));
     }
-    if model.is_for_two() && n != 2 {
+    if model.is_two_generals() && n != 2 {
         return Err(format!("there are two armies, not {n}"));
     }
-    let set = matches!(model, Model::Late | Model::ImmediateSnapshot | Model::Snapshot);
-    let fails = matches!(model, Model::Crash | Model::Omission | Model::GeneralOmission);
+    let set =
+        matches!(model, RoundModel::Late | RoundModel::ImmediateSnapshot | RoundModel::Snapshot);
+    let fails =
+        matches!(model, RoundModel::Crash | RoundModel::Omission | RoundModel::GeneralOmission);
     if k == 0 || k > K_MAX || k > 1 && !set && !fails {
-        return Err(format!("there is no question of {k} values in this model"));
+        return Err(format!("k = {k} is not supported in this model"));
     }
     let lost = losses.all().iter().all(|set| (1..=0b1111).contains(set));
-    if !lost || !losses.is_empty() && model != Model::Loss {
-        return Err("what may be lost is a set for each round, if there are two armies".into());
+    if !lost || !losses.is_empty() && model != RoundModel::Loss {
+        return Err("loss patterns need two armies, and a set for each round".into());
     }
     let by = early.all();
     let rises = by.is_sorted()
@@ -112,24 +125,30 @@ fn sensible(question: &Question) -> Result<(), String> {
     Ok(())
 }
 
-fn checked_chain(question: &Question, chain: &[Link]) -> Result<Verified, Refused> {
-    let bad = |link: usize, because: String| Refused { link: Some(link), because };
+fn verify_chain(
+    question: &Question,
+    chain: &[ChainLink],
+) -> Result<VerifiedCertificateSummary, InvalidCertificate> {
+    let bad = |link: usize, reason: String| InvalidCertificate { link: Some(link), reason };
     if chain.len() < 2 {
-        return Err(Refused { link: None, because: "a chain has two ends at least".into() });
+        return Err(InvalidCertificate {
+            link: None,
+            reason: "a chain needs two executions".into(),
+        });
     }
-    let mut seen = Seen::default();
-    let mut before: Option<(u16, u16, Replayed)> = None;
+    let mut views = ViewInterner::default();
+    let mut before: Option<(u16, u16, ExecutionViews)> = None;
     let mut ends = Vec::new();
     for (at, link) in chain.iter().enumerate() {
-        let replayed = replay(question, &link.execution, &mut seen).map_err(|why| bad(at, why))?;
-        admissible(question, &replayed, &seen).map_err(|why| bad(at, why))?;
+        let replayed = replay(question, &link.execution, &mut views).map_err(|why| bad(at, why))?;
+        check_admissible(question, &replayed, &views).map_err(|why| bad(at, why))?;
         if let Some((witness, round, earlier)) = &before {
-            same(question, (*witness, *round), earlier, &replayed)
+            check_indistinguishable(question, (*witness, *round), earlier, &replayed)
                 .map_err(|why| bad(at - 1, why))?;
         }
         let last = at + 1 == chain.len();
         if at == 0 || last {
-            let value = forced(question, &replayed);
+            let value = forced_decision(question, &replayed);
             let free = || bad(at, "nothing forces a decision at this end of the chain".into());
             ends.push(value.ok_or_else(free)?);
         }
@@ -146,28 +165,28 @@ fn checked_chain(question: &Question, chain: &[Link]) -> Result<Verified, Refuse
         let why = format!("both ends of the chain force the decision {}", ends[0]);
         return Err(bad(chain.len() - 1, why));
     }
-    Ok(Verified { checked: chain.len() as u64 })
+    Ok(VerifiedCertificateSummary { checked: chain.len() as u64 })
 }
 
-/// True if a process must decide by a round, and agree, in two executions and cannot tell them
-/// apart. What it must have decided in one of them it has decided in the other.
-fn same(
+/// Checks that `p` has the same view after `round` in both executions, is subject to agreement in
+/// both, and must have decided in at least one. It then decides the same in both.
+fn check_indistinguishable(
     question: &Question,
     (p, round): (u16, u16),
-    a: &Replayed,
-    b: &Replayed,
+    a: &ExecutionViews,
+    b: &ExecutionViews,
 ) -> Result<(), String> {
     if p >= question.n || !(1..=question.rounds).contains(&round) {
         return Err(format!("there is no process p{p} or no round {round}"));
     }
     let both = [("this", a), ("the next", b)];
-    if let Some((which, _)) = both.iter().find(|(_, one)| !agrees(question, p, round, one)) {
+    if let Some((which, _)) = both.iter().find(|(_, one)| !must_agree(question, p, round, one)) {
         return Err(format!("p{p} need not agree in {which} execution: it is faulty"));
     }
-    if !both.iter().any(|(_, one)| decides(question, p, round, one)) {
+    if !both.iter().any(|(_, one)| must_have_decided(question, p, round, one)) {
         return Err(format!("p{p} need not have decided after round {round} in either execution"));
     }
-    let saw = |one: &Replayed| one.seen[usize::from(round)][usize::from(p)];
+    let saw = |one: &ExecutionViews| one.views[usize::from(round)][usize::from(p)];
     if saw(a) != saw(b) {
         return Err(format!("p{p} can tell this execution from the next"));
     }

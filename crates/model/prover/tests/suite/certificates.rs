@@ -1,15 +1,17 @@
-//! Certificates that are damaged or say what is not so.
+//! Tests that the verifier rejects corrupted and false certificates.
 
-use quorate_prover::{Answer, Certificate, Limits, Link, Model, Question, prove, verify};
+use quorate_prover::{
+    Answer, Certificate, ChainLink, ProofSearchLimits, Question, RoundModel, prove, verify,
+};
 
-use crate::early::by;
-use crate::layers::losing;
+use crate::early_deciding::with_deadlines;
+use crate::message_loss::with_loss_patterns;
 use crate::question;
 
-/// Numbers that look drawn, the same in every test.
-pub(crate) struct Drawn(pub(crate) u64);
+/// A linear congruential generator, for reproducible pseudo-random numbers.
+pub(crate) struct LinearCongruentialRng(pub(crate) u64);
 
-impl Drawn {
+impl LinearCongruentialRng {
     pub(crate) fn below(&mut self, bound: usize) -> usize {
         self.0 =
             self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
@@ -17,45 +19,45 @@ impl Drawn {
     }
 }
 
-fn shown() -> Vec<Question> {
+fn sample_questions() -> Vec<Question> {
     vec![
-        question(Model::Crash, 3, 1, 1),
-        question(Model::Crash, 4, 2, 2),
-        question(Model::Crash, 3, 1, 2),
-        question(Model::Crash, 3, 2, 2),
-        question(Model::Omission, 3, 1, 1),
-        question(Model::GeneralOmission, 3, 1, 2),
-        Question { uniform: true, ..question(Model::GeneralOmission, 2, 1, 2) },
-        Question { uniform: true, ..question(Model::GeneralOmission, 3, 1, 2) },
-        question(Model::Loss, 2, 0, 3),
-        question(Model::LossInTurn, 2, 0, 5),
-        question(Model::Late, 3, 1, 2),
-        question(Model::ImmediateSnapshot, 3, 1, 2),
-        question(Model::Snapshot, 3, 1, 1),
-        question(Model::Byzantine, 3, 1, 2),
-        question(Model::Byzantine, 4, 1, 1),
-        question(Model::Signed, 2, 1, 2),
-        question(Model::Signed, 3, 1, 2),
-        losing(&[0b0111, 0b0011], 2),
-        losing(&[0b1011], 2),
-        question(Model::Late, 4, 2, 2),
-        question(Model::LateOrder, 3, 1, 2),
-        question(Model::LateSigned, 3, 1, 2),
-        Question { k: 2, ..question(Model::ImmediateSnapshot, 3, 1, 1) },
-        Question { k: 2, ..question(Model::Crash, 4, 1, 1) },
-        by(Model::Crash, 3, &[1, 2], false),
-        by(Model::Crash, 4, &[1, 3, 3], true),
+        question(RoundModel::Crash, 3, 1, 1),
+        question(RoundModel::Crash, 4, 2, 2),
+        question(RoundModel::Crash, 3, 1, 2),
+        question(RoundModel::Crash, 3, 2, 2),
+        question(RoundModel::Omission, 3, 1, 1),
+        question(RoundModel::GeneralOmission, 3, 1, 2),
+        Question { uniform: true, ..question(RoundModel::GeneralOmission, 2, 1, 2) },
+        Question { uniform: true, ..question(RoundModel::GeneralOmission, 3, 1, 2) },
+        question(RoundModel::Loss, 2, 0, 3),
+        question(RoundModel::LossInTurn, 2, 0, 5),
+        question(RoundModel::Late, 3, 1, 2),
+        question(RoundModel::ImmediateSnapshot, 3, 1, 2),
+        question(RoundModel::Snapshot, 3, 1, 1),
+        question(RoundModel::Byzantine, 3, 1, 2),
+        question(RoundModel::Byzantine, 4, 1, 1),
+        question(RoundModel::Signed, 2, 1, 2),
+        question(RoundModel::Signed, 3, 1, 2),
+        with_loss_patterns(&[0b0111, 0b0011], 2),
+        with_loss_patterns(&[0b1011], 2),
+        question(RoundModel::Late, 4, 2, 2),
+        question(RoundModel::LateOrder, 3, 1, 2),
+        question(RoundModel::LateSigned, 3, 1, 2),
+        Question { k: 2, ..question(RoundModel::ImmediateSnapshot, 3, 1, 1) },
+        Question { k: 2, ..question(RoundModel::Crash, 4, 1, 1) },
+        with_deadlines(RoundModel::Crash, 3, &[1, 2], false),
+        with_deadlines(RoundModel::Crash, 4, &[1, 3, 3], true),
     ]
 }
 
 fn certificate(question: Question) -> Certificate {
-    Certificate::new(question, prove(question, Limits::NONE).unwrap().answer)
+    Certificate::new(question, prove(question, ProofSearchLimits::NONE).unwrap().answer)
 }
 
 #[test]
 fn a_hundred_damaged_bytes_of_each_certificate_are_noticed() {
-    let mut drawn = Drawn(1);
-    for question in shown() {
+    let mut rng = LinearCongruentialRng(1);
+    for question in sample_questions() {
         let whole = certificate(question);
         let text = serde_json::to_vec(&whole).unwrap();
         let read: Certificate = serde_json::from_slice(&text).unwrap();
@@ -63,55 +65,69 @@ fn a_hundred_damaged_bytes_of_each_certificate_are_noticed() {
         verify(&read).unwrap();
         for _ in 0..100 {
             let mut bad = text.clone();
-            let place = drawn.below(bad.len());
-            bad[place] ^= 1 << drawn.below(8);
-            // What cannot be read any more is noticed too.
+            let place = rng.below(bad.len());
+            bad[place] ^= 1 << rng.below(8);
+            // A certificate that no longer parses also counts as detected.
             if let Ok(read) = serde_json::from_slice::<Certificate>(&bad) {
-                let said = String::from_utf8_lossy(&bad[place.saturating_sub(30)..]).into_owned();
-                assert!(verify(&read).is_err(), "{question:?}: {}", &said[..said.len().min(60)]);
+                let result = String::from_utf8_lossy(&bad[place.saturating_sub(30)..]).into_owned();
+                assert!(
+                    verify(&read).is_err(),
+                    "{question:?}: {}",
+                    &result[..result.len().min(60)]
+                );
             }
         }
     }
 }
 
-/// Changes what a chain says in one place, so that it is not true any more.
-fn lie(chain: &mut [Link], drawn: &mut Drawn) -> usize {
-    let at = drawn.below(chain.len());
+/// Flips one random input bit in an indistinguishability chain and returns the index of the changed
+/// execution.
+fn flip_an_input(chain: &mut [ChainLink], rng: &mut LinearCongruentialRng) -> usize {
+    let at = rng.below(chain.len());
     let inputs = &mut chain[at].execution.inputs;
-    let p = drawn.below(inputs.len());
+    let p = rng.below(inputs.len());
     inputs[p] ^= 1;
     at
 }
 
 #[test]
-fn a_chain_with_another_proposal_is_refused_where_it_breaks() {
-    let mut drawn = Drawn(2);
-    for question in shown() {
+fn chain_with_a_changed_input_is_rejected_at_that_link() {
+    let mut rng = LinearCongruentialRng(2);
+    for question in sample_questions() {
         let Answer::Impossible { chain } = certificate(question).answer else { continue };
         for _ in 0..100 {
             let mut bad = chain.clone();
-            let at = lie(&mut bad, &mut drawn);
+            let at = flip_an_input(&mut bad, &mut rng);
             match verify(&Certificate::new(question, Answer::Impossible { chain: bad.clone() })) {
                 Err(refused) => {
                     let link = refused.link.expect("a link is named");
                     assert!(at.abs_diff(link) <= 1, "{question:?}: link {link}, changed is {at}");
                 }
-                // It can be that nobody saw that proposal who matters.
-                Ok(_) => assert!(unseen(question, &chain, &bad, at), "{question:?}: {bad:?}"),
+                // The changed input may be invisible to both witnesses.
+                Ok(_) => assert!(
+                    change_is_invisible(question, &chain, &bad, at),
+                    "{question:?}: {bad:?}"
+                ),
             }
         }
     }
 }
 
-/// True if the witnesses on both sides of a link see the same although a proposal changed.
-fn unseen(question: Question, good: &[Link], bad: &[Link], at: usize) -> bool {
-    let pair = |one: &Link, other: &Link, p: u16| {
-        let first = Link { same: Some(p), ..one.clone() };
-        let last = Link { same: None, ..other.clone() };
+/// Returns whether the processes that link execution `at` to its neighbours in an
+/// indistinguishability chain have the same views despite the changed input.
+fn change_is_invisible(
+    question: Question,
+    good: &[ChainLink],
+    bad: &[ChainLink],
+    at: usize,
+) -> bool {
+    let pair = |one: &ChainLink, other: &ChainLink, p: u16| {
+        let first = ChainLink { same: Some(p), ..one.clone() };
+        let last = ChainLink { same: None, ..other.clone() };
         let pair = Answer::Impossible { chain: vec![first, last] };
-        // Only the ends may be wrong with a pair from the middle of a chain.
+        // A pair from the middle of a chain may be rejected only for its ends.
         verify(&Certificate::new(question, pair))
-            .is_err_and(|refused| !refused.because.contains("can tell"))
+            .is_err_and(|refused| !refused.reason.contains("can tell"))
     };
     let left = at.checked_sub(1).and_then(|left| good[left].same);
     left.is_none_or(|p| pair(&good[at], &bad[at], p))
@@ -120,14 +136,14 @@ fn unseen(question: Question, good: &[Link], bad: &[Link], at: usize) -> bool {
 
 #[test]
 fn a_chain_with_a_wrong_witness_is_refused_at_that_link() {
-    for question in shown() {
+    for question in sample_questions() {
         let Answer::Impossible { chain } = certificate(question).answer else { continue };
         for at in 0..chain.len() - 1 {
             let told_apart = |p: &u16| {
                 let mut bad = chain.clone();
                 bad[at].same = Some(*p);
-                let said = verify(&Certificate::new(question, Answer::Impossible { chain: bad }));
-                said.is_err_and(|refused| refused.link == Some(at))
+                let result = verify(&Certificate::new(question, Answer::Impossible { chain: bad }));
+                result.is_err_and(|refused| refused.link == Some(at))
             };
             let refused = (0..question.n + 1).filter(told_apart).count();
             assert!(refused >= 1, "{question:?}: any witness will do at link {at}");
@@ -139,73 +155,73 @@ fn a_chain_with_a_wrong_witness_is_refused_at_that_link() {
 
 #[test]
 fn every_single_wrong_decision_that_matters_is_refused() {
-    for question in shown() {
+    for question in sample_questions() {
         let Answer::Solvable { table } = certificate(question).answer else { continue };
         let mut refused = 0;
         for at in 0..table.decisions.len() {
             let mut bad = table.clone();
             bad.decisions[at] ^= 1;
-            let said = verify(&Certificate::new(question, Answer::Solvable { table: bad }));
-            refused += usize::from(said.is_err());
+            let result = verify(&Certificate::new(question, Answer::Solvable { table: bad }));
+            refused += usize::from(result.is_err());
         }
         assert!(refused * 2 > table.decisions.len(), "{question:?}: {refused} refused");
         let mut missing = table.clone();
         missing.views.last_mut().unwrap().pop();
         missing.decisions.pop();
-        let said = verify(&Certificate::new(question, Answer::Solvable { table: missing }));
-        assert!(said.unwrap_err().because.contains("the table does not have it"));
+        let result = verify(&Certificate::new(question, Answer::Solvable { table: missing }));
+        assert!(result.unwrap_err().reason.contains("the table does not have it"));
     }
 }
 
 #[test]
 fn an_answer_to_another_question_is_refused() {
-    let few = certificate(question(Model::Crash, 3, 1, 1));
-    let more = Certificate::new(question(Model::Crash, 3, 1, 2), few.answer.clone());
+    let few = certificate(question(RoundModel::Crash, 3, 1, 1));
+    let more = Certificate::new(question(RoundModel::Crash, 3, 1, 2), few.answer.clone());
     assert!(verify(&more).is_err());
-    let fewer = Certificate::new(question(Model::Crash, 3, 0, 1), few.answer.clone());
-    assert!(verify(&fewer).unwrap_err().because.contains("0 may be"));
-    let other = Certificate::new(question(Model::Loss, 3, 0, 1), few.answer);
-    assert!(verify(&other).unwrap_err().because.contains("two armies"));
+    let fewer = Certificate::new(question(RoundModel::Crash, 3, 0, 1), few.answer.clone());
+    assert!(verify(&fewer).unwrap_err().reason.contains("0 may be"));
+    let other = Certificate::new(question(RoundModel::Loss, 3, 0, 1), few.answer);
+    assert!(verify(&other).unwrap_err().reason.contains("two armies"));
 }
 
 #[test]
-fn a_hostile_table_is_refused_and_not_worked_on() {
+fn oversized_or_empty_table_is_rejected() {
     let table = |names| {
         let (views, decisions, earlier) = (vec![vec![]], vec![], vec![]);
-        quorate_prover::Table { names, views, decisions, earlier }
+        quorate_prover::DecisionMap { names, views, decisions, earlier }
     };
     for (model, n) in [
-        (Model::Crash, 32),
-        (Model::GeneralOmission, 12),
-        (Model::ImmediateSnapshot, 6),
-        (Model::Late, 12),
-        (Model::Byzantine, 9),
+        (RoundModel::Crash, 32),
+        (RoundModel::GeneralOmission, 12),
+        (RoundModel::ImmediateSnapshot, 6),
+        (RoundModel::Late, 12),
+        (RoundModel::Byzantine, 9),
     ] {
         let answer = Answer::Solvable { table: table(true) };
         assert!(verify(&Certificate::new(question(model, n, 1, 1), answer)).is_err(), "{model:?}");
     }
-    for asked in [
-        question(Model::Omission, 12, 11, 1),
-        Question { k: 15, ..question(Model::Crash, 12, 1, 1) },
+    for large in [
+        question(RoundModel::Omission, 12, 11, 1),
+        Question { k: 15, ..question(RoundModel::Crash, 12, 1, 1) },
     ] {
-        let certificate = Certificate::new(asked, Answer::Solvable { table: table(true) });
-        let why = verify(&certificate).unwrap_err().because;
-        assert!(why.contains("more ways to begin"), "{why}");
+        let certificate = Certificate::new(large, Answer::Solvable { table: table(true) });
+        let why = verify(&certificate).unwrap_err().reason;
+        assert!(why.contains("too many initial configurations"), "{why}");
     }
 }
 
 #[test]
 fn a_search_that_is_too_large_stops_at_its_limits() {
-    let soon = || Limits {
+    let soon = || ProofSearchLimits {
         deadline: std::time::Instant::now().checked_add(std::time::Duration::from_millis(50)),
         bytes: 1 << 30,
     };
     for (model, n, f, rounds) in [
-        (Model::Crash, 12, 11, 3),
-        (Model::GeneralOmission, 12, 5, 3),
-        (Model::Late, 12, 1, 3),
-        (Model::Snapshot, 9, 1, 2),
-        (Model::Signed, 12, 1, 4),
+        (RoundModel::Crash, 12, 11, 3),
+        (RoundModel::GeneralOmission, 12, 5, 3),
+        (RoundModel::Late, 12, 1, 3),
+        (RoundModel::Snapshot, 9, 1, 2),
+        (RoundModel::Signed, 12, 1, 4),
     ] {
         assert!(prove(question(model, n, f, rounds), soon()).is_err(), "{model:?}");
     }

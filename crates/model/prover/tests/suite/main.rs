@@ -1,37 +1,39 @@
-//! What the prover says of every algorithm, against what is known.
+//! Tests the prover against known bounds and independently computed counts.
 
+mod byzantine;
 mod certificates;
-mod early;
-mod layers;
-mod liars;
+mod crash_round_lower_bound;
+mod early_deciding;
+mod message_loss;
 mod omission;
-mod pictures;
-mod rounds;
-mod sets;
+mod proof_rendering;
+mod set_agreement;
 
 use quorate_prover::{
-    Answer, Certificate, Limits, Means, Model, Proof, Question, prove_by, verify,
+    Answer, Certificate, ExecutionsExamined, ProofSearchLimits, ProofSearchResult, Question,
+    RoundModel, prove_by, verify,
 };
 
-fn question(model: Model, n: u16, f: u16, rounds: u16) -> Question {
+fn question(model: RoundModel, n: u16, f: u16, rounds: u16) -> Question {
     Question::new(model, n, f, rounds)
 }
 
-/// Answers by some means, if they are enough, and checks the certificate.
-fn by(means: Means, question: Question) -> Option<Proof> {
-    let proof = prove_by(question, means, Limits::NONE).unwrap()?;
+/// Answers a solvability question by one proof method, if that settles it, and verifies the
+/// certificate.
+fn prove_with(method: ExecutionsExamined, question: Question) -> Option<ProofSearchResult> {
+    let proof = prove_by(question, method, ProofSearchLimits::NONE).unwrap()?;
     let checked = verify(&Certificate::new(question, proof.answer.clone()));
     checked.unwrap_or_else(|refused| panic!("{question:?}: {refused}"));
     Some(proof)
 }
 
-/// Answers from the whole graph, and checks the certificate.
-fn whole(question: Question) -> Proof {
-    by(Means::Whole, question).expect("the whole graph has an answer")
+/// Answers a solvability question from the full view graph and verifies the certificate.
+fn prove_exhaustively(question: Question) -> ProofSearchResult {
+    prove_with(ExecutionsExamined::Whole, question).expect("the whole graph has an answer")
 }
 
-/// The number of executions that the chain has, if there is one.
-fn chain(proof: &Proof) -> Option<usize> {
+/// Returns the number of executions in the proof's indistinguishability chain, if it has one.
+fn chain_len(proof: &ProofSearchResult) -> Option<usize> {
     match &proof.answer {
         Answer::Impossible { chain } => Some(chain.len()),
         Answer::Parity { .. } | Answer::Solvable { .. } => None,

@@ -1,62 +1,68 @@
-//! The register of Attiya, Bar-Noy and Dolev, for many writers, as a problem of one's own.
+//! The multi-writer register of Attiya, Bar-Noy and Dolev (ABD), with a user-defined problem.
 
 use quorate::kernel::Renamed;
 use quorate::prelude::*;
 
 #[derive(Clone, Copy, Data)]
-pub(crate) enum Op {
+pub(crate) enum RegisterOperation {
     Write(Value),
     Read,
 }
-/// `TIMES`: the ledger orders operations by the time that it is handed; otherwise by its own count.
+/// The atomic register problem. If `TIMES` is true, operations are ordered by their timestamps;
+/// otherwise by counts of completed operations.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Register<const TIMES: bool>;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct Call {
-    op: Op,
+pub(crate) struct RecordedRegisterCall {
+    op: RegisterOperation,
     began: u64,
     ended: Option<(Value, u64)>,
     after: Vec<(Process, usize)>,
 }
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct History(Vec<Vec<Call>>);
-impl Renamed for History {}
+pub(crate) struct RegisterHistory(Vec<Vec<RecordedRegisterCall>>);
+impl Renamed for RegisterHistory {}
 
-impl<const TIMES: bool> Ledger<Register<TIMES>> for History {
+impl<const TIMES: bool> Observations<Register<TIMES>> for RegisterHistory {
     fn open(group: Group) -> Self {
         Self(vec![Vec::new(); group.size()])
     }
-    fn observe(&mut self, who: Process, at: u64, seen: Seen<'_, Register<TIMES>>) {
+    fn observe(&mut self, who: Process, at: u64, seen: Observation<'_, Register<TIMES>>) {
         match seen {
-            Seen::Input(_) => {}
-            Seen::Output(Note::Began(op)) => {
-                let done = |(p, calls): (usize, &Vec<Call>)| {
+            Observation::Input(_) => {}
+            Observation::Output(OperationEvent::Began(op)) => {
+                let done = |(p, calls): (usize, &Vec<RecordedRegisterCall>)| {
                     (Process(p as u16), calls.iter().filter(|c| c.ended.is_some()).count())
                 };
                 let after =
                     if TIMES { vec![] } else { self.0.iter().enumerate().map(done).collect() };
-                self.0[who.index()].push(Call { op: *op, began: at, ended: None, after });
+                self.0[who.index()].push(RecordedRegisterCall {
+                    op: *op,
+                    began: at,
+                    ended: None,
+                    after,
+                });
             }
-            Seen::Output(Note::Ended(value)) => {
+            Observation::Output(OperationEvent::Ended(value)) => {
                 if let Some(last) = self.0[who.index()].last_mut() {
                     last.ended = Some((*value, at));
                 }
             }
         }
     }
-    fn decision(&self, _: Process) -> Option<(Note, u64)> {
+    fn decision(&self, _: Process) -> Option<(OperationEvent, u64)> {
         None
     }
 }
 
 #[derive(Clone, Copy, Data)]
-pub(crate) enum Note {
-    Began(Op),
+pub(crate) enum OperationEvent {
+    Began(RegisterOperation),
     Ended(Value),
 }
-fn linearizable<const TIMES: bool>(history: &History, _: &End) -> Result<(), Breach> {
-    fn go(h: &[Vec<Call>], next: &mut Vec<usize>, now: Value, times: bool) -> bool {
+fn linearizable<const TIMES: bool>(history: &RegisterHistory, _: &RunEnd) -> Result<(), Violation> {
+    fn go(h: &[Vec<RecordedRegisterCall>], next: &mut Vec<usize>, now: Value, times: bool) -> bool {
         if (0..h.len()).all(|p| h[p].get(next[p]).is_none_or(|c| c.ended.is_none())) {
             return true;
         }
@@ -69,8 +75,8 @@ fn linearizable<const TIMES: bool>(history: &History, _: &End) -> Result<(), Bre
                 false => call.after.iter().any(|(q, count)| next[q.index()] < *count),
             };
             let then = match (call.op, call.ended) {
-                (Op::Write(value), _) => value,
-                (Op::Read, Some((value, _))) if value == now => now,
+                (RegisterOperation::Write(value), _) => value,
+                (RegisterOperation::Read, Some((value, _))) if value == now => now,
                 _ => return false,
             };
             if waits {
@@ -84,15 +90,15 @@ fn linearizable<const TIMES: bool>(history: &History, _: &End) -> Result<(), Bre
     }
     match go(&history.0, &mut vec![0; history.0.len()], Value::BOTTOM, TIMES) {
         true => Ok(()),
-        false => Err(Breach { witnesses: vec![], text: "no order explains the answers".into() }),
+        false => Err(Violation { witnesses: vec![], text: "no order explains the answers".into() }),
     }
 }
 
 impl<const TIMES: bool> Problem for Register<TIMES> {
     const NAME: &'static str = "register";
-    type Input = Op;
-    type Output = Note;
-    type Ledger = History;
+    type Input = RegisterOperation;
+    type Output = OperationEvent;
+    type Observations = RegisterHistory;
     fn requirements() -> &'static [Requirement<Self>] {
         const {
             &[Requirement {
@@ -100,12 +106,12 @@ impl<const TIMES: bool> Problem for Register<TIMES> {
                 aliases: &[],
                 text: "the history is linearizable",
                 source: "",
-                class: Class::Safety,
-                judge: Judge::Plain(linearizable::<TIMES>),
+                class: RequirementClass::Safety,
+                monitor: Monitor::Plain(linearizable::<TIMES>),
             }]
         }
     }
-    fn show(output: &Note, _: &dyn Fn(Value) -> String) -> String {
+    fn show(output: &OperationEvent, _: &dyn Fn(Value) -> String) -> String {
         format!("{output:?}")
     }
 }
@@ -117,24 +123,24 @@ mutants! {
     NO_TIE = "no-tie-break" breaks STORE: "tags lack the writer", "";
 }
 
-type Tagged = ((u16, Process), Value);
+type TimestampedValue = ((u16, Process), Value);
 #[derive(Clone, Data)]
-pub(crate) enum Word {
+pub(crate) enum AbdMessage {
     Ask(u16),
-    Tell(u16, Tagged),
-    Put(u16, Tagged),
+    Tell(u16, TimestampedValue),
+    Put(u16, TimestampedValue),
     Done(u16),
 }
 #[derive(Clone, Data)]
 pub(crate) struct State {
-    held: Tagged,
-    queue: Vec<Op>,
+    held: TimestampedValue,
+    queue: Vec<RegisterOperation>,
     number: u16,
-    best: Tagged,
+    best: TimestampedValue,
     heard: ProcessSet,
     storing: bool,
 }
-const BLANK: Tagged = ((0, Process(0)), Value::BOTTOM);
+const BLANK: TimestampedValue = ((0, Process(0)), Value::BOTTOM);
 
 macro_rules! abd {
     ($name:ident, $word:literal, $times:literal) => {
@@ -146,12 +152,12 @@ macro_rules! abd {
             fn begin(&mut self, cx: &mut Context<'_, Self>) {
                 let Some(op) = self.s.queue.first() else { return };
                 cx.cite(ASK);
-                cx.output(Note::Began(*op));
+                cx.output(OperationEvent::Began(*op));
                 self.s.number += 1;
-                cx.broadcast(Word::Ask(self.s.number));
+                cx.broadcast(AbdMessage::Ask(self.s.number));
             }
             fn end(&mut self, cx: &mut Context<'_, Self>) {
-                cx.output(Note::Ended(self.s.best.1));
+                cx.output(OperationEvent::Ended(self.s.best.1));
                 self.s.queue.remove(0);
                 (self.s.best, self.s.heard, self.s.storing) = (BLANK, ProcessSet::new(), false);
                 self.begin(cx);
@@ -160,7 +166,7 @@ macro_rules! abd {
         impl Protocol for $name {
             type Problem = Register<$times>;
             type Config = Domain;
-            type Message = Word;
+            type Message = AbdMessage;
             type Timer = ();
             type Stable = ();
 
@@ -176,51 +182,53 @@ macro_rules! abd {
                     },
                 }
             }
-            fn on_input(&mut self, op: Op, cx: &mut Context<'_, Self>) {
+            fn on_input(&mut self, op: RegisterOperation, cx: &mut Context<'_, Self>) {
                 self.s.queue.push(op);
                 if self.s.queue.len() == 1 {
                     self.begin(cx);
                 }
             }
-            fn on_message(&mut self, from: Process, word: Word, cx: &mut Context<'_, Self>) {
+            fn on_message(&mut self, from: Process, word: AbdMessage, cx: &mut Context<'_, Self>) {
                 let (s, half) = (&mut self.s, cx.group.size() / 2);
                 let busy = !s.queue.is_empty();
                 match word {
-                    Word::Ask(n) => cx.send(from, Word::Tell(n, s.held)),
-                    Word::Put(n, new) => {
+                    AbdMessage::Ask(n) => cx.send(from, AbdMessage::Tell(n, s.held)),
+                    AbdMessage::Put(n, new) => {
                         if new.0 > s.held.0 {
                             s.held = new;
                         }
-                        cx.send(from, Word::Done(n));
+                        cx.send(from, AbdMessage::Done(n));
                     }
-                    Word::Tell(n, told)
-                        if busy && !s.storing && (n == s.number || cx.is_flawed(STALE)) =>
+                    AbdMessage::Tell(n, reported)
+                        if busy && !s.storing && (n == s.number || cx.has_mutation(STALE)) =>
                     {
-                        if told.0 > s.best.0 {
-                            s.best = told;
+                        if reported.0 > s.best.0 {
+                            s.best = reported;
                         }
                         s.heard.insert(from);
                         if s.heard.len() <= half {
                             return;
                         }
                         match s.queue[0] {
-                            Op::Write(value) => {
+                            RegisterOperation::Write(value) => {
                                 s.best = (
                                     (
                                         s.best.0.0 + 1,
-                                        if cx.is_flawed(NO_TIE) { Process(0) } else { cx.me },
+                                        if cx.has_mutation(NO_TIE) { Process(0) } else { cx.me },
                                     ),
                                     value,
                                 )
                             }
-                            Op::Read if cx.is_flawed(NO_WRITE_BACK) => return self.end(cx),
-                            Op::Read => {}
+                            RegisterOperation::Read if cx.has_mutation(NO_WRITE_BACK) => {
+                                return self.end(cx);
+                            }
+                            RegisterOperation::Read => {}
                         }
                         cx.cite(STORE);
                         (s.heard, s.storing) = (ProcessSet::new(), true);
-                        cx.broadcast(Word::Put(s.number, s.best));
+                        cx.broadcast(AbdMessage::Put(s.number, s.best));
                     }
-                    Word::Done(n) if s.storing && n == s.number => {
+                    AbdMessage::Done(n) if s.storing && n == s.number => {
                         s.heard.insert(from);
                         if s.heard.len() > half {
                             self.end(cx);
@@ -243,19 +251,26 @@ macro_rules! abd {
             }
 
             fn configure(setup: &Setup) -> Result<Domain, String> {
-                setup.only_or(&[], &["work", "at"]).map(|()| setup.domain)
+                setup.check_known_with(&[], &["work", "at"]).map(|()| setup.domain)
             }
 
-            /// `--set work=w,r,r` says what each process does.
-            /// `--set at=1` asks all one tick after the start.
-            fn requests(setup: &Setup, _: &Domain, _: &[Option<Value>]) -> Vec<Request<Op>> {
+            /// `--set work=w,r,r` gives the operations of each process. `--set at=1` issues all
+            /// requests one tick after the start.
+            fn requests(
+                setup: &Setup,
+                _: &Domain,
+                _: &[Option<Value>],
+            ) -> Vec<Request<RegisterOperation>> {
                 let mut all = Vec::new();
                 for (p, work) in
                     setup.group.processes().zip(setup.text("work").unwrap_or("w,r,r").split(','))
                 {
                     for letter in work.chars().filter(|c| *c != '-') {
-                        let input =
-                            if letter == 'w' { Op::Write(Value(p.0 % 2)) } else { Op::Read };
+                        let input = if letter == 'w' {
+                            RegisterOperation::Write(Value(p.0 % 2))
+                        } else {
+                            RegisterOperation::Read
+                        };
                         all.push(Request {
                             at_ticks: setup.number("at", 0, 0, 9).unwrap_or(0),
                             process: p,
@@ -269,4 +284,4 @@ macro_rules! abd {
     };
 }
 abd!(Abd, "abd", false);
-abd!(AbdTimes, "abd-times", true);
+abd!(AbdWithTimedHistory, "abd-times", true);

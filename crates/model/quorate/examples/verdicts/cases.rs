@@ -1,13 +1,13 @@
-//! One small protocol for each wrong answer.
+//! Minimal protocols, each a regression test for one kind of wrong verdict.
 
 use std::collections::BTreeSet;
 
-use quorate::kernel::{Judge, Seen};
+use quorate::kernel::{Monitor, Observation};
 use quorate::prelude::*;
 use quorate::problems::{Delivery, LeaderElection};
 
-// Broken: who hears of another process before it is asked decides 1, the others decide 0.
-small! { AskedLate { heard: bool } = "asked-late", Consensus, &["agreement"];
+// Incorrect: a process decides 1 if a message arrives before its input, and 0 otherwise.
+small! { MessageBeforeInputBug { heard: bool } = "asked-late", Consensus, &["agreement"];
     |this, cx|
     input(value) {
         cx.broadcast(value);
@@ -16,22 +16,22 @@ small! { AskedLate { heard: bool } = "asked-late", Consensus, &["agreement"];
     message(_, _) { this.heard = true }
 }
 
-// Broken: all decide 1, whatever was proposed. `validity` is an alias of `validity-proposed`.
-small! { Alias {} = "alias", Consensus, &["agreement", "validity"];
+// Incorrect: all decide 1, whatever was proposed. `validity` is an alias of `validity-proposed`.
+small! { RequirementAliasProtocol {} = "alias", Consensus, &["agreement", "validity"];
     |this, cx|
     input(_) { cx.output(Value(1)) }
     message(_, _) {}
 }
 
-// Broken: each decides its own value. The first promise has a slip of the pen.
-small! { Typo {} = "typo", Consensus, &["agrement", "validity-proposed"];
+// Incorrect: each decides its own value. The name of the first claim is misspelt.
+small! { MisspeltClaimProtocol {} = "typo", Consensus, &["agrement", "validity-proposed"];
     |this, cx|
     input(value) { cx.output(value) }
     message(_, _) {}
 }
 
-// Right: decides at the twentieth timeout.
-small! { Counts { ticks: u32 } = "counts", Consensus, &["termination"];
+// Correct: decides at the twentieth timeout.
+small! { DecidesAtTwentiethTimeout { ticks: u32 } = "counts", Consensus, &["termination"];
     |this, cx|
     input(_) { cx.set_timer((), 1_000) }
     message(_, _) {}
@@ -41,8 +41,8 @@ small! { Counts { ticks: u32 } = "counts", Consensus, &["termination"];
     }
 }
 
-// Broken: decides when a lot falls on 0, and gives up at the twentieth attempt.
-small! { GivesUp { attempt: u32 } = "gives-up", Consensus, &["termination"];
+// Incorrect: decides when a random choice is 0, and gives up at the twentieth attempt.
+small! { GivesUpAfterRetries { attempt: u32 } = "gives-up", Consensus, &["termination"];
     |this, cx|
     input(_) { cx.set_timer((), 1_000) }
     message(_, _) {}
@@ -60,8 +60,8 @@ small! { GivesUp { attempt: u32 } = "gives-up", Consensus, &["termination"];
     }
 }
 
-// Right: doubles its timeout, and decides at the fifth.
-small! { Backoff { attempt: u32 } = "backoff", Consensus, &["termination"];
+// Correct: doubles its timeout, and decides at the fifth.
+small! { ExponentialBackoff { attempt: u32 } = "backoff", Consensus, &["termination"];
     |this, cx|
     input(_) { cx.set_timer((), 1_000) }
     message(_, _) {}
@@ -72,8 +72,8 @@ small! { Backoff { attempt: u32 } = "backoff", Consensus, &["termination"];
     }
 }
 
-// Broken with three different values: decides the first that came and is not the largest.
-small! { Three { all: Vec<Value> } = "three", Consensus, &["agreement"];
+// Incorrect with three distinct values: decides the first one received that is not the largest.
+small! { DisagreesOnThreeValues { all: Vec<Value> } = "three", Consensus, &["agreement"];
     |this, cx|
     input(value) { cx.broadcast(value) }
     message(_, value) {
@@ -85,8 +85,8 @@ small! { Three { all: Vec<Value> } = "three", Consensus, &["agreement"];
     }
 }
 
-// Broken: delivers one message only, and says that senders are independent.
-small! { OneFlag { done: bool } = "one-flag", Multicast, &["agreement"];
+// Incorrect: delivers only one message, yet declares that senders are independent.
+small! { DeliversOnlyOnce { done: bool } = "one-flag", Multicast, &["agreement"];
     |this, cx|
     input(value) { cx.broadcast(value) }
     message(sender, payload) {
@@ -101,8 +101,8 @@ small! { OneFlag { done: bool } = "one-flag", Multicast, &["agreement"];
     }
 }
 
-// Broken: the last process sends to one that does not exist.
-small! { Nobody {} = "nobody", Consensus, &["agreement"];
+// Incorrect: the last process sends to one that does not exist.
+small! { SendsToMissingProcess {} = "nobody", Consensus, &["agreement"];
     |this, cx|
     input(value) {
         cx.output(Value(0));
@@ -111,8 +111,8 @@ small! { Nobody {} = "nobody", Consensus, &["agreement"];
     message(_, _) {}
 }
 
-// Broken: an assertion fails if the value of p1 comes before that of p0.
-small! { Panics { heard: BTreeSet<Process> } = "panics", Consensus, &["agreement"];
+// Incorrect: an assertion fails if the value of p1 arrives before that of p0.
+small! { PanicsOnMessageOrder { heard: BTreeSet<Process> } = "panics", Consensus, &["agreement"];
     |this, cx|
     input(value) {
         cx.output(Value(0));
@@ -124,8 +124,8 @@ small! { Panics { heard: BTreeSet<Process> } = "panics", Consensus, &["agreement
     }
 }
 
-// Broken: p0 changes its leader for ever, by messages to itself.
-small! { Wavers {} = "wavers", LeaderElection, &["eventual-leadership"];
+// Incorrect: p0 changes its leader for ever, driven by messages to itself.
+small! { UnstableLeaderElection {} = "wavers", LeaderElection, &["eventual-leadership"];
     |this, cx|
     input(_) {
         cx.output(Process(0));
@@ -139,8 +139,8 @@ small! { Wavers {} = "wavers", LeaderElection, &["eventual-leadership"];
     }
 }
 
-// Has no end of states: answers each message with one to all.
-small! { Floods {} = "floods", Consensus, &["agreement"];
+// Has infinitely many states: answers each message with a broadcast.
+small! { EndlessBroadcaster {} = "floods", Consensus, &["agreement"];
     |this, cx|
     input(value) {
         cx.output(Value(0));
@@ -149,26 +149,32 @@ small! { Floods {} = "floods", Consensus, &["agreement"];
     message(_, value) { cx.broadcast(value) }
 }
 
-/// Whoever asks is served. An output is true for a wish, and false when it is met. A `STRICT`
-/// ledger asserts that only wishes are met.
+/// The problem that every request is eventually served. An output of `true` is a request and
+/// `false` is its service. With `STRICT`, the observer asserts that only pending requests are
+/// served.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Service<const STRICT: bool>;
+pub(crate) struct EventualServiceProblem<const STRICT: bool>;
 
 #[derive(Clone, Default, Data)]
-pub(crate) struct Waiting {
+pub(crate) struct WaitingProcesses {
     who: ProcessSet,
 }
 
-impl<const STRICT: bool> Ledger<Service<STRICT>> for Waiting {
+impl<const STRICT: bool> Observations<EventualServiceProblem<STRICT>> for WaitingProcesses {
     fn open(_: Group) -> Self {
         Self::default()
     }
 
-    fn observe(&mut self, who: Process, _: u64, seen: Seen<'_, Service<STRICT>>) {
+    fn observe(
+        &mut self,
+        who: Process,
+        _: u64,
+        seen: Observation<'_, EventualServiceProblem<STRICT>>,
+    ) {
         match seen {
-            Seen::Output(true) => _ = self.who.insert(who),
-            Seen::Output(false) => assert!(self.who.remove(who) || !STRICT, "nobody asked"),
-            Seen::Input(_) => {}
+            Observation::Output(true) => _ = self.who.insert(who),
+            Observation::Output(false) => assert!(self.who.remove(who) || !STRICT, "nobody asked"),
+            Observation::Input(_) => {}
         }
     }
 
@@ -177,25 +183,25 @@ impl<const STRICT: bool> Ledger<Service<STRICT>> for Waiting {
     }
 }
 
-fn alone(ledger: &Waiting, end: &End) -> Result<(), Breach> {
-    match ledger.who.len() == end.group.size() {
-        true => Err(Breach { witnesses: Vec::new(), text: "all wait".into() }),
+fn alone(observations: &WaitingProcesses, end: &RunEnd) -> Result<(), Violation> {
+    match observations.who.len() == end.group.size() {
+        true => Err(Violation { witnesses: Vec::new(), text: "all wait".into() }),
         false => Ok(()),
     }
 }
 
-fn served(ledger: &Waiting, end: &End) -> Result<(), Breach> {
-    match ledger.who.iter().next().filter(|_| end.settled) {
-        Some(p) => Err(Breach { witnesses: vec![p], text: format!("{p} waits") }),
+fn served(observations: &WaitingProcesses, end: &RunEnd) -> Result<(), Violation> {
+    match observations.who.iter().next().filter(|_| end.complete) {
+        Some(p) => Err(Violation { witnesses: vec![p], text: format!("{p} waits") }),
         None => Ok(()),
     }
 }
 
-impl<const STRICT: bool> Problem for Service<STRICT> {
+impl<const STRICT: bool> Problem for EventualServiceProblem<STRICT> {
     const NAME: &'static str = "service";
     type Input = Value;
     type Output = bool;
-    type Ledger = Waiting;
+    type Observations = WaitingProcesses;
 
     fn requirements() -> &'static [Requirement<Self>] {
         &[
@@ -204,16 +210,16 @@ impl<const STRICT: bool> Problem for Service<STRICT> {
                 aliases: &[],
                 text: "whoever asks is served",
                 source: "",
-                class: Class::Liveness,
-                judge: Judge::Plain(served),
+                class: RequirementClass::Liveness,
+                monitor: Monitor::Plain(served),
             },
             Requirement {
                 name: "not-all",
                 aliases: &[],
                 text: "never do all wait",
                 source: "",
-                class: Class::Safety,
-                judge: Judge::Plain(alone),
+                class: RequirementClass::Safety,
+                monitor: Monitor::Plain(alone),
             },
         ]
     }
@@ -223,8 +229,8 @@ impl<const STRICT: bool> Problem for Service<STRICT> {
     }
 }
 
-// Right: p0 asks once, and is served at once.
-small! { Strict {} = "strict", Service<true>, &["not-all"];
+// Correct: p0 makes one request and is served at once.
+small! { ServedImmediately {} = "strict", EventualServiceProblem<true>, &["not-all"];
     |this, cx|
     input(_) {
         if cx.me == Process(0) {
@@ -238,8 +244,8 @@ small! { Strict {} = "strict", Service<true>, &["not-all"];
 pub(crate) const TOKEN: Value = Value(0);
 pub(crate) const WISH: Value = Value(1);
 
-// Right: a token goes round for ever. Its holder is served, and asks again some time later.
-small! { Token { wants: bool } = "token", Service<false>, &["served"];
+// Correct: a token circulates for ever. Its holder is served and later requests again.
+small! { TokenRing { wants: bool } = "token", EventualServiceProblem<false>, &["served"];
     |this, cx|
     input(_) {
         cx.send(cx.me, WISH);
@@ -260,19 +266,20 @@ small! { Token { wants: bool } = "token", Service<false>, &["served"];
     }
 }
 
-/// Broken: p0 decides 1 if it alone proposed 1. It says that all processes play the same part.
+/// Incorrect: p0 decides 1 if it alone proposed 1, although the protocol declares all processes
+/// symmetric.
 #[derive(Clone, Data)]
-pub(crate) struct Alike {
+pub(crate) struct FalselySymmetricConsensus {
     value: Value,
 }
 
-impl Rounds for Alike {
+impl Rounds for FalselySymmetricConsensus {
     type Problem = Consensus;
     type Config = Domain;
     type Message = Value;
     const ANONYMOUS: bool = true;
 
-    fn alike(_: Process, _: Process, _: Group, _: &Domain) -> bool {
+    fn are_symmetric(_: Process, _: Process, _: Group, _: &Domain) -> bool {
         true
     }
 
@@ -298,8 +305,8 @@ impl Rounds for Alike {
         Some(Value((view.me == Process(0) && self.value == Value(1) && ones == 1).into()))
     }
 
-    fn vocabulary<'a>(_: Liar<'a, Self>, _: u16, _: Process) -> Vocabulary<'a, Value> {
-        Vocabulary::none()
+    fn lies<'a>(_: ByzantineView<'a, Self>, _: u16, _: Process) -> LieSpace<'a, Value> {
+        LieSpace::none()
     }
 
     fn describe() -> Description {

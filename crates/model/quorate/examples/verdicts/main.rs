@@ -1,13 +1,13 @@
-//! Protocols from outside the catalogue on which a verdict was once wrong, or the program failed.
+//! Regression protocols from outside the catalogue, which test the correctness of verdicts.
 //!
-//! `cargo run --example verdicts -- check asked-late -n 2` asks about one. `tests.rs` has the right
-//! answer for each.
+//! `cargo run --example verdicts -- check asked-late -n 2` checks one of them. `tests.rs` has the
+//! expected verdict for each.
 
 #[macro_use]
-mod small;
+mod protocol_macro;
 mod abd;
 mod cases;
-mod kinds;
+mod more_cases;
 #[cfg(test)]
 mod tests;
 
@@ -17,34 +17,34 @@ use quorate::prelude::*;
 
 fn main() -> ExitCode {
     Program::new()
-        .protocol::<cases::AskedLate>()
-        .protocol::<cases::Alias>()
-        .protocol::<cases::Typo>()
-        .protocol::<cases::Counts>()
-        .protocol::<cases::GivesUp>()
-        .protocol::<cases::Backoff>()
-        .protocol::<cases::Three>()
-        .protocol::<cases::OneFlag>()
-        .protocol::<cases::Nobody>()
-        .protocol::<cases::Panics>()
-        .protocol::<cases::Wavers>()
-        .protocol::<cases::Floods>()
-        .protocol::<cases::Strict>()
-        .protocol::<cases::Token>()
+        .protocol::<cases::MessageBeforeInputBug>()
+        .protocol::<cases::RequirementAliasProtocol>()
+        .protocol::<cases::MisspeltClaimProtocol>()
+        .protocol::<cases::DecidesAtTwentiethTimeout>()
+        .protocol::<cases::GivesUpAfterRetries>()
+        .protocol::<cases::ExponentialBackoff>()
+        .protocol::<cases::DisagreesOnThreeValues>()
+        .protocol::<cases::DeliversOnlyOnce>()
+        .protocol::<cases::SendsToMissingProcess>()
+        .protocol::<cases::PanicsOnMessageOrder>()
+        .protocol::<cases::UnstableLeaderElection>()
+        .protocol::<cases::EndlessBroadcaster>()
+        .protocol::<cases::ServedImmediately>()
+        .protocol::<cases::TokenRing>()
         .protocol::<abd::Abd>()
-        .protocol::<abd::AbdTimes>()
-        .protocol::<kinds::Polls>()
-        .protocol::<kinds::Lease>()
-        .protocol::<kinds::Starves>()
-        .protocol::<kinds::Slow>()
-        .protocol::<kinds::Trusts>()
-        .protocol::<kinds::Thrice>()
-        .protocol::<kinds::Erratic>()
-        .protocol::<kinds::LateToss>()
-        .protocol::<kinds::Recants>()
-        .protocol::<kinds::Redraws>()
-        .protocol::<kinds::Spins>()
-        .rounds::<cases::Alike>()
-        .rounds::<kinds::Minimum>()
+        .protocol::<abd::AbdWithTimedHistory>()
+        .protocol::<more_cases::EndlessPolling>()
+        .protocol::<more_cases::RetriesLateReplies>()
+        .protocol::<more_cases::StarvingTokenRing>()
+        .protocol::<more_cases::DecidesAfterOneMinute>()
+        .protocol::<more_cases::TrustsFirstProcess>()
+        .protocol::<more_cases::FailsOnThirdDuplicate>()
+        .protocol::<more_cases::NondeterministicHandler>()
+        .protocol::<more_cases::UsesLateCoinToss>()
+        .protocol::<more_cases::RevokesDecision>()
+        .protocol::<more_cases::RejectionSampling>()
+        .protocol::<more_cases::ZeroDelayTimerLoop>()
+        .rounds::<cases::FalselySymmetricConsensus>()
+        .rounds::<more_cases::MinValueConsensus>()
         .run()
 }

@@ -1,16 +1,16 @@
-//! `check`: every run within the bounds.
+//! The `check` command: bounded model checking of all runs of a protocol.
 
-mod bounds;
-pub(crate) mod explore;
-mod export;
-pub(crate) mod given;
+mod bivalent_run;
+pub(crate) mod byzantine_adversary;
+pub(crate) mod checkpoint;
+mod cross_check;
+pub(crate) mod default_bounds;
+mod describe_search_bounds;
 #[cfg(feature = "hosts")]
-mod hosts;
-pub(crate) mod kept;
-pub(crate) mod liars;
-mod odds;
+mod distributed_search_hosts;
+mod export_test_runs;
+pub(crate) mod group_sizes;
+pub(crate) mod message_passing;
+mod probabilities;
 pub(crate) mod rounds;
-pub(crate) mod sizes;
-pub(crate) mod unbounded;
-mod verified;
-mod waver;
+pub(crate) mod search_args;

@@ -1,159 +1,170 @@
-//! `check`: every run within the bounds.
+//! Model-checks a protocol in synchronous rounds and turns the result into a report.
 
 use std::time::{Duration, Instant};
 
 use quorate_catalogue::{run, search};
-use quorate_checker::{Answer, Budget, Shown, Stop};
+use quorate_checker::{RoundsSearchResult, ScriptedRun, SearchBudget, StopReason};
 use quorate_kernel::any::AnyRounds;
 use quorate_kernel::{Faults, Process, ProcessSet, Rounds, Value};
-use quorate_semantics::{Manner, Script};
-use quorate_validator::{Ending, validate};
+use quorate_semantics::{ByzantineStrategy, FaultScript};
+use quorate_validator::{CounterexampleKind, validate};
 
-use super::liars::undeclared_note;
-use crate::engine::demands::{NEVER_PROMISED, left_out_note, rank};
-use crate::engine::rounds::{
-    CHECK_BUDGET, RoundsRunner, SEARCHED_MAX, Told, deviations, exposed, given, values,
+use super::byzantine_adversary::undeclared_note;
+use crate::engine::requirement_selection::{NEVER_PROMISED, left_out_note, rank};
+use crate::engine::rounds_runner::{
+    CHECK_BUDGET, RoundsRunner, SEARCHED_MAX, TracedRoundsRun, describe_faults, erase_inputs,
+    exposure_notes, input_values,
 };
-use crate::engine::scripted::Scripted;
-use crate::engine::{progress, reproduce};
-use crate::input::experiment::Experiment;
-use crate::input::written::Behaviour;
+use crate::engine::scripted_adversary::ScriptedAdversary;
+use crate::engine::{progress_display, reproduce_command};
+use crate::input::experiment::ExperimentConfig;
+use crate::input::scripted_fault::TraitorBehaviour;
 use crate::report::coverage::coverage_of;
-use crate::report::stopped::why;
-use crate::report::{Judgment, Report, Verdict, WorkDone, over};
-use quorate_cli::failure::Failure;
-use quorate_cli::text::grouped;
+use crate::report::stop_reason::stop_reason_text;
+use crate::report::{
+    RequirementResult, SearchSummary, Verdict, VerificationReport, overall_verdict,
+};
+use quorate_cli::command_error::CommandError;
+use quorate_cli::text::{grouped, plural};
 
-/// How long a search goes on after the first violation, to judge the other requirements.
+/// How long a search continues after the first violation, to decide the other requirements.
 const AFTER_VIOLATION: Duration = Duration::from_secs(20);
-/// The number of runs that are drawn at random where a search has too much to do.
-const DRAWN: u64 = 2_000;
+/// The number of random runs made when the state space is too large to search.
+const FALLBACK_RUNS: u64 = 2_000;
 
-/// The number of steps of a search up to which a user's declaration of symmetry is not relied on.
-const WHOLE_STEPS: u64 = 2_000_000;
+/// Up to this many steps, a user's protocol is searched without trusting its declared symmetry.
+const UNREDUCED_STEPS_MAX: u64 = 2_000_000;
 
-/// The random runs after a proof have so many messages at least, and one for so many transitions of
-/// the search. That takes about 20 ms, or a twentieth of its time.
+/// The minimum total number of messages in the random runs that cross-check a violation-free search
+/// in synchronous rounds: about 20 ms.
 const MESSAGES_MIN: u64 = 20_000;
+/// The random runs that cross-check a violation-free search send one message per this many
+/// transitions of the search: about 5% of its time.
 const TRANSITIONS_PER_MESSAGE: u64 = 100;
 
-/// The number of these runs at most.
+/// The maximum number of random runs that cross-check a violation-free search.
 const RUNS_MAX: u64 = 20_000;
 
-/// Searches every run.
-pub(crate) struct Check<'e> {
-    pub(crate) experiment: &'e Experiment,
+/// An exhaustive model-checking search of one configured protocol in synchronous rounds.
+pub(crate) struct SynchronousRoundsCheck<'e> {
+    pub(crate) experiment: &'e ExperimentConfig,
     pub(crate) symmetry: bool,
     pub(crate) threads: usize,
     pub(crate) memory_bytes: u64,
-    /// When to stop, if a budget was said.
+    /// The wall-clock time at which the search stops, if `--budget` was given.
     pub(crate) until: Option<Instant>,
-    /// True if no bounds were said: then a group that is too large for a search is sampled.
-    pub(crate) is_open: bool,
+    /// True if the user specified no group size, inputs or faults. A group too large to search is
+    /// then sampled.
+    pub(crate) has_default_bounds: bool,
 }
 
-impl Check<'_> {
-    /// Searches.
-    pub(crate) fn search(self) -> Result<Report, Failure> {
+impl SynchronousRoundsCheck<'_> {
+    /// Model-checks the protocol in synchronous rounds and builds the report.
+    pub(crate) fn search(self) -> Result<VerificationReport, CommandError> {
         let experiment = self.experiment;
-        let stage = RoundsRunner::new(experiment)?;
-        refuse_fixed(experiment)?;
+        let runner = RoundsRunner::new(experiment)?;
+        reject_scripted_faults(experiment)?;
         let started = Instant::now();
-        let budget = Budget {
+        let budget = SearchBudget {
             deadline: Some(self.until.unwrap_or(started + CHECK_BUDGET)),
             steps_max: None,
             after_violation: Some(AFTER_VIOLATION),
-            endless: None,
+            liveness_time: None,
             memory_bytes: self.memory_bytes,
         };
         let group = experiment.group;
-        if self.is_open && experiment.card.heavy.contains(&(group.n, group.f)) {
-            let mut report = stage.report("check", Verdict::NoViolation);
-            report.reproduce = reproduce::command("check", experiment);
+        if self.has_default_bounds
+            && experiment.descriptor.slow_groups.contains(&(group.n, group.f))
+        {
+            let mut report = runner.report("check", Verdict::NoViolation);
+            report.reproduce = reproduce_command::command("check", experiment);
             report.requirements =
-                stage.requirements.iter().map(|one| stage.judgment(one)).collect();
-            stage.draw(&mut report, self.until)?;
+                runner.requirements.iter().map(|one| runner.judgment(one)).collect();
+            runner.sample_byzantine_runs(&mut report, self.until)?;
             return Ok(report);
         }
-        let question = stage.question(budget, self.symmetry);
-        let shown = progress::Shown::new("searching");
-        let guard = progress::MemoryGuard::new(&shown.progress, self.memory_bytes);
+        let question = runner.question(budget, self.symmetry);
+        let display = progress_display::SearchProgressDisplay::new("searching");
+        let guard =
+            progress_display::MemoryLimitWatchdog::new(&display.progress, self.memory_bytes);
         let mut pairs = group.processes().flat_map(|p| group.others(p).map(move |q| (p, q)));
-        let is_declared = pairs.any(|(p, q)| AnyRounds::alike(p, q, group, question.arena.config));
-        let mut is_assumed = experiment.is_own && self.symmetry && is_declared;
+        let is_declared =
+            pairs.any(|(p, q)| AnyRounds::are_symmetric(p, q, group, question.arena.config));
+        let mut is_assumed = experiment.is_user_defined && self.symmetry && is_declared;
         let whole = is_assumed.then(|| {
-            let budget = Budget { steps_max: Some(WHOLE_STEPS), ..budget };
-            search(&stage.question(budget, false), self.threads, &shown.progress)
+            let budget = SearchBudget { steps_max: Some(UNREDUCED_STEPS_MAX), ..budget };
+            search(&runner.question(budget, false), self.threads, &display.progress)
         });
         let whole = whole.filter(|whole| whole.stopped.is_none() || !whole.findings.is_empty());
         is_assumed &= whole.is_none();
-        let answer = whole.unwrap_or_else(|| search(&question, self.threads, &shown.progress));
+        let answer = whole.unwrap_or_else(|| search(&question, self.threads, &display.progress));
         drop(guard);
-        drop(shown);
+        drop(display);
         let seconds = started.elapsed().as_secs_f64();
-        let lines = stage.judgments(&answer);
-        let mut report = stage.report("check", over(&lines));
-        report.reproduce = reproduce::command("check", experiment);
+        let lines = runner.judgments(&answer);
+        let mut report = runner.report("check", overall_verdict(&lines));
+        report.reproduce = reproduce_command::command("check", experiment);
         report.requirements = lines;
-        report.coverage = coverage_of(&experiment.card.rules, answer.cited);
+        report.coverage = coverage_of(&experiment.descriptor.rules, answer.fired_rules);
         if let Some(stop) = answer.stopped {
-            report.notes.push(stopped(stop, &answer));
+            report.notes.push(stopped_note(stop, &answer));
         }
         let work = answer.work;
-        report.work = Some(WorkDone {
+        report.work = Some(SearchSummary {
             work,
             seconds,
             complete: answer.stopped.is_none(),
-            cut: false,
+            is_truncated: false,
             by_state: false,
         });
         report.premises.extend(is_assumed.then(|| "symmetry assumed".into()));
-        stage.conclude(&answer, &mut report, (is_assumed, self.until))?;
+        runner.conclude(&answer, &mut report, (is_assumed, self.until))?;
         Ok(report)
     }
 }
 
-/// A search tries every fault: what fixes one belongs to a run.
-fn refuse_fixed(experiment: &Experiment) -> Result<(), Failure> {
+/// Rejects oversized groups, and options that script individual faults, since a search tries all
+/// faults.
+fn reject_scripted_faults(experiment: &ExperimentConfig) -> Result<(), CommandError> {
     if experiment.group.n > SEARCHED_MAX {
         let n = experiment.group.n;
-        return Err(Failure::usage(format!(
+        return Err(CommandError::usage(format!(
             "a search of every run takes at most {SEARCHED_MAX} processes, not {n}; `quorate run` takes {n}"
         )));
     }
-    if !experiment.written.is_empty() || !experiment.named.is_empty() {
-        return Err(Failure::usage(
+    if !experiment.scripted_faults.is_empty() || !experiment.designated_faulty.is_empty() {
+        return Err(CommandError::usage(
             "check tries every crash, lie, loss and flip within the bounds: name single ones with \
              `quorate run` (for flips, say how many may happen: --max-flips 1)",
         ));
     }
-    let manner = experiment.traitors.iter().find(|(_, b)| *b != Behaviour::Worst);
-    match manner {
-        Some((p, _)) => Err(Failure::usage(format!(
-            "check tries everything that {p} can say: name it as --traitor {p}, without a manner"
+    let strategy = experiment.traitors.iter().find(|(_, b)| *b != TraitorBehaviour::Worst);
+    match strategy {
+        Some((p, _)) => Err(CommandError::usage(format!(
+            "check tries every message that {p} can send: write --traitor {p}, without a strategy"
         ))),
         None => Ok(()),
     }
 }
 
-fn stopped(stop: Stop, answer: &Answer<AnyRounds>) -> String {
-    let why = why(stop);
+fn stopped_note(stop: StopReason, answer: &RoundsSearchResult<AnyRounds>) -> String {
+    let why = stop_reason_text(stop);
     format!("The search stopped early: {why}. {} cases were done.", answer.work.cases)
 }
 
 impl RoundsRunner<'_> {
-    fn judgments(&self, answer: &Answer<AnyRounds>) -> Vec<Judgment> {
+    fn judgments(&self, answer: &RoundsSearchResult<AnyRounds>) -> Vec<RequirementResult> {
         let covered = answer.stopped.is_none();
         let all = self.requirements.iter().enumerate().map(|(at, requirement)| {
             let mut line = self.judgment(requirement);
             match answer.findings.iter().find(|finding| finding.requirement == at) {
                 None if covered && answer.tested >> at & 1 == 0 => {
                     line.verdict = Verdict::NotTested;
-                    line.remark = Judgment::NOT_TESTED.into();
+                    line.remark = RequirementResult::NOT_TESTED.into();
                 }
                 None if covered => {
                     line.verdict = Verdict::Proved;
-                    line.remark = format!("in all {} runs", grouped(answer.work.runs));
+                    line.remark = format!("in all {}", plural(answer.work.runs, "run"));
                 }
                 None => line.verdict = Verdict::Inconclusive,
                 Some(finding) => {
@@ -164,7 +175,7 @@ impl RoundsRunner<'_> {
                     } else {
                         String::new()
                     };
-                    line.remark = format!("{share}the simplest with {}", deviations(finding));
+                    line.remark = format!("{share}the simplest with {}", describe_faults(finding));
                 }
             }
             line
@@ -172,55 +183,59 @@ impl RoundsRunner<'_> {
         all.collect()
     }
 
-    /// Verifies the answer of a search, and shows a run. `is_assumed` is true if the search rests
-    /// on a symmetry that nobody has checked.
+    /// Replays the counterexamples of a search, or makes random runs if it found none, and attaches
+    /// a run to the report. `is_assumed` is true if the search relied on unverified symmetry.
     fn conclude(
         &self,
-        answer: &Answer<AnyRounds>,
-        report: &mut Report,
+        answer: &RoundsSearchResult<AnyRounds>,
+        report: &mut VerificationReport,
         (is_assumed, until): (bool, Option<Instant>),
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CommandError> {
         report.notes.extend(left_out_note(&self.left_out));
         if !self.declares_lies {
-            report.unprove();
-            report.notes.push(undeclared_note("Rounds::vocabulary", self.experiment.card.signed));
+            report.downgrade_proof();
+            report.notes.push(undeclared_note("Rounds::lies", self.experiment.descriptor.signed));
         }
         for finding in &answer.findings {
-            self.verified(&finding.run, finding.requirement, &report.reproduce)?;
+            self.replay_counterexample(&finding.run, finding.requirement, &report.reproduce)?;
         }
-        if let Some(finding) = self.best(&answer.findings) {
-            return self.show(&finding.run, finding.requirement, report);
+        if let Some(finding) = self.best_finding(&answer.findings) {
+            return self.attach_counterexample(&finding.run, finding.requirement, report);
         }
         let is_shown = match answer.stopped {
-            Some(_) => self.draw(report, until)?,
-            None => self.confirm(answer, report, is_assumed)?,
+            Some(_) => self.sample_byzantine_runs(report, until)?,
+            None => self.cross_check(answer, report, is_assumed)?,
         };
-        if is_shown { Ok(()) } else { self.show_clean(answer, report) }
+        if is_shown { Ok(()) } else { self.attach_example_run(answer, report) }
     }
 
-    /// Makes random runs after a complete search without a violation; true if one has a violation
-    /// and is shown. That is a defect, unless a declaration of the user's protocol explains it.
-    fn confirm(
+    /// Cross-checks a complete, violation-free search with random runs. Returns true if one
+    /// violates a requirement and is attached to the report. Such a run is an internal error,
+    /// unless a wrong declaration in the user's protocol explains it.
+    fn cross_check(
         &self,
-        answer: &Answer<AnyRounds>,
-        report: &mut Report,
+        answer: &RoundsSearchResult<AnyRounds>,
+        report: &mut VerificationReport,
         is_assumed: bool,
-    ) -> Result<bool, Failure> {
+    ) -> Result<bool, CommandError> {
         let (n, line) = (u64::from(self.experiment.group.n), report.reproduce.clone());
         let messages = MESSAGES_MIN.max(answer.work.transitions / TRANSITIONS_PER_MESSAGE);
-        let runs = messages.div_ceil(n * n * u64::from(self.last).max(1)).min(RUNS_MAX);
+        let runs = messages.div_ceil(n * n * u64::from(self.last_round).max(1)).min(RUNS_MAX);
         for seed in 0..runs {
-            let found =
-                self.random_violation(seed).map_err(|why| Failure::disagreement(why, &line))?;
+            let found = self
+                .random_violation(seed)
+                .map_err(|why| CommandError::disagreement(why, &line))?;
             let Some((run, requirement)) = found else { continue };
             let why = match self.model.faults {
-                _ if is_assumed => "processes that are declared alike are not",
-                Faults::Byzantine if self.experiment.is_own => "silence is none of the lies",
+                _ if is_assumed => "processes declared symmetric behave differently",
+                Faults::Byzantine if self.experiment.is_user_defined => {
+                    "the declared lies do not include silence"
+                }
                 _ => {
                     let name = self.requirements[requirement].name;
                     let what =
                         format!("the search has no violation of {name}, and a random run has");
-                    return Err(Failure::disagreement(what, &line));
+                    return Err(CommandError::disagreement(what, &line));
                 }
             };
             for line in &mut report.requirements {
@@ -231,91 +246,109 @@ impl RoundsRunner<'_> {
             report.verdict = Verdict::Violated;
             report
                 .notes
-                .push(format!("A random run has a violation that the search lacks: {why}."));
-            return self.show(&run, requirement, report).map(|()| true);
+                .push(format!("A random run has a violation that the search missed: {why}."));
+            return self.attach_counterexample(&run, requirement, report).map(|()| true);
         }
         Ok(false)
     }
 
-    /// Replays a counterexample, and holds it against the fault model.
-    fn verified(
+    /// Replays a counterexample and validates its trace against the fault model.
+    fn replay_counterexample(
         &self,
-        run: &Shown<AnyRounds>,
+        run: &ScriptedRun<AnyRounds>,
         requirement: usize,
         line: &str,
-    ) -> Result<Told, Failure> {
-        let defect = |why: String| Failure::disagreement(why, line);
+    ) -> Result<TracedRoundsRun, CommandError> {
+        let defect = |why: String| CommandError::disagreement(why, line);
         let name = self.requirements[requirement].name;
-        let this_run = reproduce::shown(self.experiment, run);
+        let this_run = reproduce_command::run_command(self.experiment, run);
         let outside =
             |why| defect(format!("a run that violates {name} is outside the model ({why})"));
-        let told = self.again(run, &this_run).map_err(|failure| outside(failure.text))?;
-        if told.judged[requirement].breach.is_none() {
+        let outcome = self.replay(run, &this_run).map_err(|failure| outside(failure.text))?;
+        if outcome.checked[requirement].violation.is_none() {
             return Err(defect(format!(
                 "a run that was found does not violate {name} when it is replayed"
             )));
         }
-        told.trace.iter().try_for_each(|trace| validate(trace, Ending::Prefix)).map_err(outside)?;
-        Ok(told)
+        outcome
+            .trace
+            .iter()
+            .try_for_each(|trace| validate(trace, CounterexampleKind::Prefix))
+            .map_err(outside)?;
+        Ok(outcome)
     }
 
-    /// Shows a run that violates a requirement.
-    fn show(
+    /// Adds a run that violates `requirement` to the report.
+    fn attach_counterexample(
         &self,
-        run: &Shown<AnyRounds>,
+        run: &ScriptedRun<AnyRounds>,
         requirement: usize,
-        report: &mut Report,
-    ) -> Result<(), Failure> {
-        // A single run is judged by what the protocol never promises only if that is asked for.
+        report: &mut VerificationReport,
+    ) -> Result<(), CommandError> {
+        // `quorate run` checks a requirement that the protocol never claims only if `--require`
+        // names it.
         let (mut experiment, name) = (self.experiment.clone(), self.requirements[requirement].name);
         if experiment.require.is_empty() && rank(&experiment, name, false) == NEVER_PROMISED {
             experiment.require = vec![name.into()];
         }
-        let this_run = reproduce::shown(&experiment, run);
-        let told = self.verified(run, requirement, &report.reproduce)?;
-        self.explain(&told, report);
+        let this_run = reproduce_command::run_command(&experiment, run);
+        let outcome = self.replay_counterexample(run, requirement, &report.reproduce)?;
+        self.describe_violations(&outcome, report);
         report.primary = Some(requirement);
-        report.cost = Some(told.finished.cost);
-        if !told.finished.hit.is_empty() {
-            report.notes.extend(self.survival(&told));
+        report.cost = Some(outcome.finished.cost);
+        if !outcome.finished.hit.is_empty() {
+            report.notes.extend(self.flip_survival_notes(&outcome));
         }
-        report.processes = self.processes(&values(&run.inputs), &told);
-        report.trace = told.trace;
+        report.processes = self.processes(&input_values(&run.inputs), &outcome);
+        report.trace = outcome.trace;
         report.this_run = Some(this_run);
         Ok(())
     }
 
-    /// Draws runs with traitors at random, where a search has too much to do, and shows the first
-    /// that breaks a requirement; true if there is one. Runs that are drawn prove nothing.
-    fn draw(&self, report: &mut Report, until: Option<Instant>) -> Result<bool, Failure> {
+    /// Simulates random Byzantine runs when the state space is too large to search, and attaches
+    /// the first violating run. Returns true if there is one. Sampling proves nothing.
+    fn sample_byzantine_runs(
+        &self,
+        report: &mut VerificationReport,
+        until: Option<Instant>,
+    ) -> Result<bool, CommandError> {
         if self.model.faults != Faults::Byzantine || self.model.faulty_max == 0 {
             return Ok(false);
         }
         let mut drawn = 0u64;
-        while drawn < DRAWN && until.is_none_or(|until| Instant::now() < until) {
+        while drawn < FALLBACK_RUNS && until.is_none_or(|until| Instant::now() < until) {
             drawn += 1;
-            let experiment = drawn_experiment(self.experiment, drawn);
-            let stage = RoundsRunner::new(&experiment)?;
-            let inputs = stage.inputs();
-            let mut scripted = Scripted::new(&experiment);
+            let experiment = random_byzantine_experiment(self.experiment, drawn);
+            let runner = RoundsRunner::new(&experiment)?;
+            let inputs = runner.inputs();
+            let mut scripted = ScriptedAdversary::new(&experiment);
             let faulty = scripted.faulty();
-            let done =
-                run(stage.arena(), &self.model, &given(&inputs), faulty, &mut scripted, None)
-                    .map_err(Failure::internal)?;
-            let judged = done.judge(&self.requirements);
-            let Some(broken) = judged.iter().position(|j| j.breach.is_some()) else { continue };
-            let this_run = reproduce::command("run", &experiment);
-            let mut scripted = Scripted::new(&experiment);
-            let told = stage.told(&inputs, scripted.faulty(), &mut scripted, &this_run)?;
-            self.explain(&told, report);
+            let done = run(
+                runner.arena(),
+                &self.model,
+                &erase_inputs(&inputs),
+                faulty,
+                &mut scripted,
+                None,
+            )
+            .map_err(CommandError::internal)?;
+            let checked = done.check(&self.requirements);
+            let Some(violated) = checked.iter().position(|j| j.violation.is_some()) else {
+                continue;
+            };
+            let this_run = reproduce_command::command("run", &experiment);
+            let mut scripted = ScriptedAdversary::new(&experiment);
+            let outcome =
+                runner.run_traced(&inputs, scripted.faulty(), &mut scripted, &this_run)?;
+            self.describe_violations(&outcome, report);
             for line in report.requirements.iter_mut().filter(|line| !line.because.is_empty()) {
                 line.verdict = Verdict::Violated;
                 line.remark = format!("in random run {drawn}, which is not the simplest");
             }
             report.verdict = Verdict::Violated;
-            report.primary = Some(broken);
-            report.cost = Some(told.finished.cost);
-            self.present(&inputs, told, this_run, report)?;
+            report.primary = Some(violated);
+            report.cost = Some(outcome.finished.cost);
+            self.attach_run(&inputs, outcome, this_run, report)?;
             return Ok(true);
         }
         for line in
@@ -328,30 +361,41 @@ impl RoundsRunner<'_> {
         Ok(false)
     }
 
-    /// Says of every requirement that a run breaks how it does.
-    fn explain(&self, told: &Told, report: &mut Report) {
-        for (line, judgement) in report.requirements.iter_mut().zip(&told.judged) {
-            if let Some(breach) = &judgement.breach {
-                line.witnesses = breach.witnesses.iter().map(|p| p.0).collect();
-                line.because = self.said(breach);
+    /// Fills in the explanation and the processes involved for each requirement that the run
+    /// violates.
+    fn describe_violations(&self, outcome: &TracedRoundsRun, report: &mut VerificationReport) {
+        for (line, judgement) in report.requirements.iter_mut().zip(&outcome.checked) {
+            if let Some(violation) = &judgement.violation {
+                line.witnesses = violation.witnesses.iter().map(|p| p.0).collect();
+                line.because = self.violation_text(violation);
             }
         }
     }
 
-    /// Makes a run of the search again.
-    fn again(&self, shown: &Shown<AnyRounds>, reproduce: &str) -> Result<Told, Failure> {
+    /// Re-executes a run found by the search, recording its trace.
+    fn replay(
+        &self,
+        shown: &ScriptedRun<AnyRounds>,
+        reproduce: &str,
+    ) -> Result<TracedRoundsRun, CommandError> {
         let mut script = shown.script.clone();
-        self.told(&values(&shown.inputs), shown.faulty.clone(), &mut script, reproduce)
+        self.run_traced(&input_values(&shown.inputs), shown.faulty.clone(), &mut script, reproduce)
     }
 
-    /// After a search that found nothing: the cost of the run in which nothing goes wrong, and a
-    /// run worth looking at: the slowest, if the protocol promises to be early, or one in which
-    /// the process with the special part lies.
-    fn show_clean(&self, answer: &Answer<AnyRounds>, report: &mut Report) -> Result<(), Failure> {
+    /// After a search without violations, reports the cost of the fault-free run and attaches an
+    /// example. That is the slowest run if the protocol claims early stopping. Otherwise it is a
+    /// run in which the distinguished process equivocates or, in a model without traitors, the
+    /// fault-free run.
+    fn attach_example_run(
+        &self,
+        answer: &RoundsSearchResult<AnyRounds>,
+        report: &mut VerificationReport,
+    ) -> Result<(), CommandError> {
         let inputs = self.inputs();
-        let plain = reproduce::command("run", self.experiment);
-        let told = self.told(&inputs, ProcessSet::new(), &mut Script::default(), &plain)?;
-        report.cost = Some(told.finished.cost);
+        let plain = reproduce_command::command("run", self.experiment);
+        let outcome =
+            self.run_traced(&inputs, ProcessSet::new(), &mut FaultScript::default(), &plain)?;
+        report.cost = Some(outcome.finished.cost);
         let config = self.protocol.config();
         let early = |failures| AnyRounds::deadline(self.experiment.group, config, failures);
         let promises = early(0) < early(self.model.faulty_max);
@@ -361,47 +405,49 @@ impl RoundsRunner<'_> {
         }
         let latest = answer.slowest.iter().rev().max_by_key(|slowest| slowest.round);
         if let Some(slowest) = latest.filter(|_| promises) {
-            let this_run = reproduce::shown(self.experiment, &slowest.run);
-            let told = self.again(&slowest.run, &this_run)?;
-            report.showing = Some("The slowest of these runs:".into());
-            return self.present(&values(&slowest.run.inputs), told, this_run, report);
+            let this_run = reproduce_command::run_command(self.experiment, &slowest.run);
+            let outcome = self.replay(&slowest.run, &this_run)?;
+            report.caption = Some("The slowest of these runs:".into());
+            return self.attach_run(&input_values(&slowest.run.inputs), outcome, this_run, report);
         }
         if self.model.faults != Faults::Byzantine || self.model.faulty_max == 0 {
-            return self.present(&inputs, told, plain, report);
+            return self.attach_run(&inputs, outcome, plain, report);
         }
-        let mut liar = self.experiment.clone();
-        let who = self.experiment.special;
-        liar.traitors = vec![(who, Behaviour::Manner(Manner::Equivocate))];
-        let this_run = reproduce::command("run", &liar);
-        let mut scripted = Scripted::new(&liar);
-        let told = self.told(&inputs, scripted.faulty(), &mut scripted, &this_run)?;
-        report.showing = Some(format!(
+        let mut byzantine = self.experiment.clone();
+        let who = self.experiment.distinguished;
+        byzantine.traitors = vec![(who, TraitorBehaviour::Strategy(ByzantineStrategy::Equivocate))];
+        let this_run = reproduce_command::command("run", &byzantine);
+        let mut scripted = ScriptedAdversary::new(&byzantine);
+        let outcome = self.run_traced(&inputs, scripted.faulty(), &mut scripted, &this_run)?;
+        report.caption = Some(format!(
             "One of these runs, in which {who} tells different processes different \
                  things:"
         ));
-        self.present(&inputs, told, this_run, report)
+        self.attach_run(&inputs, outcome, this_run, report)
     }
 
-    fn present(
+    fn attach_run(
         &self,
         inputs: &[Option<Value>],
-        told: Told,
+        outcome: TracedRoundsRun,
         this_run: String,
-        report: &mut Report,
-    ) -> Result<(), Failure> {
-        report.processes = self.processes(inputs, &told);
-        report.notes.extend(exposed(told.trace.as_ref()));
-        report.trace = told.trace;
+        report: &mut VerificationReport,
+    ) -> Result<(), CommandError> {
+        report.processes = self.processes(inputs, &outcome);
+        report.notes.extend(exposure_notes(outcome.trace.as_ref()));
+        report.trace = outcome.trace;
         report.this_run = Some(this_run);
         Ok(())
     }
 }
 
-/// An experiment with as many traitors as may be, drawn by a seed, each lying in some manner.
-fn drawn_experiment(experiment: &Experiment, seed: u64) -> Experiment {
-    let mut drawn = Experiment { seed, ..experiment.clone() };
+/// Returns a copy of the run configuration with up to f Byzantine processes, their strategies and
+/// the inputs derived from `seed`.
+fn random_byzantine_experiment(experiment: &ExperimentConfig, seed: u64) -> ExperimentConfig {
+    let mut drawn = ExperimentConfig { seed, ..experiment.clone() };
     let n = u64::from(experiment.group.n);
-    // Two odd multipliers spread seeds and places over the group; the lies have a generator.
+    // Multiplicative hashing spreads seeds and indices over the group. Lies use their own
+    // generator.
     let spread = |k: u64| {
         let mixed =
             seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) ^ k.wrapping_mul(0xD1B5_4A32_D192_ED03);
@@ -412,19 +458,21 @@ fn drawn_experiment(experiment: &Experiment, seed: u64) -> Experiment {
             let p = Process((spread(k) % n) as u16);
             let known = drawn.traitors.iter().any(|(q, _)| *q == p);
             if !known && drawn.traitors.len() < usize::from(experiment.group.f) {
-                let manner = [Manner::Random, Manner::Equivocate][(seed % 2) as usize];
-                drawn.traitors.push((p, Behaviour::Manner(manner)));
+                let strategy =
+                    [ByzantineStrategy::Random, ByzantineStrategy::Equivocate][(seed % 2) as usize];
+                drawn.traitors.push((p, TraitorBehaviour::Strategy(strategy)));
             }
         }
     } else {
         for (_, behaviour) in &mut drawn.traitors {
-            *behaviour = Behaviour::Manner(Manner::Random);
+            *behaviour = TraitorBehaviour::Strategy(ByzantineStrategy::Random);
         }
     }
     if drawn.inputs.is_none() {
         let size = u64::from(experiment.domain.size);
         let value = |p: Process| Value((spread(1000 + u64::from(p.0)) % size) as u16);
-        let proposes = |p: Process| !experiment.card.one_input || p == experiment.special;
+        let proposes =
+            |p: Process| !experiment.descriptor.one_input || p == experiment.distinguished;
         let all = experiment.group.processes();
         drawn.inputs = Some(all.map(|p| proposes(p).then(|| value(p))).collect());
     }

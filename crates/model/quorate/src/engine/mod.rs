@@ -1,10 +1,11 @@
-//! Protocols set up on the engines, and runs told as traces and reports.
+//! Runs protocols on the simulator and the checkers, and converts their runs into traces and
+//! reports.
 
-pub(crate) mod demands;
-pub(crate) mod lies;
-pub(crate) mod network;
-pub(crate) mod place;
-pub(crate) mod progress;
-pub(crate) mod reproduce;
-pub(crate) mod rounds;
-pub(crate) mod scripted;
+pub(crate) mod network_runner;
+pub(crate) mod progress_display;
+pub(crate) mod protocol_runner;
+pub(crate) mod reproduce_command;
+pub(crate) mod requirement_selection;
+pub(crate) mod rounds_runner;
+pub(crate) mod scripted_adversary;
+pub(crate) mod worst_case_traitors;

@@ -1,31 +1,31 @@
-//! The options of `errata`.
+//! The options of the `errata` command, which reproduces errors in published protocols.
 
 use std::path::PathBuf;
 
 use clap::Args;
 
-use super::data::errata;
-use crate::input::known::Known;
-use quorate_cli::output::{Format, OutputArgs};
+use super::published_errors::errata;
+use crate::input::shell_completion::ShellCompletionParser;
+use quorate_cli::output::{OutputArgs, OutputFormat};
 
-/// The options of `errata`.
+/// The options of the `errata` command, which reproduces errors in published protocols.
 #[derive(Args, Debug)]
 pub(crate) struct ErrataArgs {
-    /// The error to show [default: list all]
-    #[arg(value_parser = Known(|| errata().map(|one| &*one.name).collect()))]
+    /// The published error to show [default: list all]
+    #[arg(value_parser = ShellCompletionParser(|| errata().map(|one| &*one.name).collect()))]
     pub(crate) name: Option<String>,
-    /// Show another wrong rule, if the error has several [default: the first]
+    /// The case to show, if the error has several incorrect rules [default: the first]
     #[arg(long, value_name = "NAME", requires = "name")]
     pub(crate) mutant: Option<String>,
     /// Run all errors, and print the table of docs/errata.md
     #[arg(long, conflicts_with_all = ["name", "svg", "html", "trace", "quiet"])]
     pub(crate) all: bool,
-    /// Time for each question: 20s, 5m
+    /// Time limit for each check, such as 20s or 5m
     #[arg(long, value_name = "TIME", default_value = "60s")]
     pub(crate) budget: String,
-    /// Form of the result
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    pub(crate) format: Format,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    pub(crate) format: OutputFormat,
     /// Draw the space-time diagram of the run, as SVG
     #[arg(long, value_name = "FILE", requires = "name")]
     pub(crate) svg: Option<PathBuf>,
@@ -41,7 +41,7 @@ pub(crate) struct ErrataArgs {
 }
 
 impl ErrataArgs {
-    /// Where the run of the published form is to go.
+    /// Returns the output options for the run of the protocol as published.
     pub(crate) fn output(&self) -> OutputArgs {
         OutputArgs {
             format: self.format,

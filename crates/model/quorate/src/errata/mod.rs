@@ -1,9 +1,9 @@
-//! `errata`: published errors in agreement protocols, as runs.
+//! The `errata` command: reproduces errors in published agreement protocols as runs.
 
 pub(crate) mod args;
-mod data;
-mod shown;
-mod table;
+mod markdown_table;
+mod published_errors;
+mod published_vs_repaired;
 
 use std::fmt::Write;
 
@@ -11,61 +11,66 @@ use quorate_catalogue::Catalogue;
 use serde_json::{Value as Json, json};
 
 use self::args::ErrataArgs;
-use self::data::{Case, Erratum, errata};
-use self::shown::Shown;
-use crate::report::files;
-use quorate_cli::failure::{Failure, exit, hint};
-use quorate_cli::output::Format;
+use self::published_errors::{IncorrectPublishedRule, PublishedProtocolError, errata};
+use self::published_vs_repaired::ErratumComparison;
+use crate::report::trace_files;
+use quorate_cli::command_error::{CommandError, exit, hint};
+use quorate_cli::output::OutputFormat;
 use quorate_cli::output::{colour, print};
 use quorate_cli::text::wrapped;
 
-/// Lists the errors, shows one, or runs all.
-pub(crate) fn command(catalogue: &Catalogue, args: &ErrataArgs) -> Result<u8, Failure> {
+/// Lists the known errors in published protocols, shows one, or reproduces them all. Returns the
+/// exit code.
+pub(crate) fn command(catalogue: &Catalogue, args: &ErrataArgs) -> Result<u8, CommandError> {
     let Some(name) = &args.name else {
-        return if args.all { table::run_all(catalogue, args) } else { list(args.format) };
+        return if args.all { markdown_table::run_all(catalogue, args) } else { list(args.format) };
     };
     let erratum = find(name)?;
-    let case = chosen(erratum, args.mutant.as_deref())?;
+    let case = select_case(erratum, args.mutant.as_deref())?;
     let output = args.output();
-    files::check_outputs(&output, &[])?;
-    let shown = Shown::ask(catalogue, erratum, case, &args.budget)?;
-    files::write_outputs(&shown.published, &output)?;
+    trace_files::check_outputs(&output, &[])?;
+    let comparison = ErratumComparison::run(catalogue, erratum, case, &args.budget)?;
+    trace_files::write_outputs(&comparison.published, &output)?;
     print(&match args.format {
-        Format::Json => format!("{}\n", shown.json()),
-        Format::Text => shown.text(&output, colour()),
+        OutputFormat::Json => format!("{}\n", comparison.json()),
+        OutputFormat::Text => comparison.text(&output, colour()),
     })?;
-    Ok(match shown.is_as_told() {
+    Ok(match comparison.is_as_expected() {
         true => exit::AS_EXPECTED,
-        false if shown.is_unanswered() => exit::INCONCLUSIVE,
+        false if comparison.has_timed_out() => exit::INCONCLUSIVE,
         false => exit::NOT_AS_EXPECTED,
     })
 }
 
-fn find(name: &str) -> Result<&'static Erratum, Failure> {
+fn find(name: &str) -> Result<&'static PublishedProtocolError, CommandError> {
     let wanted = name.trim().to_lowercase();
     errata().find(|one| one.name == wanted).ok_or_else(|| {
         let near = hint(&wanted, errata().map(|one| &*one.name));
-        Failure::usage(format!("no error is called {name}{near}; `quorate errata` lists them"))
+        CommandError::usage(format!("no error is called {name}{near}; `quorate errata` lists them"))
     })
 }
 
-fn chosen(erratum: &'static Erratum, wanted: Option<&str>) -> Result<&'static Case, Failure> {
+fn select_case(
+    erratum: &'static PublishedProtocolError,
+    wanted: Option<&str>,
+) -> Result<&'static IncorrectPublishedRule, CommandError> {
     let Some(wanted) = wanted else {
         let first = erratum.cases.first();
-        return first.ok_or_else(|| Failure::internal(format!("{} has no run", erratum.name)));
+        return first.ok_or_else(|| CommandError::internal(format!("{} has no run", erratum.name)));
     };
     erratum.cases.iter().find(|case| case.name == wanted).ok_or_else(|| {
         let near = hint(wanted, erratum.cases.iter().map(|case| &*case.name));
         let all: Vec<&str> = erratum.cases.iter().map(|case| &*case.name).collect();
         let all = all.join(", ");
-        Failure::usage(format!("{} has no {wanted}{near}; it has {all}", erratum.name))
+        CommandError::usage(format!("{} has no {wanted}{near}; it has {all}", erratum.name))
     })
 }
 
-/// The requirements that the cases of an error break, each once.
-fn broken(erratum: &Erratum) -> Vec<String> {
+/// Returns the names of the distinct requirements that a published error violates, over all its
+/// variants.
+fn violated_requirements(erratum: &PublishedProtocolError) -> Vec<String> {
     let mut all = Vec::new();
-    for requirement in erratum.cases.iter().map(Case::requirement) {
+    for requirement in erratum.cases.iter().map(IncorrectPublishedRule::requirement) {
         if !all.contains(&requirement) {
             all.push(requirement);
         }
@@ -73,15 +78,16 @@ fn broken(erratum: &Erratum) -> Vec<String> {
     all
 }
 
-/// The length of the shortest run of the first case, with its unit.
-fn shortest(erratum: &Erratum) -> &str {
+/// Returns the length, with its unit, of the shortest counterexample for the first variant of a
+/// published error.
+fn shortest_length(erratum: &PublishedProtocolError) -> &str {
     erratum.cases.first().map_or("", |case| &case.length)
 }
 
-fn list(format: Format) -> Result<u8, Failure> {
+fn list(format: OutputFormat) -> Result<u8, CommandError> {
     let text = match format {
-        Format::Text => list_text(),
-        Format::Json => format!("{:#}\n", list_json()),
+        OutputFormat::Text => list_text(),
+        OutputFormat::Json => format!("{:#}\n", list_json()),
     };
     print(&text)?;
     Ok(exit::AS_EXPECTED)
@@ -91,9 +97,10 @@ fn list_text() -> String {
     let width = errata().map(|one| one.name.len()).max().unwrap_or(0);
     let mut out = String::new();
     for one in errata() {
-        let Erratum { name, title, year, found, .. } = one;
+        let PublishedProtocolError { name, title, year, found, .. } = one;
         let _ = writeln!(out, "{name:<width$}  {title} ({year})");
-        let breaks = format!("breaks {} in {}", broken(one).join(", "), shortest(one));
+        let breaks =
+            format!("breaks {} in {}", violated_requirements(one).join(", "), shortest_length(one));
         let _ = writeln!(out, "{}", wrapped(&breaks, "    "));
         let _ = writeln!(
             out,
@@ -101,20 +108,23 @@ fn list_text() -> String {
             wrapped(&format!("found by {}", found.trim_end_matches('.')), "    ")
         );
     }
-    out + "\n`quorate errata NAME` tells how it came, and shows the run.\n"
+    out + "\n`quorate errata NAME` describes an error and shows its run.\n"
 }
 
 fn list_json() -> Json {
-    let case = |case: &Case| {
+    let case = |case: &IncorrectPublishedRule| {
         let [published, repaired] = case.trials().map(|trial| trial.command());
         json!({"name": case.name, "published": published, "repaired": repaired})
     };
-    let entry = |one: &Erratum| {
-        let Erratum { name, title, year, published, flaw, repair, found, note, .. } = one;
+    let entry = |one: &PublishedProtocolError| {
+        let PublishedProtocolError {
+            name, title, year, published, flaw, repair, found, note, ..
+        } = one;
         json!({
-            "name": name, "title": title, "year": year, "breaks": broken(one), "found": found,
+            "name": name, "title": title, "year": year,
+            "breaks": violated_requirements(one), "found": found,
             "story": {"published": published, "flaw": flaw, "repair": repair, "note": note},
-            "length": shortest(one), "sources": one.sources,
+            "length": shortest_length(one), "sources": one.sources,
             "cases": one.cases.iter().map(case).collect::<Vec<Json>>(),
         })
     };

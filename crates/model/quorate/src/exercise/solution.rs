@@ -1,58 +1,68 @@
-//! The solution of an exercise, as the program finds it.
+//! Computes the solution of an exercise with the model checker.
 
 use std::fmt::Write;
 
 use quorate_catalogue::Catalogue;
-use quorate_trace::{Trace, What};
+use quorate_trace::{EventKind, Trace};
 use serde_json::{Value as Json, json};
 
-use super::changes::{Made, make, split};
-use super::file::{Goal, Task};
-use super::judged::{judged, processes};
-use super::suspects::suspects;
-use crate::ask;
+use super::grading::{grade, parse_processes};
+use super::possible_traitors::suspects;
+use super::run_diff::{TraceWithArguments, execute, split};
+use super::toml_format::{ExerciseGoal, ExerciseTask};
+use super::worksheet::{diagram, fenced};
+use crate::commands;
 use crate::input::args::{CheckArgs, read_options};
-use crate::input::scenario::written;
-use crate::report::{Report, Verdict};
-use crate::run::scenario::scenario;
-use quorate_cli::failure::Failure;
+use crate::input::scenario_file::to_toml;
+use crate::report::{Verdict, VerificationReport};
+use crate::run::to_scenario::to_scenario;
+use quorate_cli::command_error::CommandError;
 use quorate_cli::output::OutputArgs;
 use quorate_cli::text::{quoted, wrapped};
 
-/// A run that is shown, and what makes it again.
-pub(super) struct Shown {
+/// A run shown in the solution of an exercise, with the arguments or scenario file that reproduce
+/// it.
+pub(super) struct ExerciseSolutionRun {
     pub(super) trace: Trace,
-    pub(super) words: Vec<String>,
-    /// The scenario that it is, if its words cannot say it.
+    pub(super) arguments: Vec<String>,
+    /// The run as a scenario file, if command-line arguments cannot express it.
     scenario: Option<String>,
 }
 
 /// The solution of an exercise.
-pub(super) struct Solution {
-    /// True if it is that there is none.
+pub(super) struct ExerciseSolution {
+    /// True if an exhaustive search has shown that the run requested by the exercise does not
+    /// exist.
     pub(super) is_proof: bool,
-    /// What was found, in a line.
+    /// A summary of the exercise's solution, such as the model checker's verdict, shown above its
+    /// runs.
     pub(super) headline: String,
-    pub(super) runs: Vec<Shown>,
-    /// The command that finds it.
+    pub(super) runs: Vec<ExerciseSolutionRun>,
+    /// The `quorate` command line that finds the exercise's solution. It is empty if the task is to
+    /// name the possible traitors.
     command: String,
 }
 
-/// Solves an exercise.
-pub(super) fn solve(catalogue: &Catalogue, task: &Task) -> Result<Solution, Failure> {
+/// Computes the solution of an exercise: a run that meets its goal, the result of an exhaustive
+/// search that finds none, or the possible traitors.
+pub(super) fn solve(
+    catalogue: &Catalogue,
+    task: &ExerciseTask,
+) -> Result<ExerciseSolution, CommandError> {
     let more = match task.goal()? {
-        Goal::Traitor(seen) => return traitor(catalogue, task, seen),
-        Goal::Break(name) => ["--require".to_owned(), name.to_owned()],
-        Goal::Undecided(steps) => ["--undecided".to_owned(), steps.to_string()],
+        ExerciseGoal::Traitor(observers) => return solve_traitor(catalogue, task, observers),
+        ExerciseGoal::Violate(name) => ["--require".to_owned(), name.to_owned()],
+        ExerciseGoal::Undecided(steps) => ["--undecided".to_owned(), steps.to_string()],
     };
     if let Some(run) = &task.solution {
-        return told(catalogue, task, run);
+        return scripted_solution(catalogue, task, run);
     }
-    let words: Vec<String> = split(&task.run)?.into_iter().chain(more).collect();
-    let line = ["check"].into_iter().chain(words.iter().map(String::as_str));
-    let args = read_options::<CheckArgs>(line).map_err(|error| Failure::file(error.to_string()))?;
-    let report = ask::check(catalogue, &args)?.report;
-    let quoted: Vec<String> = words.iter().map(|word| quoted(word)).collect();
+    let arguments: Vec<String> = split(&task.run)?.into_iter().chain(more).collect();
+    let line = ["check"].into_iter().chain(arguments.iter().map(String::as_str));
+    let args =
+        read_options::<CheckArgs>(line).map_err(|error| CommandError::file(error.to_string()))?;
+    let report = commands::check(catalogue, &args)?.report;
+    let quoted: Vec<String> = arguments.iter().map(|argument| quoted(argument)).collect();
     let command = format!("quorate check {}", quoted.join(" "));
     let brief = OutputArgs { quiet: true, ..OutputArgs::default() };
     let headline = match task.undecided {
@@ -60,61 +70,75 @@ pub(super) fn solve(catalogue: &Catalogue, task: &Task) -> Result<Solution, Fail
         None => report.text(&brief, false).trim_end().to_owned(),
     };
     let is_proof = report.verdict == Verdict::Proved;
-    let runs = shown(catalogue, &report).transpose()?.into_iter().filter(|_| !is_proof).collect();
-    Ok(Solution { is_proof, headline, runs, command })
+    let runs =
+        run_of_report(catalogue, &report).transpose()?.into_iter().filter(|_| !is_proof).collect();
+    Ok(ExerciseSolution { is_proof, headline, runs, command })
 }
 
-/// The solution that the exercise itself has.
-fn told(catalogue: &Catalogue, task: &Task, run: &str) -> Result<Solution, Failure> {
-    let made = make(catalogue, &split(run)?)?;
-    let headline = judged(task.goal()?, &made.trace).text;
-    let runs = vec![Shown::of(made)];
-    Ok(Solution { is_proof: false, headline, runs, command: format!("quorate run {run}") })
+/// Returns the solution given in the exercise file.
+fn scripted_solution(
+    catalogue: &Catalogue,
+    task: &ExerciseTask,
+    run: &str,
+) -> Result<ExerciseSolution, CommandError> {
+    let executed = execute(catalogue, &split(run)?)?;
+    let headline = grade(task.goal()?, &executed.trace).text;
+    let runs = vec![ExerciseSolutionRun::of(executed)];
+    Ok(ExerciseSolution { is_proof: false, headline, runs, command: format!("quorate run {run}") })
 }
 
-impl Shown {
-    /// A run with its words.
-    fn of(run: Made) -> Self {
-        let words = ["run".into()].into_iter().chain(run.words).collect();
-        Self { trace: run.trace, words, scenario: None }
+impl ExerciseSolutionRun {
+    /// Converts an executed run into one that an exercise's solution shows, with the arguments that
+    /// reproduce it.
+    fn of(run: TraceWithArguments) -> Self {
+        let arguments = ["run".into()].into_iter().chain(run.arguments).collect();
+        Self { trace: run.trace, arguments, scenario: None }
     }
 }
 
-/// The run of a report.
-fn shown(catalogue: &Catalogue, report: &Report) -> Option<Result<Shown, Failure>> {
+/// Extracts the run of a model-checking report, if it has one, for showing as an exercise's
+/// solution.
+fn run_of_report(
+    catalogue: &Catalogue,
+    report: &VerificationReport,
+) -> Option<Result<ExerciseSolutionRun, CommandError>> {
     let trace = report.trace.clone()?;
-    let line = report.this_run.as_ref().filter(|_| !report.in_time).cloned().unwrap_or_default();
-    let mut scenario = report.in_time.then(|| scenario(catalogue, report)).flatten();
-    if !trace.events.iter().any(|event| matches!(event.what, What::Lost { .. })) {
-        // What is on its way when the run ends is not lost.
-        let fates = scenario.iter_mut().flat_map(|words| &mut words.message);
-        fates.for_each(|fate| *fate = fate.replace("=lost", "=never"));
+    let line = report.this_run.as_ref().filter(|_| !report.is_timed).cloned().unwrap_or_default();
+    let mut scenario = report.is_timed.then(|| to_scenario(catalogue, report)).flatten();
+    if !trace.events.iter().any(|event| matches!(event.kind, EventKind::Lost { .. })) {
+        // Messages still in flight when the run ends are not lost.
+        let outcomes = scenario.iter_mut().flat_map(|arguments| &mut arguments.message);
+        outcomes.for_each(|outcome| *outcome = outcome.replace("=lost", "=never"));
     }
-    let text = scenario.as_ref().map(written);
-    Some(split(&line).map(|words| {
-        let words = words.into_iter().skip(1).collect();
-        Shown { trace, words, scenario: text }
+    let text = scenario.as_ref().map(to_toml);
+    Some(split(&line).map(|arguments| {
+        let arguments = arguments.into_iter().skip(1).collect();
+        ExerciseSolutionRun { trace, arguments, scenario: text }
     }))
 }
 
-fn traitor(catalogue: &Catalogue, task: &Task, seen: &[String]) -> Result<Solution, Failure> {
-    let found = suspects(catalogue, &task.run, &processes(seen)?)?;
+fn solve_traitor(
+    catalogue: &Catalogue,
+    task: &ExerciseTask,
+    observers: &[String],
+) -> Result<ExerciseSolution, CommandError> {
+    let found = suspects(catalogue, &task.run, &parse_processes(observers)?)?;
     let names: Vec<String> = found.iter().map(|(who, _)| format!("p{who}")).collect();
-    let (by, all) = (seen.join(" and "), names.join(" and "));
-    let see = if seen.len() == 1 { "sees" } else { "see" };
+    let (by, all) = (observers.join(" and "), names.join(" and "));
+    let see = if observers.len() == 1 { "sees" } else { "see" };
     let headline = match &*names {
         [one] => format!("Only {one} can have lied: {by} {see} this in no other run."),
         _ => format!("Each of {all} can have lied: {by} {see} the same in all these runs."),
     };
-    let runs = found.into_iter().map(|(_, run)| Shown::of(run)).collect();
-    Ok(Solution { is_proof: false, headline, runs, command: String::new() })
+    let runs = found.into_iter().map(|(_, run)| ExerciseSolutionRun::of(run)).collect();
+    Ok(ExerciseSolution { is_proof: false, headline, runs, command: String::new() })
 }
 
-impl Solution {
+impl ExerciseSolution {
     pub(super) fn markdown(&self, lesson: &str) -> String {
         let mut out = format!("\n## Solution\n\n{}\n", fenced(&self.headline));
         for run in &self.runs {
-            let _ = write!(out, "\n{}", super::sheet::diagram(&run.trace));
+            let _ = write!(out, "\n{}", diagram(&run.trace));
         }
         if !self.command.is_empty() {
             let _ = write!(out, "\n`{}` shows it.\n", self.command);
@@ -123,21 +147,17 @@ impl Solution {
         out
     }
 
-    pub(super) fn json(&self) -> Result<Json, Failure> {
-        let run = |run: &Shown| {
-            // A run that neither words nor a scenario can say is there as its page alone.
-            let is_said = run.scenario.is_some() || !run.words.is_empty();
-            let page = (!is_said).then(|| quorate_diagram::html(&run.trace));
-            json!({"run": run.words, "scenario": run.scenario, "page": page})
+    pub(super) fn json(&self) -> Result<Json, CommandError> {
+        let run = |run: &ExerciseSolutionRun| {
+            // A run that neither arguments nor a scenario can express is sent as a rendered HTML
+            // page.
+            let is_reproducible = run.scenario.is_some() || !run.arguments.is_empty();
+            let page = (!is_reproducible).then(|| quorate_diagram::html(&run.trace));
+            json!({"run": run.arguments, "scenario": run.scenario, "page": page})
         };
         let runs: Vec<Json> = self.runs.iter().map(run).collect();
         Ok(json!({
             "proof": self.is_proof, "text": self.headline, "runs": runs, "command": self.command,
         }))
     }
-}
-
-/// Text as it is, in Markdown.
-pub(super) fn fenced(text: &str) -> String {
-    format!("```text\n{}\n```", text.trim_end())
 }

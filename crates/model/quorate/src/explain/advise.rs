@@ -1,21 +1,25 @@
-//! `advise`: what can be agreed on in a model, by which protocol, at what cost; or why nothing can.
+//! The `advise` command: lists the protocols that solve each problem in a given model, with their
+//! cost, or the theorem that makes the problem unsolvable.
 
 use std::fmt::Write;
 
 use clap::Args;
-use quorate_catalogue::{Catalogue, Entry};
+use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::{Cost, Domain, Faults, Group, Links, Setup, Timing, Value};
-use quorate_protocols::theorems::{CORES, Core, Proof, Theorem, impossible, rounds_needed};
-use quorate_protocols::{Card, Terms, is_kept};
+use quorate_protocols::theorems::{
+    ImpossibilityTheorem, PROBLEM_SPECS, ProblemSpec, ProofCommand, impossible, rounds_needed,
+};
+use quorate_protocols::{ProtocolDescriptor, SystemAssumptions, claim_applies};
 use serde_json::{Value as Json, json};
 
-use super::mixture::Mixture;
-use crate::input::known::Known;
-use quorate_cli::failure::{Failure, hint};
-use quorate_cli::output::Format;
-use quorate_cli::text::{grouped, hanging, wrapped};
+use super::hybrid_faults::HybridFaultCounts;
+use crate::input::shell_completion::ShellCompletionParser;
+use quorate_cli::command_error::{CommandError, hint};
+use quorate_cli::output::OutputFormat;
+use quorate_cli::text::{hanging, plural, wrapped};
 
-/// The options of `advise`.
+/// The options of the `advise` command, which lists the protocols that suit a given group size,
+/// fault model and timing.
 #[derive(Args, Debug)]
 pub(crate) struct AdviseArgs {
     /// Number of processes
@@ -28,118 +32,132 @@ pub(crate) struct AdviseArgs {
     ///
     /// A symmetric fault sends the same wrong message to all. A manifest fault is one that every
     /// receiver notices, as silence or a failed check.
-    #[arg(long, value_name = "KIND", default_value = "crash", value_parser = Known::faults())]
+    #[arg(long, value_name = "KIND", default_value = "crash")]
+    #[arg(value_parser = ShellCompletionParser::faults())]
     faults: String,
-    /// What is known about delays
-    #[arg(long, value_name = "KIND", default_value = "synchronous", value_parser = Known::timing())]
+    /// The timing model: what is assumed about message delays
+    #[arg(long, value_name = "KIND", default_value = "synchronous")]
+    #[arg(value_parser = ShellCompletionParser::timing())]
     timing: String,
     /// Messages are signed
     #[arg(long)]
     signed: bool,
-    /// Form of the result
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    format: OutputFormat,
 }
 
-/// What can be done about one problem.
-struct Advice {
-    core: &'static Core,
-    theorem: Option<Theorem>,
-    protocols: Vec<(Card, Option<Cost>)>,
+/// The impossibility theorem, if any, and the applicable protocols for one problem.
+struct SolvabilityAdvice {
+    core: &'static ProblemSpec,
+    theorem: Option<ImpossibilityTheorem>,
+    protocols: Vec<(ProtocolDescriptor, Option<Cost>)>,
 }
 
-/// Says what can be agreed on.
-pub(crate) fn advise(catalogue: &Catalogue, args: &AdviseArgs) -> Result<String, Failure> {
-    if let Some(mixture) = Mixture::read(&args.faults)? {
-        return mixed(args, mixture);
+/// Returns, as text or JSON, the protocols that solve each problem in the given model, or the
+/// theorem that rules them out.
+pub(crate) fn advise(catalogue: &Catalogue, args: &AdviseArgs) -> Result<String, CommandError> {
+    if let Some(mixture) = HybridFaultCounts::read(&args.faults)? {
+        return advise_hybrid(args, mixture);
     }
     let (n, f) = (
         args.n,
-        args.f.ok_or_else(|| Failure::usage("say how many processes may be faulty: -f 1"))?,
+        args.f.ok_or_else(|| CommandError::usage("say how many processes may be faulty: -f 1"))?,
     );
     if f >= n {
-        return Err(Failure::usage(format!(
+        return Err(CommandError::usage(format!(
             "f = {f} of n = {n} processes leaves nobody to agree: take f < n"
         )));
     }
-    let faults = word(&args.faults, "kind of fault", &Faults::ALL, Faults::word)?;
-    let timing = word(&args.timing, "kind of timing", &Timing::ALL, Timing::word)?;
+    let faults = parse_keyword(&args.faults, "kind of fault", &Faults::ALL, Faults::name)?;
+    let timing = parse_keyword(&args.timing, "kind of timing", &Timing::ALL, Timing::name)?;
     // Where nothing fails, it does not matter how many could.
     let group = Group { n, f: if faults == Faults::None { 0 } else { f } };
     let links = if timing == Timing::Synchronous { Links::Strong } else { Links::Reliable };
-    let terms = Terms { group, faults, timing, links, restarts: false };
-    let advised = |core| advised(catalogue, core, terms, args.signed);
-    let advice: Vec<Advice> = CORES.iter().map(advised).collect();
+    let terms = SystemAssumptions { group, faults, timing, links, restarts: false };
+    let advice_for = |core| advice_for(catalogue, core, terms, args.signed);
+    let advice: Vec<SolvabilityAdvice> = PROBLEM_SPECS.iter().map(advice_for).collect();
     Ok(match args.format {
-        Format::Json => format!("{}\n", json(args, terms, &advice)),
-        Format::Text => text(args, terms, &advice),
+        OutputFormat::Json => format!("{}\n", json(args, terms, &advice)),
+        OutputFormat::Text => text(args, terms, &advice),
     })
 }
 
-/// Says what can be agreed on with faults of several kinds.
-fn mixed(args: &AdviseArgs, mixture: Mixture) -> Result<String, Failure> {
+/// Returns whether agreement is solvable under a hybrid fault model (several kinds of fault at
+/// once), as text or JSON.
+fn advise_hybrid(args: &AdviseArgs, mixture: HybridFaultCounts) -> Result<String, CommandError> {
     let (n, total) = (args.n, mixture.total());
     if args.f.is_some_and(|f| u32::from(f) != total) {
-        return Err(Failure::usage(format!("these are {total} faults: leave out -f")));
+        return Err(CommandError::usage(format!("these are {total} faults: leave out -f")));
     }
     if total >= n.into() {
-        return Err(Failure::usage(format!(
+        return Err(CommandError::usage(format!(
             "{total} faults in n = {n} processes leave nobody to agree: take fewer"
         )));
     }
-    if args.signed || args.timing != Timing::Synchronous.word() {
-        return Err(Failure::usage(
+    if args.signed || args.timing != Timing::Synchronous.name() {
+        return Err(CommandError::usage(
             "faults of several kinds are known for synchronous rounds without signatures only",
         ));
     }
     Ok(match args.format {
-        Format::Json => format!("{}\n", mixture.json(n)),
-        Format::Text => mixture.text(n),
+        OutputFormat::Json => format!("{}\n", mixture.json(n)),
+        OutputFormat::Text => mixture.text(n),
     })
 }
 
-fn word<T: Copy>(
+fn parse_keyword<T: Copy>(
     given: &str,
     what: &str,
     all: &[T],
     of: impl Fn(T) -> &'static str,
-) -> Result<T, Failure> {
+) -> Result<T, CommandError> {
     let known = all.iter().copied().find(|one| of(*one) == given);
     known.ok_or_else(|| {
-        let words: Vec<&str> = all.iter().map(|one| of(*one)).collect();
-        let near = hint(given, words.iter().copied());
-        Failure::usage(format!("there is no {what} {given:?}; there is {}{near}", words.join(", ")))
+        let names: Vec<&str> = all.iter().map(|one| of(*one)).collect();
+        let near = hint(given, names.iter().copied());
+        CommandError::usage(format!(
+            "there is no {what} {given:?}; choose from {}{near}",
+            names.join(", ")
+        ))
     })
 }
 
-fn advised(catalogue: &Catalogue, core: &'static Core, terms: Terms, signed: bool) -> Advice {
-    let fits =
-        |entry: &&Entry| (signed || !entry.card.signed) && core.is_solved_by(&entry.card, terms);
-    let with_cost = |entry: &Entry| (entry.card.clone(), cost_of(entry, terms.group));
-    let mut protocols: Vec<(Card, Option<Cost>)> =
+fn advice_for(
+    catalogue: &Catalogue,
+    core: &'static ProblemSpec,
+    terms: SystemAssumptions,
+    signed: bool,
+) -> SolvabilityAdvice {
+    let fits = |entry: &&CatalogueEntry| {
+        (signed || !entry.descriptor.signed) && core.is_solved_by(&entry.descriptor, terms)
+    };
+    let with_cost =
+        |entry: &CatalogueEntry| (entry.descriptor.clone(), cost_of(entry, terms.group));
+    let mut protocols: Vec<(ProtocolDescriptor, Option<Cost>)> =
         catalogue.entries().iter().filter(fits).map(with_cost).collect();
-    protocols.sort_by_key(|(card, cost)| {
+    protocols.sort_by_key(|(descriptor, cost)| {
         let cost = cost.map(|cost| (cost.rounds, cost.messages));
-        (cost.is_none(), cost, card.name)
+        (cost.is_none(), cost, descriptor.name)
     });
-    Advice { core, theorem: impossible(core.problem, terms, signed), protocols }
+    SolvabilityAdvice { core, theorem: impossible(core.problem, terms, signed), protocols }
 }
 
-/// What a run without failures costs, in which all propose different things.
-fn cost_of(Entry { card, code, .. }: &Entry, group: Group) -> Option<Cost> {
+/// Returns the cost of a fault-free run with alternating binary inputs.
+fn cost_of(CatalogueEntry { descriptor, code, .. }: &CatalogueEntry, group: Group) -> Option<Cost> {
     let protocol = (code.configure)(&Setup::of(group, Domain::BINARY)).ok()?;
-    let input = |p: u16| (!card.one_input || p == 0).then_some(Value(p % 2));
+    let input = |p: u16| (!descriptor.one_input || p == 0).then_some(Value(p % 2));
     protocol.cost(group, &(0..group.n).map(input).collect::<Vec<_>>())
 }
 
-/// The largest group that `prove` takes.
+/// The largest number of processes in a suggested `prove` command.
 const PROVED_MAX: u16 = 12;
 
-/// The command that shows a theorem, at this size if `prove` takes it, and else at a smaller one of
-/// the same kind.
-fn proof(theorem: &Theorem, group: Group, signed: bool) -> String {
+/// Returns the `prove` command that demonstrates a theorem, scaling the group down if it is too
+/// large.
+fn proof_command(theorem: &ImpossibilityTheorem, group: Group, signed: bool) -> String {
     let signed = if signed { " --signed" } else { "" };
-    // As few of fewer processes, so that as large a part may be faulty.
+    // Scale f with n, rounding up, so that at least the same fraction may be faulty.
     let Group { n, f } = group;
     let (n, f) = match n {
         0..=PROVED_MAX => (n, f),
@@ -148,21 +166,22 @@ fn proof(theorem: &Theorem, group: Group, signed: bool) -> String {
             (PROVED_MAX, f.div_ceil(n.into()).min(u32::from(PROVED_MAX) - 1) as u16)
         }
     };
-    // It holds for any number of rounds, and with few of them it is seen at once.
+    // The theorem holds for any number of rounds, and two rounds are quick to check.
     let rounds = if f > 1 { " --rounds 2" } else { "" };
     match theorem.proof {
-        Proof::Traitors => format!("quorate prove traitors -n {n} -f {f}{rounds}{signed}"),
-        Proof::LateTraitors => {
+        ProofCommand::Traitors => format!("quorate prove traitors -n {n} -f {f}{rounds}{signed}"),
+        ProofCommand::LateTraitors => {
             format!("quorate prove traitors -n {n} -f {f}{rounds}{signed} --late")
         }
-        Proof::Halves => format!("quorate prove asynchrony -n {n} -f {f}"),
-        Proof::Asynchrony => "quorate prove asynchrony -n 3".into(),
-        Proof::Order => "quorate prove asynchrony -n 3 --order".into(),
+        ProofCommand::Partition => format!("quorate prove asynchrony -n {n} -f {f}"),
+        ProofCommand::Asynchrony => "quorate prove asynchrony -n 3".into(),
+        ProofCommand::SlowSender => "quorate prove asynchrony -n 3 --order".into(),
     }
 }
 
-/// The number of rounds that are needed, and the command that shows that fewer are not enough.
-fn lower_bound(terms: Terms) -> Option<(u16, Option<String>)> {
+/// Returns the lower bound on rounds, if one applies to the model. It comes with the command that
+/// proves that fewer are not enough, unless the bound is 1 or the group is too large.
+fn lower_bound(terms: SystemAssumptions) -> Option<(u16, Option<String>)> {
     let Group { n, f } = terms.group;
     if terms.timing != Timing::Synchronous || f == 0 || terms.faults == Faults::None || n < 2 {
         return None;
@@ -173,34 +192,36 @@ fn lower_bound(terms: Terms) -> Option<(u16, Option<String>)> {
     Some((rounds, (fewer > 0 && n <= PROVED_MAX).then_some(line)))
 }
 
-fn text(args: &AdviseArgs, terms: Terms, advice: &[Advice]) -> String {
+fn text(args: &AdviseArgs, terms: SystemAssumptions, advice: &[SolvabilityAdvice]) -> String {
     let Group { n, f } = terms.group;
     let signed = if args.signed { ", signed messages" } else { "" };
-    let (faults, timing) = (terms.faults.word(), terms.timing.word());
+    let (faults, timing) = (terms.faults.name(), terms.timing.name());
     let timing = if terms.timing == Timing::Partial { "partially synchronous" } else { timing };
     let mut out = format!("n = {n}, f = {f}, {faults} faults{signed}, {timing}\n");
-    for Advice { core, theorem, protocols } in advice {
+    for SolvabilityAdvice { core, theorem, protocols } in advice {
         let _ = writeln!(out, "\n{}", core.title);
         if let Some(theorem) = theorem {
-            let only = if theorem.deterministic { "with chance only: " } else { "impossible: " };
-            let said = format!("{only}{} ({})", theorem.text, theorem.source);
-            let _ = writeln!(out, "{}", wrapped(&said, "  "));
-            let _ = writeln!(out, "  see: {}", proof(theorem, terms.group, args.signed));
+            let only =
+                if theorem.deterministic { "only with randomisation: " } else { "impossible: " };
+            let paragraph = format!("{only}{} ({})", theorem.text, theorem.source);
+            let _ = writeln!(out, "{}", wrapped(&paragraph, "  "));
+            let _ = writeln!(out, "  see: {}", proof_command(theorem, terms.group, args.signed));
         }
-        for (card, cost) in protocols {
-            let _ = writeln!(out, "{}", protocol(card, *cost));
+        for (descriptor, cost) in protocols {
+            let _ = writeln!(out, "{}", protocol_line(descriptor, *cost));
         }
         if protocols.is_empty() && theorem.is_none_or(|theorem| theorem.deterministic) {
             let _ = writeln!(out, "  nothing in the catalogue solves it here");
         }
     }
-    let open = advice.iter().any(|advice| advice.theorem.is_none());
-    if let Some((rounds, line)) = lower_bound(terms).filter(|_| open) {
-        let said = format!(
-            "every algorithm for consensus takes {rounds} rounds in some run: no fewer are enough \
-             (Fischer, Lynch 1982; Dolev, Strong 1983)"
+    let is_solvable = advice.iter().any(|advice| advice.theorem.is_none());
+    if let Some((rounds, line)) = lower_bound(terms).filter(|_| is_solvable) {
+        let paragraph = format!(
+            "every consensus algorithm needs {} in some run (Fischer, Lynch 1982; Dolev, Strong \
+             1983)",
+            plural(rounds.into(), "round")
         );
-        let _ = writeln!(out, "\n{}", wrapped(&said, ""));
+        let _ = writeln!(out, "\n{}", wrapped(&paragraph, ""));
         if let Some(line) = line {
             let _ = writeln!(out, "  see: {line}");
         }
@@ -208,38 +229,40 @@ fn text(args: &AdviseArgs, terms: Terms, advice: &[Advice]) -> String {
     out
 }
 
-fn protocol(card: &Card, cost: Option<Cost>) -> String {
+fn protocol_line(descriptor: &ProtocolDescriptor, cost: Option<Cost>) -> String {
     let exact = cost.map(|Cost { rounds, messages }| {
-        format!("without failures {rounds} rounds and {} messages; ", grouped(messages.into()))
+        let (rounds, messages) =
+            (plural(rounds.into(), "round"), plural(messages.into(), "message"));
+        format!("without failures {rounds} and {messages}; ")
     });
-    let exact = exact.filter(|_| card.in_rounds).unwrap_or_default();
-    let said = format!(
+    let exact = exact.filter(|_| descriptor.in_rounds).unwrap_or_default();
+    let paragraph = format!(
         "{exact}rounds or delays: {}; messages: {}; {} ({})",
-        card.rounds, card.messages, card.bound.text, card.source
+        descriptor.rounds, descriptor.messages, descriptor.bound.text, descriptor.source
     );
-    hanging(&format!("  {:<24} ", card.name), &said)
+    hanging(&format!("  {:<24} ", descriptor.name), &paragraph)
 }
 
-fn json(args: &AdviseArgs, terms: Terms, advice: &[Advice]) -> Json {
+fn json(args: &AdviseArgs, terms: SystemAssumptions, advice: &[SolvabilityAdvice]) -> Json {
     let problems: Vec<Json> = advice
         .iter()
-        .map(|Advice { core, theorem, protocols }| {
+        .map(|SolvabilityAdvice { core, theorem, protocols }| {
             let protocols: Vec<Json> = protocols
                 .iter()
-                .map(|(card, cost)| {
-                    let mut kept: Vec<&str> = card
+                .map(|(descriptor, cost)| {
+                    let mut claimed: Vec<&str> = descriptor
                         .claims
                         .iter()
-                        .filter(|claim| is_kept(claim, terms))
+                        .filter(|claim| claim_applies(claim, terms))
                         .map(|claim| claim.requirement)
                         .collect();
-                    kept.sort_unstable();
-                    kept.dedup();
+                    claimed.sort_unstable();
+                    claimed.dedup();
                     json!({
-                        "name": card.name,
+                        "name": descriptor.name,
                         "rounds": cost.map(|cost| cost.rounds),
                         "messages": cost.map(|cost| cost.messages),
-                        "requirements": kept,
+                        "requirements": claimed,
                     })
                 })
                 .collect();
@@ -247,7 +270,7 @@ fn json(args: &AdviseArgs, terms: Terms, advice: &[Advice]) -> Json {
                 json!({
                     "text": theorem.text, "source": theorem.source,
                     "deterministic": theorem.deterministic,
-                    "proof": proof(theorem, terms.group, args.signed),
+                    "proof": proof_command(theorem, terms.group, args.signed),
                 })
             });
             json!({"problem": core.problem, "impossible": theorem, "protocols": protocols})
@@ -260,7 +283,7 @@ fn json(args: &AdviseArgs, terms: Terms, advice: &[Advice]) -> Json {
         "n": terms.group.n,
         "f": terms.group.f,
         "model": {
-            "timing": terms.timing.word(), "faults": terms.faults.word(), "signed": args.signed,
+            "timing": terms.timing.name(), "faults": terms.faults.name(), "signed": args.signed,
         },
         "problems": problems,
         "rounds_needed": rounds.as_ref().map(|(rounds, _)| rounds),

@@ -1,4 +1,4 @@
-//! The terms of the field, from `glossary.toml`.
+//! The glossary of distributed-systems terms that `explain` prints, loaded from `glossary.toml`.
 
 use std::sync::LazyLock;
 
@@ -8,35 +8,35 @@ use toml::Table;
 /// One term of the glossary.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Term {
-    /// The word to ask for, in lower case.
+pub(crate) struct GlossaryEntry {
+    /// The name of the glossary term, in lower case.
     #[serde(skip)]
     pub(crate) word: String,
-    /// Other words for the same.
+    /// Synonyms and abbreviations of the glossary term.
     #[serde(default)]
     pub(crate) aliases: Vec<String>,
-    /// A few sentences, in one paragraph.
+    /// The definition of the glossary term, as one paragraph.
     pub(crate) text: String,
 }
 
-impl Term {
-    /// The word and its aliases.
-    pub(crate) fn words(&self) -> impl Iterator<Item = &str> {
+impl GlossaryEntry {
+    /// Returns the glossary term's aliases and its name.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.aliases.iter().chain([&self.word]).map(String::as_str)
     }
 }
 
-/// The term with that word or alias, however it is capitalised.
-pub(crate) fn find(word: &str) -> Option<&'static Term> {
+/// Looks up a glossary term by name or alias, ignoring case.
+pub(crate) fn find(word: &str) -> Option<&'static GlossaryEntry> {
     let wanted = word.to_lowercase();
-    terms().find(|term| term.words().any(|word| word == wanted))
+    terms().find(|term| term.names().any(|word| word == wanted))
 }
 
-/// Every term, in alphabetical order.
-pub(crate) fn terms() -> impl Iterator<Item = &'static Term> {
-    static TERMS: LazyLock<Vec<Term>> = LazyLock::new(|| {
+/// Returns every term of the glossary, in alphabetical order.
+pub(crate) fn terms() -> impl Iterator<Item = &'static GlossaryEntry> {
+    static TERMS: LazyLock<Vec<GlossaryEntry>> = LazyLock::new(|| {
         let table: Table = include_str!("glossary.toml").parse().expect("the tests read it");
-        let term = |(word, term): (String, toml::Value)| Term {
+        let term = |(word, term): (String, toml::Value)| GlossaryEntry {
             word,
             ..term.try_into().expect("the tests read it")
         };
@@ -52,25 +52,25 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn words_are_lower_case_and_sorted() {
+    fn terms_are_lower_case_and_sorted() {
         assert!(terms().map(|term| &term.word).is_sorted());
-        for word in terms().flat_map(Term::words) {
+        for word in terms().flat_map(GlossaryEntry::names) {
             assert_eq!(word, word.to_lowercase());
             assert!(!word.contains(char::is_whitespace), "{word:?} needs quotes in a shell");
         }
     }
 
     #[test]
-    fn no_word_means_two_things() {
+    fn term_names_and_aliases_are_unique() {
         let mut seen = BTreeSet::new();
-        for word in terms().flat_map(Term::words) {
+        for word in terms().flat_map(GlossaryEntry::names) {
             assert!(seen.insert(word), "{word} is there twice");
         }
     }
 
     #[test]
-    fn a_text_is_one_paragraph_of_whole_sentences() {
-        for Term { word, text, .. } in terms() {
+    fn definition_is_one_paragraph_of_sentences() {
+        for GlossaryEntry { word, text, .. } in terms() {
             assert!(text.ends_with('.'), "{word}");
             assert!(!text.contains("  ") && !text.contains('\n'), "{word}");
             assert!(text.len() > 100, "{word}");
@@ -85,8 +85,8 @@ mod tests {
     }
 
     #[test]
-    fn the_words_of_the_course_are_there() {
-        let words = [
+    fn glossary_covers_the_course_terms() {
+        let names = [
             "agreement",
             "asynchronous",
             "byzantine",
@@ -136,14 +136,34 @@ mod tests {
             "flip",
             "f'",
         ];
-        for word in words {
+        for word in names {
             assert!(find(word).is_some(), "{word}");
         }
     }
 
     #[test]
-    fn integrity_says_how_to_see_it_break() {
+    fn integrity_entry_gives_a_violating_command() {
         let integrity = find("integrity").map_or("", |term| &term.text);
         assert!(integrity.contains("`quorate check flood-set -n 3 -f 1 --require integrity`"));
+    }
+
+    /// Checks that `docs/glossary.md` matches the glossary that `explain` prints. `UPDATE_GOLDEN=1`
+    /// rewrites the page.
+    #[test]
+    fn the_book_has_the_same_glossary() {
+        let mut page = String::from("# Glossary\n\n`quorate explain TERM` prints each of these.\n");
+        for term in terms() {
+            let text = quorate_cli::text::wrapped(&term.text, "");
+            page += &format!("\n## {}\n\n{}\n", term.word, text.trim_end());
+            if !term.aliases.is_empty() {
+                page += &format!("\nAlso: {}.\n", term.aliases.join(", "));
+            }
+        }
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/glossary.md");
+        if std::env::var_os("UPDATE_GOLDEN").is_some() {
+            std::fs::write(path, &page).expect("the page can be written");
+        }
+        let is_same = std::fs::read_to_string(path).is_ok_and(|saved| saved == page);
+        assert!(is_same, "docs/glossary.md differs; if it should, set UPDATE_GOLDEN=1");
     }
 }

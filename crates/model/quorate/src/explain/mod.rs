@@ -1,7 +1,7 @@
-//! `list`, `explain` and `advise`.
+//! The informational commands `list`, `explain` and `advise`.
 
 pub(crate) mod advise;
-pub(crate) mod catalog;
+pub(crate) mod describe_catalogue;
 mod glossary;
-pub(crate) mod mixture;
+pub(crate) mod hybrid_faults;
 pub(crate) mod museum;

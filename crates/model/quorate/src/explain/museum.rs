@@ -1,7 +1,8 @@
-//! The museum: for each mutant, a question that shows what it breaks. The data are `museum.toml`.
+//! The collection of mutants (protocol variants with deliberate bugs): for each one, a check that
+//! shows its effect. The data is in `museum.toml`.
 
 #[cfg(test)]
-mod steps;
+mod format_run_steps;
 #[cfg(test)]
 mod tests;
 
@@ -11,134 +12,146 @@ use std::sync::LazyLock;
 
 use quorate_catalogue::Catalogue;
 use quorate_cli::text::{hanging, wrapped};
-use quorate_kernel::Flaw;
-use quorate_protocols::{Card, Piece};
+use quorate_kernel::Mutation;
+use quorate_protocols::{MutantInfo, ProtocolDescriptor};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::input::question::Question;
-use crate::trial::{Engine, Trial};
+use crate::stored_command::{StoredCheckCommand, VerificationMethod};
 
-/// A question, and what comes of it for some mutants. The head of the file describes the keys.
+/// One model-checking or simulation job and its expected results for several mutants (deliberately
+/// faulty variants) of a protocol. The header of `museum.toml` describes the keys.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Entry {
+struct MutantCheckEntry {
     question: Question,
     #[serde(default)]
-    engine: Engine,
+    engine: VerificationMethod,
     #[serde(default)]
     #[cfg_attr(not(test), expect(dead_code, reason = "only tests ask about the correct protocol"))]
     is_slow: bool,
     #[serde(default)]
     violates: BTreeMap<String, Vec<String>>,
     #[serde(default)]
-    keeps: Vec<Kept>,
+    keeps: Vec<RequirementKeptByMutant>,
     #[serde(default)]
-    costs: Vec<Cost>,
+    costs: Vec<MutantCostIncrease>,
 }
 
-/// A requirement that holds in spite of a mutant.
+/// A requirement that still holds in a mutant (a deliberately faulty variant) of a protocol, with
+/// the reason.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Kept {
+struct RequirementKeptByMutant {
     mutant: String,
     requirement: String,
     why: String,
 }
 
-/// A mean over the runs of a sweep that a mutant raises: the rule is an optimisation.
+/// The mean cost, over many random runs, of a protocol and of a mutant that only removes an
+/// optimisation.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Cost {
+struct MutantCostIncrease {
     mutant: String,
-    figure: Figure,
+    figure: CostMetric,
     correct: u64,
     mutated: u64,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum Figure {
-    /// Messages between different processes.
+enum CostMetric {
+    /// The cost is the number of messages sent between different processes in a run.
     Messages,
-    /// Ticks until every request is answered.
+    /// The cost is the simulated time, in ticks, until every request is answered.
     Ticks,
 }
 
-/// What comes of one question about one mutant.
+/// The expected effect of a mutant (a deliberately faulty protocol variant) in one check: it
+/// violates a requirement, preserves one, or raises a cost.
 #[derive(Clone, Copy, Debug)]
-enum Outcome {
+enum ExpectedMutantEffect {
     Violates(&'static str),
-    Keeps(&'static Kept),
-    Costs(&'static Cost),
+    Preserves(&'static RequirementKeptByMutant),
+    Costs(&'static MutantCostIncrease),
 }
 
-/// One question about one mutant.
+/// One check of one mutant (a deliberately faulty protocol variant), with its expected effect.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Exhibit {
-    experiment: &'static Entry,
+pub(crate) struct MutantTestCase {
+    entry: &'static MutantCheckEntry,
     mutant: &'static str,
-    outcome: Outcome,
+    outcome: ExpectedMutantEffect,
 }
 
-fn experiments() -> &'static [Entry] {
+fn experiments() -> &'static [MutantCheckEntry] {
     #[derive(Deserialize)]
-    struct File {
-        experiments: Vec<Entry>,
+    struct MutantTomlFile {
+        experiments: Vec<MutantCheckEntry>,
     }
-    static FILE: LazyLock<File> =
+    static FILE: LazyLock<MutantTomlFile> =
         LazyLock::new(|| toml::from_str(include_str!("museum.toml")).expect("the tests read it"));
     &FILE.experiments
 }
 
-/// The questions about a mutant of a protocol.
-pub(crate) fn exhibits(protocol: &str, mutant: &str) -> Vec<Exhibit> {
+/// Returns the checks in `museum.toml` that show the effect of a mutant (a deliberately faulty
+/// variant) of a protocol.
+pub(crate) fn exhibits(protocol: &str, mutant: &str) -> Vec<MutantTestCase> {
     let all = experiments().iter().filter(|one| one.question.subject() == protocol);
-    all.flat_map(Entry::exhibits).filter(|exhibit| exhibit.mutant == mutant).collect()
+    all.flat_map(MutantCheckEntry::exhibits).filter(|exhibit| exhibit.mutant == mutant).collect()
 }
 
-impl Entry {
-    fn exhibits(&'static self) -> impl Iterator<Item = Exhibit> {
+impl MutantCheckEntry {
+    fn exhibits(&'static self) -> impl Iterator<Item = MutantTestCase> {
         let violates = self.violates.iter().flat_map(|(requirement, mutants)| {
-            mutants.iter().map(|mutant| (mutant, Outcome::Violates(requirement)))
+            mutants.iter().map(|mutant| (mutant, ExpectedMutantEffect::Violates(requirement)))
         });
-        let keeps = self.keeps.iter().map(|kept| (&kept.mutant, Outcome::Keeps(kept)));
-        let costs = self.costs.iter().map(|cost| (&cost.mutant, Outcome::Costs(cost)));
+        let keeps = self
+            .keeps
+            .iter()
+            .map(|preserved| (&preserved.mutant, ExpectedMutantEffect::Preserves(preserved)));
+        let costs = self.costs.iter().map(|cost| (&cost.mutant, ExpectedMutantEffect::Costs(cost)));
         let all = violates.chain(keeps).chain(costs);
-        all.map(move |(mutant, outcome)| Exhibit { experiment: self, mutant, outcome })
+        all.map(move |(mutant, outcome)| MutantTestCase { entry: self, mutant, outcome })
     }
 }
 
-impl Exhibit {
-    /// The requirement that the mutant violates here, if any.
+impl MutantTestCase {
+    /// Returns the requirement that the mutant is expected to violate in this check, if any.
     pub(crate) fn violated(&self) -> Option<&'static str> {
         match self.outcome {
-            Outcome::Violates(requirement) => Some(requirement),
-            Outcome::Keeps(_) | Outcome::Costs(_) => None,
+            ExpectedMutantEffect::Violates(requirement) => Some(requirement),
+            ExpectedMutantEffect::Preserves(_) | ExpectedMutantEffect::Costs(_) => None,
         }
     }
 
-    /// The question about the mutant.
-    pub(crate) fn trial(&self) -> Trial {
-        let question = self.experiment.question.clone().mutant(self.mutant);
+    /// Returns the model-checking or simulation job that shows the mutant's effect.
+    pub(crate) fn trial(&self) -> StoredCheckCommand {
+        let question = self.entry.question.clone().mutant(self.mutant);
         let question = match self.outcome {
-            Outcome::Violates(requirement) => question.require(requirement),
-            Outcome::Keeps(kept) => question.require(&*kept.requirement),
-            Outcome::Costs(_) => question,
+            ExpectedMutantEffect::Violates(requirement) => question.require(requirement),
+            ExpectedMutantEffect::Preserves(preserved) => question.require(&*preserved.requirement),
+            ExpectedMutantEffect::Costs(_) => question,
         };
-        Trial { question, engine: self.experiment.engine }
+        StoredCheckCommand { question, engine: self.entry.engine }
     }
 
     fn outcome_text(&self) -> String {
         match self.outcome {
-            Outcome::Violates(requirement) => format!("{requirement} breaks"),
-            Outcome::Keeps(Kept { requirement, why, .. }) => {
-                format!("{requirement} holds all the same: {why}")
+            ExpectedMutantEffect::Violates(requirement) => format!("{requirement} breaks"),
+            ExpectedMutantEffect::Preserves(RequirementKeptByMutant {
+                requirement, why, ..
+            }) => {
+                format!("{requirement} still holds: {why}")
             }
-            Outcome::Costs(Cost { figure, correct, mutated, .. }) => {
+            ExpectedMutantEffect::Costs(MutantCostIncrease {
+                figure, correct, mutated, ..
+            }) => {
                 let figure = match figure {
-                    Figure::Messages => "messages",
-                    Figure::Ticks => "ticks until all is done",
+                    CostMetric::Messages => "messages",
+                    CostMetric::Ticks => "ticks until all is done",
                 };
                 format!("nothing breaks; {figure}: {mutated} instead of {correct}")
             }
@@ -146,19 +159,19 @@ impl Exhibit {
     }
 }
 
-/// The museum for people.
+/// Renders all mutants, with their effects and commands, as text.
 pub(crate) fn list_text(catalogue: &Catalogue) -> String {
     let mut out = String::new();
-    for card in catalogue.cards() {
-        let _ = writeln!(out, "{}{}", if out.is_empty() { "" } else { "\n" }, card.name);
-        for piece in &card.pieces {
-            let _ = writeln!(out, "  {}", piece.id);
-            let _ = writeln!(out, "{}", wrapped(&piece.text, "      "));
-            if !piece.source.is_empty() {
+    for descriptor in catalogue.descriptors() {
+        let _ = writeln!(out, "{}{}", if out.is_empty() { "" } else { "\n" }, descriptor.name);
+        for mutant in &descriptor.mutant_variants {
+            let _ = writeln!(out, "  {}", mutant.id);
+            let _ = writeln!(out, "{}", wrapped(&mutant.text, "      "));
+            if !mutant.source.is_empty() {
                 let _ =
-                    writeln!(out, "{}", wrapped(&format!("source: {}", piece.source), "      "));
+                    writeln!(out, "{}", wrapped(&format!("source: {}", mutant.source), "      "));
             }
-            for exhibit in exhibits(card.name, &piece.id) {
+            for exhibit in exhibits(descriptor.name, &mutant.id) {
                 let _ = writeln!(out, "{}", wrapped(&exhibit.outcome_text(), "      "));
                 let _ = writeln!(out, "      {}", exhibit.trial().command());
             }
@@ -168,11 +181,11 @@ pub(crate) fn list_text(catalogue: &Catalogue) -> String {
     out
 }
 
-/// The museum as JSON.
+/// Renders all mutants, with their effects and commands, as JSON.
 pub(crate) fn list_json(catalogue: &Catalogue) -> Json {
-    let of = |card: &Card| {
-        let piece = |piece: &Piece| {
-            let exhibits: Vec<Json> = exhibits(card.name, &piece.id)
+    let of = |descriptor: &ProtocolDescriptor| {
+        let mutant = |mutant: &MutantInfo| {
+            let exhibits: Vec<Json> = exhibits(descriptor.name, &mutant.id)
                 .iter()
                 .map(|exhibit| {
                     json!({
@@ -183,28 +196,37 @@ pub(crate) fn list_json(catalogue: &Catalogue) -> Json {
                 })
                 .collect();
             json!({
-                "protocol": card.name, "mutant": piece.id, "rules": piece.breaks,
-                "text": piece.text, "source": piece.source, "exhibits": exhibits,
+                "protocol": descriptor.name, "mutant": mutant.id, "rules": mutant.breaks,
+                "text": mutant.text, "source": mutant.source, "exhibits": exhibits,
             })
         };
-        card.pieces.iter().map(piece).collect::<Vec<Json>>()
+        descriptor.mutant_variants.iter().map(mutant).collect::<Vec<Json>>()
     };
-    let pieces: Vec<Json> = catalogue.cards().flat_map(of).collect();
-    json!({"schema": "quorate/museum", "version": 1, "pieces": pieces})
+    let mutants: Vec<Json> = catalogue.descriptors().flat_map(of).collect();
+    json!({"schema": "quorate/museum", "version": 1, "pieces": mutants})
 }
 
-/// The mutants of one protocol, for `explain`.
-pub(crate) fn explain(card: &Card, out: &mut String) {
+/// Appends the mutants of one protocol to the output of `explain`.
+pub(crate) fn explain(descriptor: &ProtocolDescriptor, out: &mut String) {
     let _ = writeln!(out, "\nmutants (--mutant NAME)");
-    let own = |piece: &&Piece| !matches!(piece.flaw, Flaw::Without(_));
-    let width = card.pieces.iter().filter(own).map(|piece| piece.id.chars().count() + 1).max();
-    for piece in card.pieces.iter().filter(own) {
-        let id = format!("  {:<1$}", piece.id, width.unwrap_or(0));
-        let rules = format!(" (rule {})", piece.breaks.join(", "));
-        let _ = writeln!(out, "{}", hanging(&id, &format!("{}{rules}", piece.text)));
+    let is_handwritten = |mutant: &&MutantInfo| !matches!(mutant.mutation, Mutation::OmitRule(_));
+    let width = descriptor
+        .mutant_variants
+        .iter()
+        .filter(is_handwritten)
+        .map(|mutant| mutant.id.chars().count() + 1)
+        .max();
+    for mutant in descriptor.mutant_variants.iter().filter(is_handwritten) {
+        let id = format!("  {:<1$}", mutant.id, width.unwrap_or(0));
+        let rules = format!(" (rule {})", mutant.breaks.join(", "));
+        let _ = writeln!(out, "{}", hanging(&id, &format!("{}{rules}", mutant.text)));
     }
-    let left_out: Vec<&str> =
-        card.pieces.iter().filter(|piece| !own(piece)).map(|piece| piece.id.as_str()).collect();
-    let text = format!("{}: a step that follows the rule does not happen", left_out.join(", "));
+    let left_out: Vec<&str> = descriptor
+        .mutant_variants
+        .iter()
+        .filter(|mutant| !is_handwritten(mutant))
+        .map(|mutant| mutant.id.as_str())
+        .collect();
+    let text = format!("{}: without-RULE skips every step that executes RULE", left_out.join(", "));
     let _ = writeln!(out, "{}", wrapped(&text, "  "));
 }

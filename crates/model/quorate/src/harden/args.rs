@@ -1,25 +1,27 @@
-//! The options of `harden`.
+//! The options of the `harden` command, which compares protections against radiation.
 
 use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::input::known::Known;
-use crate::input::question::{List, Question, read_setting};
-use quorate_cli::output::Format;
+use crate::input::question::{CommaSeparatedList, Question, read_setting};
+use crate::input::shell_completion::ShellCompletionParser;
+use quorate_cli::output::OutputFormat;
 
-/// The group of options that say what radiation does.
+/// The help heading of the radiation options.
 const RADIATION: &str = "Radiation";
-/// The group of options that say what the mission is.
+/// The help heading of the options that describe a mission: its duration, frequency of executions
+/// and reliability target.
 const MISSION: &str = "Mission";
-/// The group of options that say where the answer goes.
+/// The help heading of the output options.
 const OUTPUT: &str = "Output";
 
-/// The options of `harden`.
+/// The options of the `harden` command, which finds the cheapest sufficient protection against bit
+/// flips.
 #[derive(Args, Debug)]
 pub(crate) struct HardenArgs {
-    /// A protocol
-    #[arg(value_name = "PROTOCOL", value_parser = Known::protocol())]
+    /// The protocol to analyse
+    #[arg(value_name = "PROTOCOL", value_parser = ShellCompletionParser::protocol())]
     pub(crate) protocol: String,
     /// Number of processes [default: the fewest for f]
     #[arg(short = 'n', value_name = "N", allow_negative_numbers = true)]
@@ -29,14 +31,14 @@ pub(crate) struct HardenArgs {
     pub(crate) f: Option<i64>,
     /// The value that each process proposes: 0,1,1,0 [default: the worst for each protection]
     #[arg(long, value_name = "V,V,...", allow_hyphen_values = true)]
-    pub(crate) inputs: Option<List>,
+    pub(crate) inputs: Option<CommaSeparatedList>,
     /// Set a parameter of the protocol
     #[arg(long, value_name = "KEY=VALUE", value_parser = read_setting)]
     pub(crate) set: Vec<(String, String)>,
     /// Another protection to compare, besides the usual ones: messages=crc,states=secded
-    #[arg(long, value_name = "CODE", value_parser = Known::codes())]
+    #[arg(long, value_name = "CODE", value_parser = ShellCompletionParser::codes())]
     pub(crate) protect: Vec<String>,
-    /// Rate of upsets: 1e-7/bit/day, 500FIT/Mbit
+    /// Rate of single-event upsets (bit flips): 1e-7/bit/day, 500FIT/Mbit
     #[arg(long, value_name = "RATE", default_value = "1e-7/bit/day", help_heading = RADIATION)]
     pub(crate) upsets: String,
     /// Number of neighbouring bits that one upset flips
@@ -45,7 +47,7 @@ pub(crate) struct HardenArgs {
     pub(crate) burst: u32,
     /// Rate of latch-ups: 1e-3/process/day
     ///
-    /// A latch-up stops a process until its power is cut: it is back for the next execution.
+    /// A latch-up stops a process until it is power-cycled; it is back for the next execution.
     #[arg(long, value_name = "RATE", default_value = "0/process/day", help_heading = RADIATION)]
     pub(crate) latchups: String,
     /// Duration of the mission: 10y, 90d, 8h
@@ -57,38 +59,39 @@ pub(crate) struct HardenArgs {
     /// Duration of a round, or the largest delay of a message
     #[arg(long, value_name = "TIME", default_value = "10ms", help_heading = MISSION)]
     pub(crate) round: String,
-    /// Correct errors in memory this often [default: before each step]
+    /// Interval of memory scrubbing [default: before each step]
     #[arg(long, value_name = "TIME", help_heading = MISSION)]
     pub(crate) scrub: Option<String>,
     /// Largest acceptable probability that any decision of the mission is wrong or missing
     #[arg(long, value_name = "P", default_value_t = 1e-9, help_heading = MISSION)]
     pub(crate) target: f64,
-    /// Count a process that a flipped bit hit as faulty: its own decision may be wrong
+    /// Count a process hit by a bit flip as faulty, so that its own decision may be wrong
     #[arg(long, help_heading = MISSION)]
     pub(crate) spare_hit: bool,
-    /// Number of samples for each number of upsets where not every case can be tried
+    /// Number of samples per number of upsets, where the cases are too many to enumerate
     #[arg(long, value_name = "N", default_value_t = 20_000, help_heading = OUTPUT,
         value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     pub(crate) samples: u64,
-    /// Time for the comparison: 20s, 5m
+    /// Time limit for the comparison: 20s, 5m
     #[arg(long, value_name = "TIME", default_value = "60s", help_heading = OUTPUT)]
     pub(crate) budget: String,
-    /// Seed of the samples
+    /// Random seed for sampling
     #[arg(long, value_name = "S", default_value_t = 1, help_heading = OUTPUT)]
     pub(crate) seed: u64,
-    /// Write the probabilities to this file, as SVG
+    /// Plot the failure probabilities to this SVG file
     #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub(crate) svg: Option<PathBuf>,
-    /// Form of the result
-    #[arg(long, value_enum, default_value_t = Format::Text, help_heading = OUTPUT)]
-    pub(crate) format: Format,
-    /// Print the result alone, without the run that shows a failure
+    /// Output format
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text, help_heading = OUTPUT)]
+    pub(crate) format: OutputFormat,
+    /// Print only the result, without an example of a failing run
     #[arg(short, long, help_heading = OUTPUT)]
     pub(crate) quiet: bool,
 }
 
 impl HardenArgs {
-    /// The protocol and its setup, as other commands have them.
+    /// Returns the protocol, group size, inputs and settings in the option type that `run` and
+    /// `check` use (`Question`).
     pub(crate) fn question(&self) -> Question {
         Question {
             protocol: Some(self.protocol.clone()),

@@ -1,14 +1,16 @@
-//! `harden`: which protection against flipped bits is enough for a mission.
+//! The `harden` command: finds the cheapest error-detecting or error-correcting code that keeps a
+//! protocol's failure probability under radiation (single-event upsets and latch-ups) below a
+//! target.
 
 pub(crate) mod args;
-mod estimate;
-mod execution;
-mod interval;
-mod network;
-mod outcomes;
+mod failure_probability;
+mod message_passing_injection;
+mod outcome_cache;
+mod probability_interval;
+mod radiation_exposure;
+mod radiation_targets;
 mod report;
-mod rounds;
-mod targets;
+mod synchronous_injection;
 #[cfg(test)]
 mod tests;
 mod units;
@@ -19,260 +21,310 @@ use std::time::Instant;
 use quorate_catalogue::Catalogue;
 use quorate_checker::network::all_inputs;
 use quorate_kernel::{Group, Value};
-use quorate_semantics::{Code, Protection};
+use quorate_semantics::{BitFlipProtection, ErrorControlCode};
 
 use self::args::HardenArgs;
-use self::estimate::{Estimator, Found, Stratum};
-use self::execution::{Datum, Execution, Hit, Kind, Outcome};
-use self::interval::Interval;
-use self::network::NetworkExecution;
-use self::outcomes::{Damage, Outcomes};
-use self::rounds::RoundsExecution;
-use self::targets::Radiation;
-use self::units::{read_rate, read_span};
-use crate::ask;
-use crate::input::experiment::Experiment;
+use self::failure_probability::{
+    FailureProbabilityEstimator, HitCountStratum, RadiationFailureExample,
+};
+use self::message_passing_injection::IrradiatedNetworkExecution;
+use self::outcome_cache::{RadiationDamageMap, RadiationOutcomeCache};
+use self::probability_interval::ProbabilityInterval;
+use self::radiation_exposure::{
+    CorruptibleDataKind, DecisionOutcome, IrradiatedExecution, RadiationExposedDatum, RadiationHit,
+};
+use self::radiation_targets::RadiationRates;
+use self::synchronous_injection::IrradiatedRoundsExecution;
+use self::units::{parse_rate, parse_seconds};
+use crate::commands;
+use crate::input::experiment::ExperimentConfig;
+use crate::input::option_parsers::ticks_text;
 use crate::input::question::Question;
-use crate::input::reading::ticks_text;
-use crate::report::files;
-use quorate_cli::failure::{Failure, exit};
-use quorate_cli::output::Format;
+use crate::report::trace_files;
+use quorate_cli::command_error::{CommandError, exit};
+use quorate_cli::output::OutputFormat;
 use quorate_cli::output::print;
 use quorate_cli::units::read_time;
 
-/// A mission, as numbers.
+/// The parameters of a mission: radiation rates, number of executions and reliability target.
 #[derive(Clone, Copy, PartialEq, Debug)]
-struct Mission {
-    radiation: Radiation,
-    /// The number of executions of the protocol.
+struct RadiationMission {
+    radiation: RadiationRates,
+    /// The number of times that the protocol is executed during the mission.
     executions: f64,
-    /// The largest probability of a failure that is accepted.
+    /// The largest acceptable probability of any failure during the mission.
     target: f64,
 }
 
-/// A protection, its cost, and what it leaves.
-struct Row {
-    protection: Protection,
-    /// The inputs that are worst for it.
-    inputs: Inputs,
-    /// The largest number of bits that the states of all processes take at once.
+/// The cost of one scheme of error-detecting or error-correcting codes, and the failure
+/// probabilities under radiation that remain with it.
+struct ProtectionSchemeEvaluation {
+    protection: BitFlipProtection,
+    /// The input vector with the highest failure probability among those tried.
+    inputs: InputVectorText,
+    /// The peak size of each process's state, summed, plus all stable records, in bits.
     memory_bits: u64,
     /// The number of bits of all messages of an execution.
     message_bits: u64,
-    /// The number of words of 64 bits of data that are encoded or decoded in an execution.
-    words: u64,
-    strata: Vec<Stratum>,
-    /// The probability that a decision of the mission is missing.
-    missing: Interval,
-    /// The probability that a decision of the mission is wrong.
-    wrong: Interval,
-    /// The failure that is most likely.
-    found: Option<Found>,
+    /// The number of 64-bit data words encoded or decoded in one execution.
+    words_coded: u64,
+    strata: Vec<HitCountStratum>,
+    /// The probability that some process fails to decide in at least one execution of the mission.
+    missing: ProbabilityInterval,
+    /// The probability that some process decides wrongly in at least one execution of the mission.
+    wrong: ProbabilityInterval,
+    /// The example of a failure that is shown: a combination of bit flips and latch-ups that makes
+    /// an execution fail, chosen for its high probability.
+    likeliest_failure: Option<RadiationFailureExample>,
 }
 
-impl Row {
-    /// The price: every bit that is kept or sent.
+impl ProtectionSchemeEvaluation {
+    /// Returns the cost of the protection scheme: the number of bits stored plus the number sent.
     fn cost_bits(&self) -> u64 {
         self.memory_bits + self.message_bits
     }
 
-    /// The probability of any failure in the mission.
-    fn failure(&self) -> Interval {
+    /// Returns the probability of a missing or wrong decision during the mission.
+    fn failure(&self) -> ProbabilityInterval {
         self.missing + self.wrong
     }
 }
 
-/// The answer: a row for each protection, the cheapest first.
-struct Hardened<'e> {
-    study: &'e Study<'e>,
-    experiment: &'e Experiment,
-    mission: Mission,
-    rows: Vec<Row>,
-    /// The place of the cheapest that meets the target.
-    enough: Option<usize>,
-    /// The number of vectors of inputs that were tried, and of all.
+/// The result of the `harden` command: the cost and failure probability of each scheme of
+/// protection against bit flips, cheapest first.
+struct RadiationHardeningReport<'e> {
+    study: &'e RadiationHardeningStudy<'e>,
+    experiment: &'e ExperimentConfig,
+    mission: RadiationMission,
+    rows: Vec<ProtectionSchemeEvaluation>,
+    /// The index of the cheapest protection scheme whose failure probability meets the mission's
+    /// target.
+    cheapest_sufficient: Option<usize>,
+    /// The number of input vectors tried, and the number that exist.
     tried: (usize, u128),
 }
 
-/// Compares protections.
-pub(crate) fn harden(catalogue: &Catalogue, args: &HardenArgs) -> Result<u8, Failure> {
+/// Executes the `harden` command, which compares codes that protect against bit flips, and returns
+/// its exit code.
+pub(crate) fn harden(catalogue: &Catalogue, args: &HardenArgs) -> Result<u8, CommandError> {
     if let Some(path) = &args.svg {
-        files::check_output(path, &[])?;
+        trace_files::check_output(path, &[])?;
     }
-    let (mission, study) = (mission(args)?, Study::new(catalogue, args)?);
+    let (mission, study) = (mission(args)?, RadiationHardeningStudy::new(catalogue, args)?);
     let experiment = study.experiment(&None)?;
-    let (vectors, all) = study.vectors(&experiment);
+    let (input_vectors, all) = study.input_vectors(&experiment);
     let (mut rows, mut tried) = (study.rows(&None, &mission)?, 1);
-    for inputs in vectors {
+    for inputs in input_vectors {
         let more = match study.rows(&Some(inputs), &mission) {
             Ok(more) => more,
             Err(failure) if failure.code == exit::INTERNAL => return Err(failure),
-            // The time is up, or a run with these inputs is too long to be looked at.
+            // The time limit expired, or a run with these inputs is too long to analyse.
             Err(_) => continue,
         };
         tried += 1;
         for (row, other) in rows.iter_mut().zip(more) {
             if other.failure().high > row.failure().high {
-                // Prices stay those of the usual inputs, so that they can be compared.
-                let Row { memory_bits, message_bits, words, .. } = *row;
-                *row = Row { memory_bits, message_bits, words, ..other };
+                // Keep the costs of the default inputs, so that the rows stay comparable.
+                let ProtectionSchemeEvaluation {
+                    memory_bits,
+                    message_bits,
+                    words_coded: words,
+                    ..
+                } = *row;
+                *row = ProtectionSchemeEvaluation {
+                    memory_bits,
+                    message_bits,
+                    words_coded: words,
+                    ..other
+                };
             }
         }
     }
-    rows.sort_by_key(Row::cost_bits);
-    let enough = rows.iter().position(|row| row.failure().high <= mission.target);
+    rows.sort_by_key(ProtectionSchemeEvaluation::cost_bits);
+    let cheapest_sufficient = rows.iter().position(|row| row.failure().high <= mission.target);
     let (study, experiment) = (&study, &experiment);
-    let hardened = Hardened { study, experiment, mission, rows, enough, tried: (tried, all) };
+    let hardened = RadiationHardeningReport {
+        study,
+        experiment,
+        mission,
+        rows,
+        cheapest_sufficient,
+        tried: (tried, all),
+    };
     print(&match args.format {
-        Format::Json => format!("{}\n", hardened.json()?),
-        Format::Text => hardened.text(args.quiet)?,
+        OutputFormat::Json => format!("{}\n", hardened.json()?),
+        OutputFormat::Text => hardened.text(args.quiet)?,
     })?;
     if let Some(path) = &args.svg {
-        files::write(path, hardened.svg().as_bytes())?;
+        trace_files::write(path, hardened.svg().as_bytes())?;
     }
-    Ok(match enough {
+    Ok(match cheapest_sufficient {
         Some(_) => exit::AS_EXPECTED,
-        None if hardened.is_undecided() => exit::INCONCLUSIVE,
+        None if hardened.is_inconclusive() => exit::INCONCLUSIVE,
         None => exit::SAFETY,
     })
 }
 
-/// A vector of inputs as `--inputs` has it; `None` for the usual one, or the one that is given.
-type Inputs = Option<String>;
+/// An input vector in the syntax of `--inputs`; `None` for the default or user-specified one.
+type InputVectorText = Option<String>;
 
-/// The number of vectors of inputs up to which all are tried.
+/// The maximum number of input vectors for which `harden` tries all of them.
 const VECTORS_MAX: u128 = 32;
 
-/// A protocol with its setup, for any inputs.
-struct Study<'a> {
+/// The protocol and options of one `harden` command (a comparison of protections against
+/// radiation), from which runs with any inputs are configured.
+struct RadiationHardeningStudy<'a> {
     catalogue: &'a Catalogue,
     args: &'a HardenArgs,
-    words: Question,
+    question: Question,
     /// The duration of a round, in seconds.
     round: f64,
     deadline: Option<Instant>,
 }
 
-impl<'a> Study<'a> {
-    fn new(catalogue: &'a Catalogue, args: &'a HardenArgs) -> Result<Self, Failure> {
-        let (mut words, round) = (args.question(), read_span(&args.round)?);
-        let experiment = ask::read(catalogue, &words)?;
+impl<'a> RadiationHardeningStudy<'a> {
+    fn new(catalogue: &'a Catalogue, args: &'a HardenArgs) -> Result<Self, CommandError> {
+        let (mut question, round) = (args.question(), parse_seconds(&args.round)?);
+        let experiment = commands::read(catalogue, &question)?;
         if experiment.timed.is_some() {
             // A flipped bit in an index can make one run take all memory.
-            if experiment.card.problem == "replicated-log" {
-                return Err(Failure::usage(
-                    "harden cannot judge a replicated log yet: take one decision, as paxos makes it",
+            if experiment.descriptor.problem == "replicated-log" {
+                return Err(CommandError::usage(
+                    "harden cannot judge a replicated log yet: use a protocol that decides once",
                 ));
             }
             if args.spare_hit {
                 let what = "on a network every decision counts: leave out --spare-hit";
-                return Err(Failure::usage(what));
+                return Err(CommandError::usage(what));
             }
-            words.delay = Some(ticks_text((round * 1e6) as u64));
+            question.delay = Some(ticks_text((round * 1e6) as u64));
         }
         let deadline = Instant::now().checked_add(read_time(&args.budget)?);
-        Ok(Self { catalogue, args, words, round, deadline })
+        Ok(Self { catalogue, args, question, round, deadline })
     }
 
-    fn words(&self, inputs: &Inputs) -> Question {
-        let inputs = inputs.as_deref().map(Into::into).or_else(|| self.words.inputs.clone());
-        Question { inputs, ..self.words.clone() }
+    fn question_for(&self, inputs: &InputVectorText) -> Question {
+        let inputs = inputs.as_deref().map(Into::into).or_else(|| self.question.inputs.clone());
+        Question { inputs, ..self.question.clone() }
     }
 
-    fn experiment(&self, inputs: &Inputs) -> Result<Experiment, Failure> {
-        ask::read(self.catalogue, &self.words(inputs))
+    fn experiment(&self, inputs: &InputVectorText) -> Result<ExperimentConfig, CommandError> {
+        commands::read(self.catalogue, &self.question_for(inputs))
     }
 
-    /// The vectors of inputs to try besides the usual one, and the number of all. If there are too
-    /// many, it is those in which the first processes propose one value and the others another.
-    fn vectors(&self, experiment: &Experiment) -> (Vec<String>, u128) {
-        if self.words.inputs.is_some() {
+    /// Returns the input vectors to try besides the default, and the number that exist. If there
+    /// are too many, it returns those in which a prefix of the processes proposes one value and the
+    /// rest another.
+    fn input_vectors(&self, experiment: &ExperimentConfig) -> (Vec<String>, u128) {
+        if self.question.inputs.is_some() {
             return (Vec::new(), 1);
         }
-        let usual: Vec<Value> = experiment.run_inputs().into_iter().flatten().collect();
+        let defaults: Vec<Value> = experiment.run_inputs().into_iter().flatten().collect();
         let values: Vec<Value> = experiment.domain.values().collect();
-        let count = (values.len() as u128).saturating_pow(usual.len() as u32);
+        let count = (values.len() as u128).saturating_pow(defaults.len() as u32);
         let mut all: BTreeSet<Vec<Value>> = BTreeSet::new();
         if count <= VECTORS_MAX {
-            let every = all_inputs(Group { n: usual.len() as u16, f: 0 }, &values, &|_| true);
+            let every = all_inputs(Group { n: defaults.len() as u16, f: 0 }, &values, &|_| true);
             all.extend(every.into_iter().map(|one| one.into_iter().flatten().collect()));
         } else {
-            for first in 0..usual.len() {
-                let split = |flip: bool| (0..usual.len()).map(move |at| (at < first) != flip);
+            for first in 0..defaults.len() {
+                let split = |flip: bool| (0..defaults.len()).map(move |at| (at < first) != flip);
                 all.extend(
                     [false, true].map(|flip| split(flip).map(|is| Value(is.into())).collect()),
                 );
             }
         }
-        all.remove(&usual);
+        all.remove(&defaults);
         let text = |one: Vec<Value>| {
             one.into_iter().map(|value| experiment.names.of(value)).collect::<Vec<_>>().join(",")
         };
         (all.into_iter().map(text).collect(), count)
     }
 
-    /// Compares the protections for one vector of inputs.
-    fn rows(&self, inputs: &Inputs, mission: &Mission) -> Result<Vec<Row>, Failure> {
+    /// Computes the cost and failure probability of each scheme of protection against bit flips,
+    /// for one input vector.
+    fn rows(
+        &self,
+        inputs: &InputVectorText,
+        mission: &RadiationMission,
+    ) -> Result<Vec<ProtectionSchemeEvaluation>, CommandError> {
         let (args, experiment) = (self.args, self.experiment(inputs)?);
-        let execution: Box<dyn Execution> = match experiment.timed {
-            None => Box::new(RoundsExecution::new(&experiment, self.round, args.spare_hit)?),
-            Some(_) => Box::new(NetworkExecution::new(&experiment)?),
+        let execution: Box<dyn IrradiatedExecution> = match experiment.timed {
+            None => {
+                Box::new(IrradiatedRoundsExecution::new(&experiment, self.round, args.spare_hit)?)
+            }
+            Some(_) => Box::new(IrradiatedNetworkExecution::new(&experiment)?),
         };
-        if execution.seconds() > read_span(&args.every)? {
-            let seconds = units::short(execution.seconds());
-            return Err(Failure::usage(format!(
+        if execution.seconds() > parse_seconds(&args.every)? {
+            let seconds = units::two_significant_digits(execution.seconds());
+            return Err(CommandError::usage(format!(
                 "an execution takes {seconds}s, longer than the time to the next: raise --every, \
                  or take shorter rounds with --round"
             )));
         }
-        let mut outcomes = Outcomes::new(&*execution);
+        let mut outcomes = RadiationOutcomeCache::new(&*execution);
         outcomes.deadline = self.deadline;
-        let rows = compare(&outcomes, &protections(args)?, mission, (args.samples, args.seed))?;
-        Ok(rows.into_iter().map(|row| Row { inputs: inputs.clone(), ..row }).collect())
+        let rows =
+            compare(&outcomes, &candidate_protections(args)?, mission, (args.samples, args.seed))?;
+        Ok(rows
+            .into_iter()
+            .map(|row| ProtectionSchemeEvaluation { inputs: inputs.clone(), ..row })
+            .collect())
     }
 
-    /// The experiment in which just these hits happen to the data of a row.
-    fn shown(&self, row: &Row, hits: &[Hit]) -> Result<Experiment, Failure> {
+    /// Returns the configuration of a run that injects exactly the bit flips and latch-ups in
+    /// `hits`, with the inputs and protecting codes of `row`.
+    fn experiment_with_hits(
+        &self,
+        row: &ProtectionSchemeEvaluation,
+        hits: &[RadiationHit],
+    ) -> Result<ExperimentConfig, CommandError> {
         let (experiment, protection) = (self.experiment(&row.inputs)?, row.protection);
         if experiment.timed.is_none() {
-            let execution = RoundsExecution::new(&experiment, self.round, self.args.spare_hit)?;
+            let execution =
+                IrradiatedRoundsExecution::new(&experiment, self.round, self.args.spare_hit)?;
             return Ok(execution.experiment(protection, hits));
         }
-        let mut words = self.words(&row.inputs);
-        [words.flip, words.crash, words.restart] =
-            NetworkExecution::new(&experiment)?.options(hits);
-        words.protect = (!protection.is_none()).then(|| protection.word());
-        ask::read(self.catalogue, &words)
+        let mut question = self.question_for(&row.inputs);
+        [question.flip, question.crash, question.restart] =
+            IrradiatedNetworkExecution::new(&experiment)?.options(hits);
+        question.protect = (!protection.is_none()).then(|| protection.name());
+        commands::read(self.catalogue, &question)
     }
 }
 
-fn mission(args: &HardenArgs) -> Result<Mission, Failure> {
-    let radiation = Radiation {
-        upsets: read_rate(&args.upsets, "bit")?,
+fn mission(args: &HardenArgs) -> Result<RadiationMission, CommandError> {
+    let radiation = RadiationRates {
+        upsets: parse_rate(&args.upsets, "bit")?,
         burst: args.burst,
-        latch_ups: read_rate(&args.latchups, "process")?,
-        scrub: args.scrub.as_deref().map(read_span).transpose()?,
+        latch_ups: parse_rate(&args.latchups, "process")?,
+        scrub_seconds: args.scrub.as_deref().map(parse_seconds).transpose()?,
     };
     if radiation.upsets + radiation.latch_ups == 0.0 {
-        return Err(Failure::usage("without upsets and latch-ups nothing fails: raise --upsets"));
+        return Err(CommandError::usage(
+            "without upsets and latch-ups nothing fails: raise --upsets",
+        ));
     }
     if !(args.target > 0.0 && args.target < 1.0) {
-        return Err(Failure::usage(format!(
-            "{} is no probability to aim for: take one between 0 and 1, as 1e-9",
+        return Err(CommandError::usage(format!(
+            "{} is not a valid target probability: take one between 0 and 1, as 1e-9",
             args.target
         )));
     }
-    let executions = (read_span(&args.mission)? / read_span(&args.every)?).max(1.0);
-    Ok(Mission { radiation, executions, target: args.target })
+    let executions = (parse_seconds(&args.mission)? / parse_seconds(&args.every)?).max(1.0);
+    Ok(RadiationMission { radiation, executions, target: args.target })
 }
 
-/// The codes, a usual mixture, and what else was asked for.
-fn protections(args: &HardenArgs) -> Result<Vec<Protection>, Failure> {
-    let mut all: Vec<Protection> = Code::ALL.map(Protection::all).to_vec();
-    let (messages, states, records) = (Code::Crc, Code::Secded, Code::Crc);
-    all.push(Protection { messages, states, records });
-    for word in &args.protect {
-        let more = word.parse().map_err(Failure::usage)?;
+/// Returns the schemes of protection against bit flips to compare: each code alone, CRC with SECDED
+/// for states, and those of `--protect`.
+fn candidate_protections(args: &HardenArgs) -> Result<Vec<BitFlipProtection>, CommandError> {
+    let mut all: Vec<BitFlipProtection> =
+        ErrorControlCode::ALL.map(BitFlipProtection::all).to_vec();
+    let (messages, states, records) =
+        (ErrorControlCode::Crc, ErrorControlCode::Secded, ErrorControlCode::Crc);
+    all.push(BitFlipProtection { messages, states, records });
+    for spec in &args.protect {
+        let more = spec.parse().map_err(CommandError::usage)?;
         if !all.contains(&more) {
             all.push(more);
         }
@@ -280,61 +332,70 @@ fn protections(args: &HardenArgs) -> Result<Vec<Protection>, Failure> {
     Ok(all)
 }
 
-/// The most bits that the states of each process take, and all records.
-fn memory_bits(execution: &dyn Execution, length: impl Fn(&Datum) -> u64) -> u64 {
+/// Returns the sum of each process's largest state and of all stable records, in bits.
+fn memory_bits(
+    execution: &dyn IrradiatedExecution,
+    length: impl Fn(&RadiationExposedDatum) -> u64,
+) -> u64 {
     let mut states = vec![0; usize::from(execution.processes())];
     let mut records = 0;
     for datum in execution.data() {
         let most = &mut states[datum.process.index()];
         match datum.kind {
-            Kind::State => *most = length(datum).max(*most),
-            Kind::Record => records += length(datum),
-            Kind::Message => {}
+            CorruptibleDataKind::State => *most = length(datum).max(*most),
+            CorruptibleDataKind::Record => records += length(datum),
+            CorruptibleDataKind::Message => {}
         }
     }
     states.iter().sum::<u64>() + records
 }
 
 fn compare(
-    outcomes: &Outcomes<'_>,
-    protections: &[Protection],
-    mission: &Mission,
+    outcomes: &RadiationOutcomeCache<'_>,
+    candidate_protections: &[BitFlipProtection],
+    mission: &RadiationMission,
     samples: (u64, u64),
-) -> Result<Vec<Row>, Failure> {
+) -> Result<Vec<ProtectionSchemeEvaluation>, CommandError> {
     let execution = outcomes.execution;
-    if outcomes.of(Damage::new())? != Outcome::Right {
-        return Err(Failure::usage(
+    if outcomes.outcome(RadiationDamageMap::new())? != DecisionOutcome::Correct {
+        return Err(CommandError::usage(
             "a run in which nothing fails breaks a requirement already: take other --inputs, or \
              another n and f",
         ));
     }
-    let row = |protection: &Protection| {
+    let row = |protection: &BitFlipProtection| {
         let radiation = &mission.radiation;
-        let estimator = Estimator::new(outcomes, *protection, radiation, samples);
-        // What cannot happen often enough to matter is not looked at.
+        let estimator = FailureProbabilityEstimator::new(outcomes, *protection, radiation, samples);
+        // Ignore strata that are too improbable to affect the target.
         let negligible = mission.target / mission.executions / 1_000.0;
-        let (strata, found) = estimator.strata(negligible)?;
-        let mission = |part: fn(&Stratum) -> Interval| {
-            let once: Interval = strata.iter().map(|one| part(one).times(one.probability)).sum();
+        let (strata, likeliest_failure) = estimator.strata(negligible)?;
+        let mission = |part: fn(&HitCountStratum) -> ProbabilityInterval| {
+            let once: ProbabilityInterval =
+                strata.iter().map(|one| part(one).times(one.probability)).sum();
             once.in_trials(mission.executions)
         };
         let (missing, wrong) = (mission(|one| one.missing), mission(|one| one.wrong));
-        let length = |datum: &Datum| u64::from(datum.kind.code(*protection).length(datum.width));
-        let of = |kind: Kind| execution.data().iter().filter(move |datum| datum.kind == kind);
-        let coded = execution.data().iter().filter(|d| d.kind.code(*protection) != Code::Plain);
+        let length = |datum: &RadiationExposedDatum| {
+            u64::from(datum.kind.code(*protection).length(datum.width))
+        };
+        let of = |kind: CorruptibleDataKind| {
+            execution.data().iter().filter(move |datum| datum.kind == kind)
+        };
+        let coded =
+            execution.data().iter().filter(|d| d.kind.code(*protection) != ErrorControlCode::Plain);
         let words = coded.map(|datum| u64::from(datum.width.div_ceil(64)));
-        Ok(Row {
+        Ok(ProtectionSchemeEvaluation {
             protection: *protection,
             inputs: None,
             memory_bits: memory_bits(execution, length),
-            message_bits: of(Kind::Message).map(length).sum(),
-            // Each is written once and read once.
-            words: 2 * words.sum::<u64>(),
+            message_bits: of(CorruptibleDataKind::Message).map(length).sum(),
+            // Each word is encoded once and decoded once.
+            words_coded: 2 * words.sum::<u64>(),
             strata,
             missing,
             wrong,
-            found,
+            likeliest_failure,
         })
     };
-    protections.iter().map(row).collect()
+    candidate_protections.iter().map(row).collect()
 }

@@ -1,35 +1,35 @@
-//! The answer of `harden`, for people and for programs.
+//! Renders the result of `harden` as text, JSON and SVG.
 
 use std::fmt::Write;
 
-use quorate_diagram::plot::{Powers, powers_svg};
+use quorate_diagram::plot::{ProbabilityBar, probabilities_svg};
 use serde_json::{Value as Json, json};
 
-use super::estimate::{Found, Stratum};
-use super::execution::{Hit, Outcome};
-use super::interval::Interval;
-use super::units::short;
-use super::{Hardened, Row};
-use crate::ask;
-use crate::engine::reproduce;
-use quorate_cli::failure::Failure;
+use super::failure_probability::{HitCountStratum, RadiationFailureExample};
+use super::probability_interval::ProbabilityInterval;
+use super::radiation_exposure::{DecisionOutcome, RadiationHit};
+use super::units::two_significant_digits;
+use super::{ProtectionSchemeEvaluation, RadiationHardeningReport};
+use crate::commands;
+use crate::engine::reproduce_command;
+use quorate_cli::command_error::CommandError;
 use quorate_cli::output::OutputArgs;
 use quorate_cli::output::colour;
 use quorate_cli::text::{grouped, plural, wrapped};
 
-/// The explanation of the columns.
+/// The legend printed below the table that compares protections against bit flips.
 const LEGEND: &str = "
   memory, messages  bits of all states and records, and of all messages of one execution
   work              time for the code, as words of 64 bits encoded or decoded in one execution
   missing, wrong    probability that any decision of the whole mission is missing, or wrong
 ";
 
-/// The columns of the table.
+/// The column headings of the table that compares protections against bit flips.
 const COLUMNS: [&str; 6] = ["protection", "memory", "messages", "work", "missing", "wrong"];
 
-impl Hardened<'_> {
-    /// The answer for people.
-    pub(super) fn text(&self, quiet: bool) -> Result<String, Failure> {
+impl RadiationHardeningReport<'_> {
+    /// Renders the comparison of protection schemes as text; only the headline if `quiet`.
+    pub(super) fn text(&self, quiet: bool) -> Result<String, CommandError> {
         let mut out = self.headline();
         if quiet {
             return Ok(out);
@@ -37,27 +37,29 @@ impl Hardened<'_> {
         out.push('\n');
         self.table(&mut out);
         out.push_str(LEGEND);
-        if self.is_undecided() {
+        if self.is_inconclusive() {
             out.push_str("\nThe target lies within an estimate. More --samples may decide it.\n");
         }
-        if let Some((row, found)) = self.next_cheaper() {
+        if let Some((row, found)) = self.failing_example() {
             out.push_str(&self.example(row, found)?);
         }
         Ok(out)
     }
 
-    /// True if the target lies within the interval of some protection.
-    pub(super) fn is_undecided(&self) -> bool {
-        let has_target =
-            |row: &Row| (row.failure().low..row.failure().high).contains(&self.mission.target);
+    /// Returns true if the target failure probability lies inside the estimated interval of some
+    /// protection scheme.
+    pub(super) fn is_inconclusive(&self) -> bool {
+        let has_target = |row: &ProtectionSchemeEvaluation| {
+            (row.failure().low..row.failure().high).contains(&self.mission.target)
+        };
         self.rows.iter().any(has_target)
     }
 
     fn headline(&self) -> String {
         let (experiment, mission) = (self.experiment, &self.mission);
-        let what = match self.enough {
-            Some(at) => format!("enough: {}", self.rows[at].protection.word()),
-            None if self.is_undecided() => "inconclusive: the estimates are too wide".into(),
+        let what = match self.cheapest_sufficient {
+            Some(at) => format!("enough: {}", self.rows[at].protection.name()),
+            None if self.is_inconclusive() => "inconclusive: the estimates are too wide".into(),
             None => "not enough: no protection here meets the target".into(),
         };
         let inputs = match self.tried {
@@ -67,24 +69,24 @@ impl Hardened<'_> {
         };
         format!(
             "{what} ({}, n = {}, f = {}{inputs}; {} executions, target {})\n",
-            experiment.card.name,
+            experiment.descriptor.name,
             experiment.group.n,
             experiment.group.f,
             grouped(mission.executions as u128),
-            short(mission.target),
+            two_significant_digits(mission.target),
         )
     }
 
     fn table(&self, out: &mut String) {
-        let line = |row: &Row| {
+        let line = |row: &ProtectionSchemeEvaluation| {
             let bits = |count: u64| format!("{} bits", grouped(count.into()));
             [
-                row.protection.word(),
+                row.protection.name(),
                 bits(row.memory_bits),
                 bits(row.message_bits),
-                grouped(row.words.into()),
-                probability(row.missing),
-                probability(row.wrong),
+                grouped(row.words_coded.into()),
+                format_probability(row.missing),
+                format_probability(row.wrong),
             ]
         };
         let mut lines = vec![COLUMNS.map(String::from)];
@@ -93,7 +95,8 @@ impl Hardened<'_> {
             |at: usize| lines.iter().map(|line| line[at].chars().count()).max().unwrap_or(0);
         let widths: Vec<usize> = (0..COLUMNS.len()).map(width).collect();
         for (number, line) in lines.iter().enumerate() {
-            let mark = if number > 0 && self.enough == Some(number - 1) { '*' } else { ' ' };
+            let mark =
+                if number > 0 && self.cheapest_sufficient == Some(number - 1) { '*' } else { ' ' };
             let _ = write!(out, "{mark} {:<1$}", line[0], widths[0]);
             for (cell, width) in line.iter().zip(&widths).skip(1) {
                 let _ = write!(out, "  {cell:>width$}");
@@ -102,61 +105,72 @@ impl Hardened<'_> {
         }
     }
 
-    /// The protection just below the cheapest that is enough, and what it lets through; if none is
-    /// enough, the best of them.
-    fn next_cheaper(&self) -> Option<(&Row, &Found)> {
-        let failing = match self.enough {
+    /// Returns the most expensive protection scheme that is cheaper than the recommended one and
+    /// has a known failure, with that failure. If no scheme suffices, returns the most reliable
+    /// such scheme.
+    fn failing_example(&self) -> Option<(&ProtectionSchemeEvaluation, &RadiationFailureExample)> {
+        let failing = match self.cheapest_sufficient {
             Some(at) => self.rows[..at].iter().rev().collect::<Vec<_>>(),
             None => {
-                let mut all: Vec<&Row> = self.rows.iter().collect();
+                let mut all: Vec<&ProtectionSchemeEvaluation> = self.rows.iter().collect();
                 all.sort_by(|a, b| a.failure().high.total_cmp(&b.failure().high));
                 all
             }
         };
-        failing.into_iter().find_map(|row| Some((row, row.found.as_ref()?)))
+        failing.into_iter().find_map(|row| Some((row, row.likeliest_failure.as_ref()?)))
     }
 
-    fn command(&self, row: &Row, found: &Found) -> Result<String, Failure> {
-        let experiment = self.study.shown(row, &found.hits)?;
+    fn command(
+        &self,
+        row: &ProtectionSchemeEvaluation,
+        found: &RadiationFailureExample,
+    ) -> Result<String, CommandError> {
+        let experiment = self.study.experiment_with_hits(row, &found.hits)?;
         Ok(match experiment.timed {
-            Some(_) => reproduce::command("run", &experiment),
-            None => reproduce::command("run", &experiment),
+            Some(_) => reproduce_command::command("run", &experiment),
+            None => reproduce_command::command("run", &experiment),
         })
     }
 
-    fn example(&self, row: &Row, found: &Found) -> Result<String, Failure> {
-        let experiment = self.study.shown(row, &found.hits)?;
-        let Some(report) = crate::panics::contain(|| ask::made(&experiment)).ok().transpose()?
+    fn example(
+        &self,
+        row: &ProtectionSchemeEvaluation,
+        found: &RadiationFailureExample,
+    ) -> Result<String, CommandError> {
+        let experiment = self.study.experiment_with_hits(row, &found.hits)?;
+        let Some(report) = crate::catch_panics::contain(|| commands::run_experiment(&experiment))
+            .ok()
+            .transpose()?
         else {
-            let (causes, name) = (causes(&found.hits), row.protection.word());
+            let (causes, name) = (describe_hits(&found.hits), row.protection.name());
             return Ok(format!("\nWith {name}, {causes} can make the protocol's code panic.\n"));
         };
         let what = match found.outcome {
-            Outcome::Wrong => "a wrong decision",
+            DecisionOutcome::Wrong => "a wrong decision",
             _ => "a missing decision",
         };
         let name = match row.protection.is_none() {
             true => "Without protection".into(),
-            false => format!("With {}", row.protection.word()),
+            false => format!("With {}", row.protection.name()),
         };
-        let said = format!("{name}, {} can lead to {what}:", causes(&found.hits));
+        let caption = format!("{name}, {} can lead to {what}:", describe_hits(&found.hits));
         let mut picture = report.text(&OutputArgs::default(), colour());
         if !picture.contains("\nreproduce: ") {
             let _ = writeln!(picture, "reproduce: {}", self.command(row, found)?);
         }
-        Ok(format!("\n{}\n\n{picture}", wrapped(&said, "")))
+        Ok(format!("\n{}\n\n{picture}", wrapped(&caption, "")))
     }
 
-    /// The answer for programs.
-    pub(super) fn json(&self) -> Result<Json, Failure> {
+    /// Renders the comparison of protection schemes as JSON.
+    pub(super) fn json(&self) -> Result<Json, CommandError> {
         let (experiment, mission) = (self.experiment, &self.mission);
-        let row = |row: &Row| {
-            let example = row.found.as_ref().map(|found| self.command(row, found));
+        let row = |row: &ProtectionSchemeEvaluation| {
+            let example = row.likeliest_failure.as_ref().map(|found| self.command(row, found));
             Ok(json!({
-                "protection": row.protection.word(),
+                "protection": row.protection.name(),
                 "memory_bits": row.memory_bits,
                 "message_bits": row.message_bits,
-                "words_coded": row.words,
+                "words_coded": row.words_coded,
                 "missing": interval(row.missing),
                 "wrong": interval(row.wrong),
                 "enough": row.failure().high <= mission.target,
@@ -164,76 +178,80 @@ impl Hardened<'_> {
                 "example": example.transpose()?,
             }))
         };
-        let rows = self.rows.iter().map(row).collect::<Result<Vec<Json>, Failure>>()?;
+        let rows = self.rows.iter().map(row).collect::<Result<Vec<Json>, CommandError>>()?;
         Ok(json!({
             "schema": "quorate/harden",
             "version": 1,
-            "protocol": experiment.card.name,
+            "protocol": experiment.descriptor.name,
             "n": experiment.group.n,
             "f": experiment.group.f,
             "executions": mission.executions,
             "target": mission.target,
             "inputs_tried": self.tried.0,
-            "enough": self.enough.map(|at| self.rows[at].protection.word()),
+            "enough": self.cheapest_sufficient.map(|at| self.rows[at].protection.name()),
             "protections": rows,
         }))
     }
 
-    /// The probabilities as a picture.
+    /// Plots each protection scheme's failure probability on a logarithmic scale, as SVG.
     pub(super) fn svg(&self) -> String {
         let (experiment, mission) = (self.experiment, &self.mission);
-        let power = |row: (usize, &Row)| {
+        let power = |row: (usize, &ProtectionSchemeEvaluation)| {
             let (at, row) = row;
             let failure = row.failure();
-            Powers {
-                name: row.protection.word(),
-                note: format!("{}; {} bits", probability(failure), grouped(row.cost_bits().into())),
+            ProbabilityBar {
+                name: row.protection.name(),
+                note: format!(
+                    "{}; {} bits",
+                    format_probability(failure),
+                    grouped(row.cost_bits().into())
+                ),
                 low: failure.low.log10(),
                 high: failure.high.log10(),
-                marked: self.enough == Some(at),
+                highlighted: self.cheapest_sufficient == Some(at),
             }
         };
-        let rows: Vec<Powers> = self.rows.iter().enumerate().map(power).collect();
+        let rows: Vec<ProbabilityBar> = self.rows.iter().enumerate().map(power).collect();
         let group = experiment.group;
-        let title = format!("{}, n = {}, f = {}", experiment.card.name, group.n, group.f);
+        let title = format!("{}, n = {}, f = {}", experiment.descriptor.name, group.n, group.f);
         let subtitle = format!(
             "Probability that any decision of {} executions is wrong or missing, by protection; \
              cheapest first",
             grouped(mission.executions as u128)
         );
-        powers_svg(&title, &subtitle, &rows, mission.target.log10())
+        probabilities_svg(&title, &subtitle, &rows, mission.target.log10())
     }
 }
 
-/// The effects of radiation in a run, in words.
-fn causes(hits: &[Hit]) -> String {
-    let flipped = |hit: &Hit| match hit {
-        Hit::Flips { bits, .. } => bits.len(),
-        Hit::LatchUp { .. } => 0,
+/// Summarises radiation hits, as in `2 flipped bits and 1 latch-up`.
+fn describe_hits(hits: &[RadiationHit]) -> String {
+    let flipped = |hit: &RadiationHit| match hit {
+        RadiationHit::Flips { bits, .. } => bits.len(),
+        RadiationHit::LatchUp { .. } => 0,
     };
     let flipped: usize = hits.iter().map(flipped).sum();
-    let stopped = hits.iter().filter(|hit| matches!(hit, Hit::LatchUp { .. })).count();
+    let stopped = hits.iter().filter(|hit| matches!(hit, RadiationHit::LatchUp { .. })).count();
     let parts = [(flipped, "flipped bit"), (stopped, "latch-up")];
     let parts = parts.iter().filter(|(count, _)| *count > 0);
     parts.map(|(count, noun)| plural(*count as u128, noun)).collect::<Vec<_>>().join(" and ")
 }
 
-/// A probability for people.
-fn probability(interval: Interval) -> String {
-    let Interval { low, high } = interval;
+/// Formats a probability interval as a value, an upper bound or a range.
+fn format_probability(interval: ProbabilityInterval) -> String {
+    let ProbabilityInterval { low, high } = interval;
     match () {
         () if high == 0.0 => "0".into(),
-        () if low == 0.0 => format!("< {}", short(high)),
-        () if high < 1.02 * low => short(high),
-        () => format!("{} to {}", short(low), short(high)),
+        () if low == 0.0 => format!("< {}", two_significant_digits(high)),
+        () if high < 1.02 * low => two_significant_digits(high),
+        () => format!("{} to {}", two_significant_digits(low), two_significant_digits(high)),
     }
 }
 
-fn interval(interval: Interval) -> Json {
+fn interval(interval: ProbabilityInterval) -> Json {
     json!([interval.low, interval.high])
 }
 
-fn stratum(one: &Stratum) -> Json {
+fn stratum(one: &HitCountStratum) -> Json {
     json!({
         "hits": one.hits,
         "probability": one.probability,

@@ -1,65 +1,65 @@
-//! The options of the commands, as clap reads them.
+//! The clap argument structs of `run`, `check`, `sweep` and `replay`.
 //!
-//! The first paragraph of a comment is what `-h` prints; `--help` and the manual print all of it.
-//! An option with a default that depends on others says so at its end, in square brackets.
+//! `-h` prints the first paragraph of a comment; `--help` and the manual print all of it. A default
+//! that depends on other options is stated at the end, in square brackets.
 
 use std::path::PathBuf;
 
 use clap::Args;
 use quorate_cli::output::{HEADING as OUTPUT, OutputArgs};
 
-pub(crate) use super::files::KeptArgs;
-use super::question::{Bounds, NETWORK, Question, SEARCH};
+use super::question::{NETWORK, Question, SEARCH, SearchBounds};
+pub(crate) use super::search_file_args::SearchFileArgs;
 
-/// The memory that a search may take where nothing is said.
-const MEMORY: &str = "4G";
+/// The default memory limit of a model-checking search, in the syntax of `--memory`.
+const DEFAULT_MEMORY: &str = "4G";
 
-/// The options of `run`.
+/// The options of the `run` command, which simulates a single run.
 #[derive(Args, Debug, Default)]
 pub(crate) struct RunArgs {
     #[command(flatten)]
     pub(crate) question: Question,
-    /// Print what can come next at this time, with the option that lets each come first: 5ms
+    /// List the events pending at this time, each with the option that schedules it first: 5ms
     #[arg(long, value_name = "TIME", help_heading = NETWORK)]
     pub(crate) next: Option<String>,
-    /// Find the last moment from which the run could still end well
+    /// Find the last point at which the run could still have avoided the violation
     ///
-    /// From there on, nothing more fails in the run that is compared.
+    /// The run is compared with runs that have no faults after that point.
     #[arg(long, help_heading = OUTPUT, conflicts_with = "next")]
     pub(crate) point_of_no_return: bool,
     #[command(flatten)]
     pub(crate) output: OutputArgs,
 }
 
-/// The options of `check`.
+/// The options of the `check` command, which model-checks a protocol.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct CheckArgs {
     #[command(flatten)]
     pub(crate) question: Question,
     #[command(flatten)]
-    pub(crate) bounds: Bounds,
+    pub(crate) bounds: SearchBounds,
     /// Number of threads [default: one for each core]
     #[arg(long, value_name = "N", help_heading = SEARCH)]
     pub(crate) threads: Option<usize>,
     /// Stop when the visited states take this much memory: 500M, 4G
-    #[arg(long, value_name = "BYTES", default_value = MEMORY, help_heading = SEARCH)]
+    #[arg(long, value_name = "BYTES", default_value = DEFAULT_MEMORY, help_heading = SEARCH)]
     pub(crate) memory: String,
     #[command(flatten)]
-    pub(crate) kept: KeptArgs,
+    pub(crate) files: SearchFileArgs,
     #[command(flatten)]
     pub(crate) output: OutputArgs,
 }
 
 impl CheckArgs {
-    /// A search on all cores that writes no file.
+    /// Returns the arguments of a search that uses all cores and writes no file.
     pub(crate) fn of(question: &Question) -> Self {
-        let (question, memory) = (question.clone(), MEMORY.into());
-        let (bounds, threads, kept, output) = Default::default();
-        Self { question, bounds, threads, memory, kept, output }
+        let (question, memory) = (question.clone(), DEFAULT_MEMORY.into());
+        let (bounds, threads, files, output) = Default::default();
+        Self { question, bounds, threads, memory, files, output }
     }
 }
 
-/// The options of `sweep`.
+/// The options of the `sweep` command, which simulates many random runs.
 #[derive(Args, Debug, Default)]
 #[command(next_help_heading = SEARCH)]
 pub(crate) struct SweepArgs {
@@ -74,29 +74,29 @@ pub(crate) struct SweepArgs {
     /// Count all violations [default: stop at the first]
     #[arg(long)]
     pub(crate) keep_going: bool,
-    /// Make every run twice and compare the two step by step
+    /// Execute every run twice and compare the two step by step, to detect nondeterminism
     #[arg(long)]
-    pub(crate) audit: bool,
-    /// Make only one part of the runs: 3/16 is the third part of sixteen
+    pub(crate) check_determinism: bool,
+    /// Execute only one shard of the runs: 3/16 is the third of sixteen
     #[arg(long, value_name = "K/M")]
     pub(crate) shard: Option<String>,
-    /// Save the counts to this file; if it exists, continue from there
+    /// Save the statistics to this file; if it exists, resume from it
     #[arg(long, value_name = "FILE")]
     pub(crate) results: Option<PathBuf>,
-    /// Add up the saved counts of several parts; makes no runs
+    /// Merge the saved statistics of several shards, without executing runs
     #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["shard", "results"])]
     pub(crate) merge: Vec<PathBuf>,
-    /// Show the first failing run as it was [default: show a simplified one]
+    /// Show the first failing run unminimised [default: minimise it]
     #[arg(long, help_heading = OUTPUT)]
-    pub(crate) as_drawn: bool,
-    /// Write the distributions to this file, as SVG
+    pub(crate) no_minimise: bool,
+    /// Plot the distributions to this SVG file
     #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub(crate) plot: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) output: OutputArgs,
 }
 
-/// The options of `replay`.
+/// The options of the `replay` command, which repeats a saved run.
 #[derive(Args, Debug)]
 pub(crate) struct ReplayArgs {
     /// A trace that `--trace` wrote
@@ -105,7 +105,7 @@ pub(crate) struct ReplayArgs {
     pub(crate) output: OutputArgs,
 }
 
-/// Reads the options of a command; the first word is its name.
+/// Parses a command's arguments. The first element of `line` is the command's name.
 pub(crate) fn read_options<'w, A: Args>(
     line: impl Iterator<Item = &'w str>,
 ) -> Result<A, clap::Error> {

@@ -1,149 +1,163 @@
-//! One experiment, whichever way it was described: what the command line and a scenario file say.
+//! The validated configuration of a run, search or sweep (protocol, group size, fault model and
+//! inputs), built from the command line and any scenario file.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quorate_catalogue::{Catalogue, Code, Entry};
-use quorate_kernel::any::{Additions, AnyProblem, Property};
+use quorate_catalogue::{Catalogue, CatalogueEntry, ProtocolFactories};
+use quorate_kernel::any::{AnyProblem, Instrumentation, StateProperty};
 use quorate_kernel::{
-    Claim, Domain, Faults, Flaw, Group, Links, Process, Requirement, Setup, Value,
+    Claim, Domain, Faults, Group, Links, Mutation, Process, Requirement, Setup, Value,
 };
-use quorate_protocols::{Card, Piece};
-use quorate_semantics::{Names, Protection, UNBOUNDED};
+use quorate_protocols::{MutantInfo, ProtocolDescriptor};
+use quorate_semantics::{BitFlipProtection, UNBOUNDED, ValueNames};
 
-use super::question::Expect;
-use super::question::Question;
-use super::reading::{
+use super::decision_table_protocol::{reject_timed_table, resolve_protocol};
+use super::option_parsers::{
     read_domain, read_faults, read_group, read_inputs, read_mutant, read_process, read_protection,
-    read_traitor, read_written, refuse_twice,
+    read_scripted_faults, read_traitor, reject_duplicate_faults,
 };
-use super::table::{described, refuse_in_time};
-use super::timed::{Timed, is_timed, read_timed};
-use super::written::{Behaviour, Written};
-use crate::panics;
-use quorate_cli::failure::Failure;
+use super::question::ExpectedVerdict;
+use super::question::Question;
+use super::scripted_fault::{ScriptedFault, TraitorBehaviour};
+use super::timed_options::{TimedNetworkModel, is_timed, read_timed};
+use crate::catch_panics;
+use quorate_cli::command_error::CommandError;
 use quorate_cli::units::read_time;
 
-/// The requirements that are judged besides those that the protocol promises in this model.
+/// Which requirements are checked in addition to those that the protocol claims in this model.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Beside {
-    /// Nothing: this is the model that the protocol is built for.
+pub(crate) enum UnclaimedRequirementPolicy {
+    /// Checks only the requirements claimed in this model, because it is the one that the protocol
+    /// is designed for.
     Nothing,
-    /// Whatever it promises in some other model.
-    Everything,
-    /// The same, but not what must come in the end: a search would have to look for runs without
-    /// end, and these are there wherever nobody promises that they are not.
-    Safety,
-    /// Every requirement of the problem: the question is outside the protocol's bound.
-    Problem,
+    /// Also checks all requirements that the protocol claims in any other model.
+    AllClaimed,
+    /// Also checks the safety requirements that the protocol claims in any other model. Unclaimed
+    /// liveness is left out, since a search would have to look for infinite runs, and those usually
+    /// exist.
+    ClaimedSafety,
+    /// Checks every requirement of the problem, because the group or faults exceed the protocol's
+    /// resilience bound.
+    WholeProblem,
 }
 
-/// One experiment, read and checked as far as it can be without running it.
+/// The validated configuration of a run, search or sweep: the protocol from the catalogue, group
+/// size, model, inputs and faults.
 #[derive(Clone, Debug)]
-pub(crate) struct Experiment {
+pub(crate) struct ExperimentConfig {
     pub(crate) title: Option<String>,
-    pub(crate) card: Card,
-    pub(crate) code: Code,
-    /// Requirements of the protocol's own, besides those of its problem.
+    pub(crate) descriptor: ProtocolDescriptor,
+    pub(crate) code: ProtocolFactories,
+    /// Protocol-specific requirements, in addition to those of its problem.
     pub(crate) invariants: Vec<Requirement<AnyProblem>>,
-    /// See [`Entry::properties`].
-    pub(crate) properties: Vec<Property>,
-    /// See [`Entry::is_own`].
-    pub(crate) is_own: bool,
+    /// The user's invariants and other properties of global states to check. See
+    /// [`CatalogueEntry::properties`].
+    pub(crate) properties: Vec<StateProperty>,
+    /// True if a user of the library wrote the protocol, so that its panics are caught. See
+    /// [`CatalogueEntry::is_user_defined`].
+    pub(crate) is_user_defined: bool,
     pub(crate) group: Group,
     pub(crate) domain: Domain,
-    pub(crate) names: Names,
-    /// The given inputs, by process; `None` where nobody proposes.
+    pub(crate) names: ValueNames,
+    /// The input of each process, if the user specified the inputs. An entry is `None` for a
+    /// process that proposes nothing.
     pub(crate) inputs: Option<Vec<Option<Value>>>,
     pub(crate) faults: Faults,
-    /// True if the kind of fault was asked for, and not taken from the protocol.
+    /// True if the fault model was specified, and not defaulted from the protocol.
     pub(crate) faults_given: bool,
     pub(crate) flips: u16,
-    /// In rounds, the number of messages that links may lose: see `Model::losses_max`.
+    /// The maximum number of messages that links may lose in synchronous rounds: see
+    /// `FaultModel::losses_max`. It is 0 in timed message passing.
     pub(crate) losses: u16,
-    pub(crate) protection: Protection,
-    pub(crate) traitors: Vec<(Process, Behaviour)>,
-    /// Faults with their rounds, in the order in which they were given.
-    pub(crate) written: Vec<(u16, Written)>,
-    /// Processes that are faulty from the start, whatever they do.
-    pub(crate) named: Vec<Process>,
+    pub(crate) protection: BitFlipProtection,
+    pub(crate) traitors: Vec<(Process, TraitorBehaviour)>,
+    /// The scripted faults with their rounds, in the order given.
+    pub(crate) scripted_faults: Vec<(u16, ScriptedFault)>,
+    /// The processes that count as faulty even if they follow the protocol.
+    pub(crate) designated_faulty: Vec<Process>,
     pub(crate) seed: u64,
     pub(crate) rounds: Option<u16>,
-    pub(crate) special: Process,
+    pub(crate) distinguished: Process,
     pub(crate) settings: Vec<(String, String)>,
-    /// What is wrong with the protocol on purpose.
-    pub(crate) mutant: Option<Piece>,
+    /// The deliberately faulty variant of the protocol that `--mutant` selects, if any.
+    pub(crate) mutant: Option<MutantInfo>,
     pub(crate) require: Vec<String>,
-    /// What is judged besides what is promised.
-    pub(crate) beside: Beside,
-    /// True if requests of time 0 come before any message, although the protocol allows late ones.
-    pub(crate) is_asked_at_start: bool,
-    /// True if lossy links repeat no message, and there are properties of states that can tell.
-    pub(crate) is_once: bool,
-    pub(crate) expect: Option<Expect>,
+    /// Which requirements are checked besides those that the protocol claims in this model.
+    pub(crate) extra_requirements: UnclaimedRequirementPolicy,
+    /// True if requests at time 0 precede all deliveries, even if the protocol allows late
+    /// requests.
+    pub(crate) requests_first: bool,
+    /// True if lossy links never duplicate, and state properties exist that could observe the
+    /// difference.
+    pub(crate) no_duplicates: bool,
+    pub(crate) expect: Option<ExpectedVerdict>,
     pub(crate) budget: Option<Duration>,
-    /// What holds of time and links, if it is an experiment in time.
-    pub(crate) timed: Option<Timed>,
-    /// The question as it was read, with its scenario.
+    /// The timing and link model, for timed message passing; `None` for synchronous rounds.
+    pub(crate) timed: Option<TimedNetworkModel>,
+    /// The user's options from which this configuration was built, merged with their scenario file.
     pub(crate) question: Question,
 }
 
 /// The seed of a run when none is given.
 pub(crate) const SEED: u64 = 1;
 
-impl Experiment {
+impl ExperimentConfig {
     pub(crate) fn setup(&self) -> Setup {
-        let (group, domain, special) = (self.group, self.domain, self.special);
+        let (group, domain, distinguished) = (self.group, self.domain, self.distinguished);
         let delay_ticks =
             self.timed.as_ref().map_or(Setup::DELAY_TICKS, |timed| timed.conditions.delay_ticks);
         let (settings, rounds) = (self.settings.clone(), self.rounds);
-        Setup { special, settings, delay_ticks, rounds, ..Setup::of(group, domain) }
+        Setup { special: distinguished, settings, delay_ticks, rounds, ..Setup::of(group, domain) }
     }
 
-    /// The inputs of a single run: as given, or 1 for a commander, what puts most at stake where
-    /// the catalogue says it, and 0, 1, 0, 1, ... else.
+    /// Returns each process's input for a single run. By default these are 1 for a commander, the
+    /// protocol's declared default input if it has one, and otherwise 0, 1, 0, 1, ...
     pub(crate) fn run_inputs(&self) -> Vec<Option<Value>> {
-        let one = self.card.one_input;
-        let usual = |p: Process| match self.card.at_stake {
+        let one = self.descriptor.one_input;
+        let usual = |p: Process| match self.descriptor.default_input {
             _ if one => Value(1),
             Some(value) => value,
             None => Value(p.0 % self.domain.size),
         };
-        let proposes = |p: Process| !one || p == self.special;
+        let proposes = |p: Process| !one || p == self.distinguished;
         let all = self.group.processes();
         let usual = || all.map(|p| proposes(p).then(|| usual(p))).collect();
         self.inputs.clone().unwrap_or_else(usual)
     }
 
-    /// True if there are more faults, or worse ones, than the protocol is built for. Then every
-    /// requirement of the problem is judged: what breaks there is often not promised there.
+    /// Returns true if there are more faults, or worse ones, than the protocol tolerates. All
+    /// requirements of the problem are then checked, since the violated one is often not claimed
+    /// there.
     pub(crate) fn is_outside_bound(&self) -> bool {
         let f = if self.faults == Faults::None { 0 } else { self.group.f };
-        let has_worse_faults = self.faults > self.card.faults && f > 0;
-        has_worse_faults || !(self.card.bound.admits)(Group { f, ..self.group })
+        let has_worse_faults = self.faults > self.descriptor.faults && f > 0;
+        has_worse_faults || !(self.descriptor.bound.admits)(Group { f, ..self.group })
     }
 
-    /// The guard of a protocol that is not of the catalogue, and its properties of states.
-    pub(crate) fn additions(&self) -> Additions {
-        let is_asked = |one: &&Property| {
+    /// Returns the instrumentation that is added to the protocol's configuration: the catching of
+    /// panics in a user's protocol, and the properties of global states to check.
+    pub(crate) fn additions(&self) -> Instrumentation {
+        let is_required = |one: &&StateProperty| {
             self.require.is_empty() || self.require.iter().any(|name| name == one.name)
         };
-        Additions {
-            catch: self.is_own.then_some(panics::catch),
+        Instrumentation {
+            catch: self.is_user_defined.then_some(catch_panics::catch),
             drops_misaddressed: self.faults == Faults::Byzantine || self.flips > 0,
             lies: None,
-            properties: self.properties.iter().filter(is_asked).cloned().collect(),
+            properties: self.properties.iter().filter(is_required).cloned().collect(),
             keeps_messages: self
                 .timed
                 .as_ref()
-                .is_some_and(|it| it.conditions.links == Links::Lossy && !self.is_once),
+                .is_some_and(|it| it.conditions.links == Links::Lossy && !self.no_duplicates),
         }
     }
 
-    /// Refuses the models in which properties of states have no meaning yet.
-    fn refuse_properties(&self) -> Result<(), Failure> {
+    /// Rejects properties of global states in the models that cannot check them: rounds simulated
+    /// with timers, and message passing with bit flips.
+    fn refuse_properties(&self) -> Result<(), CommandError> {
         let why = match (&self.timed, self.additions().properties.first()) {
-            (Some(_), Some(one)) if self.card.in_rounds => (
+            (Some(_), Some(one)) if self.descriptor.in_rounds => (
                 one.name,
                 "between synchronous rounds, which a sweep or a run in time does not have: ask \
                  `check` or `run`, without options about time",
@@ -155,114 +169,122 @@ impl Experiment {
         };
         let text =
             format!("{} is judged {}, or name other requirements with --require", why.0, why.1);
-        Err(Failure::usage(text))
+        Err(CommandError::usage(text))
     }
 
-    /// Runs what the protocol does before any run, as `configure`.
-    pub(crate) fn set_up<T>(&self, work: impl FnOnce() -> Result<T, String>) -> Result<T, Failure> {
-        let done = if self.is_own { panics::contain(work) } else { Ok(work()) };
-        let name = self.card.name;
+    /// Runs protocol set-up code such as `configure`, turning a panic in a user's protocol into a
+    /// usage error.
+    pub(crate) fn set_up<T>(
+        &self,
+        work: impl FnOnce() -> Result<T, String>,
+    ) -> Result<T, CommandError> {
+        let done = if self.is_user_defined { catch_panics::contain(work) } else { Ok(work()) };
+        let name = self.descriptor.name;
         let panicked = |panic| format!("{name} cannot be set up for this question: it {panic}");
-        done.map_err(panicked).and_then(|done| done).map_err(Failure::usage)
+        done.map_err(panicked).and_then(|done| done).map_err(CommandError::usage)
     }
 
-    /// What is assumed of links, unless they are reliable and keep no order.
+    /// Describes the link assumptions, unless they are the default of reliable, unordered links.
     fn links(&self) -> Vec<String> {
-        let Some(Timed { conditions, .. }) = &self.timed else {
+        let Some(TimedNetworkModel { conditions, .. }) = &self.timed else {
             return (self.losses > 0).then(|| "lossy links".into()).into_iter().collect();
         };
         let links = conditions.links;
-        let kind = (links != Links::Reliable).then(|| format!("{} links", links.word()));
+        let kind = (links != Links::Reliable).then(|| format!("{} links", links.name()));
         conditions.fifo.then(|| "FIFO links".into()).into_iter().chain(kind).collect()
     }
 
-    /// The premises that a violation may depend on: links, and the parameters that were set.
-    pub(crate) fn circumstances(&self) -> Vec<String> {
-        let set = self.settings.iter().map(|(key, word)| format!("{key}={word}"));
+    /// Returns the assumptions that a violation may depend on: links, and the parameters that were
+    /// set.
+    pub(crate) fn violation_premises(&self) -> Vec<String> {
+        let set = self.settings.iter().map(|(key, value_text)| format!("{key}={value_text}"));
         self.links().into_iter().chain(set).collect()
     }
 
-    /// The inputs, parameters and links that a verdict without a violation is limited to.
+    /// Returns the inputs, parameters and links to which a verdict without a violation is limited.
     pub(crate) fn premises(&self) -> Vec<String> {
         let mut all = self.links();
-        let is_asked = self.timed.as_ref().is_some_and(|timed| !timed.asked.is_empty());
+        let has_requests = self.timed.as_ref().is_some_and(|timed| !timed.requests.is_empty());
         match &self.inputs {
             Some(given) => {
-                let word = |value: &Option<Value>| value.map_or("-".into(), |v| self.names.of(v));
+                let value_text =
+                    |value: &Option<Value>| value.map_or("-".into(), |v| self.names.of(v));
                 all.push(format!(
                     "inputs {}",
-                    given.iter().map(word).collect::<Vec<_>>().join(",")
+                    given.iter().map(value_text).collect::<Vec<_>>().join(",")
                 ));
             }
-            None if is_asked => all.push("the requests given".into()),
+            None if has_requests => all.push("the requests given".into()),
             None => {
-                let special = self.card.one_input.then(|| self.special.to_string());
-                let who = special.unwrap_or_else(|| "every process".into());
+                let distinguished =
+                    self.descriptor.one_input.then(|| self.distinguished.to_string());
+                let who = distinguished.unwrap_or_else(|| "every process".into());
                 all.push(format!("{} values, input at {who}", self.domain.size));
             }
         }
-        all.extend(self.is_asked_at_start.then(|| "requests first".into()));
-        let defaults = self.card.parameters.iter().map(|one| (one.key, one.words[0]));
-        let set = self.settings.iter().map(|(key, word)| (key.as_str(), word.as_str()));
+        all.extend(self.requests_first.then(|| "requests first".into()));
+        let defaults = self.descriptor.parameters.iter().map(|one| (one.key, one.values[0]));
+        let set = self.settings.iter().map(|(key, value_text)| (key.as_str(), value_text.as_str()));
         let parameters: BTreeMap<&str, &str> = defaults.chain(set).collect();
-        all.extend(parameters.iter().map(|(key, word)| format!("{key}={word}")));
+        all.extend(parameters.iter().map(|(key, value_text)| format!("{key}={value_text}")));
         all
     }
 
-    /// What is wrong with the protocol.
-    pub(crate) fn flaw(&self) -> Flaw {
-        self.mutant.as_ref().map_or(Flaw::None, |piece| piece.flaw)
+    /// Returns the deliberate bug that `--mutant` injects into the protocol, or `Mutation::None`.
+    pub(crate) fn mutation(&self) -> Mutation {
+        self.mutant.as_ref().map_or(Mutation::None, |mutant| mutant.mutation)
     }
 
-    /// Reads an experiment.
-    pub(crate) fn read(catalogue: &Catalogue, words: Question) -> Result<Self, Failure> {
-        Self::read_as(catalogue, words, false)
+    /// Validates the user's options and resolves them against the protocol catalogue.
+    pub(crate) fn read(catalogue: &Catalogue, question: Question) -> Result<Self, CommandError> {
+        Self::read_as(catalogue, question, false)
     }
 
-    /// Reads an experiment; one in time, if that is wanted or if its words say so.
+    /// Validates the user's options and resolves them against the protocol catalogue. The result
+    /// uses timed message passing if `is_timed_model` or if the options require that.
     pub(crate) fn read_as(
         catalogue: &Catalogue,
-        mut words: Question,
-        in_time: bool,
-    ) -> Result<Self, Failure> {
-        let Entry { card, code, invariants, properties, is_own } =
-            described(catalogue, &mut words)?;
-        imply_lossy_links(&mut words)?;
-        let in_time = in_time || is_timed(&words, &card);
-        refuse_in_time(&card, in_time)?;
-        let group = read_group(&card, words.n, words.f)?;
-        let (domain, names) = read_domain(&card, words.values.as_ref())?;
-        let special = match &words.commander {
-            None => Process(0),
-            Some(_) if card.special.is_none() => {
-                let name = card.name;
-                return Err(Failure::usage(format!("{name} has no commander and no king")));
-            }
-            Some(name) => read_process(name, group)?,
-        };
-        let inputs = (words.inputs.as_ref())
-            .map(|given| read_inputs(&given.0, &card, group, special, domain, &names))
+        mut question: Question,
+        is_timed_model: bool,
+    ) -> Result<Self, CommandError> {
+        let CatalogueEntry { descriptor, code, invariants, properties, is_user_defined } =
+            resolve_protocol(catalogue, &mut question)?;
+        imply_lossy_links(&mut question)?;
+        let is_timed_model = is_timed_model || is_timed(&question, &descriptor);
+        reject_timed_table(&descriptor, is_timed_model)?;
+        let group = read_group(&descriptor, question.n, question.f)?;
+        let (domain, names) = read_domain(&descriptor, question.values.as_ref())?;
+        let distinguished = read_commander(&question, &descriptor, group)?;
+        let inputs = (question.inputs.as_ref())
+            .map(|given| read_inputs(&given.0, &descriptor, group, distinguished, domain, &names))
             .transpose()?;
-        let written = if in_time { Vec::new() } else { read_written(&words, group)? };
-        let traitors = words.traitor.iter().map(|text| read_traitor(text, group));
+        let scripted_faults =
+            if is_timed_model { Vec::new() } else { read_scripted_faults(&question, group)? };
+        let traitors = question.traitor.iter().map(|text| read_traitor(text, group));
         let traitors = traitors.collect::<Result<Vec<_>, _>>()?;
-        refuse_twice(&traitors, &written)?;
-        let named = words.faulty.iter().map(|name| read_process(name, group));
-        let named = named.collect::<Result<_, _>>()?;
-        let losses = if in_time { 0 } else { losses_in_rounds(&words)? };
-        let mut kinds = words.kinds();
+        reject_duplicate_faults(&traitors, &scripted_faults)?;
+        let designated_faulty = question.faulty.iter().map(|name| read_process(name, group));
+        let designated_faulty = designated_faulty.collect::<Result<_, _>>()?;
+        let losses = if is_timed_model { 0 } else { losses_in_rounds(&question)? };
+        let mut kinds = question.scripted_fault_kinds();
         kinds.retain(|kind| losses == 0 || *kind != Faults::GeneralOmission);
-        let faults = read_faults(&card, group.f, words.faults, &traitors, kinds)?;
-        let timed = in_time.then(|| read_timed(&words, &card, group, faults)).transpose()?;
-        let mutant = words.mutant.as_ref().map(|name| read_mutant(&card, name)).transpose()?;
-        let settings: BTreeMap<_, _> = words.set.iter().cloned().collect();
+        let faults = read_faults(&descriptor, group.f, question.faults, &traitors, kinds)?;
+        let timed = is_timed_model.then(|| read_timed(&question, &descriptor, group, faults));
+        let timed = timed.transpose()?;
+        let mutant =
+            question.mutant.as_ref().map(|name| read_mutant(&descriptor, name)).transpose()?;
+        let settings: BTreeMap<_, _> = question.set.iter().cloned().collect();
         let settings: Vec<_> = settings.into_iter().collect();
-        let beside = beside(&card, faults, timed.as_ref(), &settings);
-        let flipped = written.iter().filter(|(_, w)| matches!(w, Written::Flip { .. })).count();
-        let is_once =
-            !properties.is_empty() && (words.search.once || words.search.max_losses.is_some());
+        let extra_requirements = match losses {
+            0 => extra_requirements(&descriptor, faults, timed.as_ref(), &settings),
+            _ => UnclaimedRequirementPolicy::AllClaimed,
+        };
+        let flipped =
+            scripted_faults.iter().filter(|(_, w)| matches!(w, ScriptedFault::Flip { .. })).count();
+        let no_duplicates = !properties.is_empty()
+            && (question.search.no_duplicates || question.search.max_losses.is_some());
         let experiment = Self {
-            title: words.title.clone(),
+            title: question.title.clone(),
             timed,
             losses,
             group,
@@ -270,76 +292,104 @@ impl Experiment {
             names,
             inputs,
             faults,
-            faults_given: words.faults.is_some(),
-            flips: words.max_flips.unwrap_or(0).max(flipped as u16),
-            protection: read_protection(words.protect.as_deref())?,
+            faults_given: question.faults.is_some(),
+            flips: question.max_flips.unwrap_or(0).max(flipped as u16),
+            protection: read_protection(question.protect.as_deref())?,
             traitors,
-            written,
-            named,
-            seed: words.seed.unwrap_or(SEED),
-            rounds: read_rounds(words.rounds)?,
-            special,
+            scripted_faults,
+            designated_faulty,
+            seed: question.seed.unwrap_or(SEED),
+            rounds: read_rounds(question.rounds)?,
+            distinguished,
             settings,
             mutant,
-            require: words.required().to_vec(),
-            beside: if losses > 0 { Beside::Everything } else { beside },
-            is_asked_at_start: false,
-            is_once,
-            expect: words.expect,
-            budget: words.budget.as_deref().map(read_time).transpose()?,
-            card,
+            require: question.required().to_vec(),
+            extra_requirements,
+            requests_first: false,
+            no_duplicates,
+            expect: question.expect,
+            budget: question.budget.as_deref().map(read_time).transpose()?,
+            descriptor,
             code,
             invariants,
             properties,
-            is_own,
-            question: words,
+            is_user_defined,
+            question,
         };
         experiment.refuse_properties().map(|()| experiment)
     }
 }
 
-/// A bound on losses is for lossy links.
-fn imply_lossy_links(words: &mut Question) -> Result<(), Failure> {
-    if words.search.max_losses.is_some() && *words.links.get_or_insert(Links::Lossy) != Links::Lossy
+/// Makes `--max-losses` imply lossy links, and rejects any other link model with it.
+fn imply_lossy_links(question: &mut Question) -> Result<(), CommandError> {
+    if question.search.max_losses.is_some()
+        && *question.links.get_or_insert(Links::Lossy) != Links::Lossy
     {
-        return Err(Failure::usage(
+        return Err(CommandError::usage(
             "only lossy links lose messages: leave out --links or --max-losses",
         ));
     }
     Ok(())
 }
 
-/// The number of messages that links may lose in synchronous rounds.
-fn losses_in_rounds(words: &Question) -> Result<u16, Failure> {
-    if words.links != Some(Links::Lossy) {
+/// Returns the maximum number of messages that links may lose in synchronous rounds. That is
+/// `UNBOUNDED` for lossy links without `--max-losses`.
+fn losses_in_rounds(question: &Question) -> Result<u16, CommandError> {
+    if question.links != Some(Links::Lossy) {
         return Ok(0);
     }
-    let omits = matches!(words.faults, Some(Faults::Omission | Faults::GeneralOmission));
-    if omits || !words.omit.is_empty() || words.max_flips > Some(0) || !words.flip.is_empty() {
-        return Err(Failure::usage(
+    let omits = matches!(question.faults, Some(Faults::Omission | Faults::GeneralOmission));
+    if omits
+        || !question.omit.is_empty()
+        || question.max_flips > Some(0)
+        || !question.flip.is_empty()
+    {
+        return Err(CommandError::usage(
             "lossy links in rounds go with crashes and traitors, and not with omissions or flipped \
-             bits: leave those out (--miss loses one message)",
+             bits: leave those out (--omit-receive loses one message)",
         ));
     }
-    Ok(words.search.max_losses.map_or(UNBOUNDED, u16::from))
+    Ok(question.search.max_losses.map_or(UNBOUNDED, u16::from))
 }
 
-fn read_rounds(rounds: Option<u16>) -> Result<Option<u16>, Failure> {
+fn read_rounds(rounds: Option<u16>) -> Result<Option<u16>, CommandError> {
     match rounds {
-        Some(0) => Err(Failure::usage("a run has at least one round: take --rounds 1 or more")),
+        Some(0) => {
+            Err(CommandError::usage("a run has at least one round: take --rounds 1 or more"))
+        }
         rounds => Ok(rounds),
     }
 }
 
-/// What is judged besides what is promised: something only where the protocol's own model does not
-/// hold, or where a parameter takes a promise back.
-fn beside(
-    card: &Card,
+/// Decides whether requirements that are not claimed in this model are checked too: only if the
+/// model is weaker than the protocol assumes, or if a parameter voids a claim.
+fn extra_requirements(
+    descriptor: &ProtocolDescriptor,
     faults: Faults,
-    timed: Option<&Timed>,
+    timed: Option<&TimedNetworkModel>,
     settings: &[(String, String)],
-) -> Beside {
-    let own = timed.is_none_or(|timed| timed.is_within(card)) && faults <= card.faults;
-    let kept = |claim: &Claim| claim.is_made_with(settings) || !claim.is_made_with(&[]);
-    if own && card.claims.iter().all(kept) { Beside::Nothing } else { Beside::Everything }
+) -> UnclaimedRequirementPolicy {
+    let is_within_model =
+        timed.is_none_or(|timed| timed.is_within(descriptor)) && faults <= descriptor.faults;
+    let is_still_claimed = |claim: &Claim| claim.applies_with(settings) || !claim.applies_with(&[]);
+    if is_within_model && descriptor.claims.iter().all(is_still_claimed) {
+        UnclaimedRequirementPolicy::Nothing
+    } else {
+        UnclaimedRequirementPolicy::AllClaimed
+    }
+}
+
+/// Returns the commander or first king that `--commander` names, or p0.
+fn read_commander(
+    question: &Question,
+    descriptor: &ProtocolDescriptor,
+    group: Group,
+) -> Result<Process, CommandError> {
+    match &question.commander {
+        None => Ok(Process(0)),
+        Some(_) if descriptor.special.is_none() => {
+            Err(CommandError::usage(format!("{} has no commander and no king", descriptor.name)))
+        }
+        Some(name) => read_process(name, group),
+    }
 }

@@ -1,16 +1,16 @@
-//! From words to one checked experiment.
+//! Parses command-line options and scenario files into a validated `ExperimentConfig`.
 
 pub(crate) mod args;
-pub(crate) mod built_in;
-pub(crate) mod certificate;
+pub(crate) mod decision_table_protocol;
+pub(crate) mod embedded_scenarios;
 pub(crate) mod experiment;
-pub(crate) mod files;
-pub(crate) mod included;
-pub(crate) mod known;
-pub(crate) mod letters;
+pub(crate) mod message_script;
+pub(crate) mod option_parsers;
 pub(crate) mod question;
-pub(crate) mod reading;
-pub(crate) mod scenario;
-pub(crate) mod table;
-pub(crate) mod timed;
-pub(crate) mod written;
+pub(crate) mod read_certificate;
+pub(crate) mod scenario_file;
+pub(crate) mod scenario_list;
+pub(crate) mod scripted_fault;
+pub(crate) mod search_file_args;
+pub(crate) mod shell_completion;
+pub(crate) mod timed_options;

@@ -1,10 +1,11 @@
-//! The question: all that decides an answer, as one value.
+//! `Question`: the options of a check, run or sweep (protocol, group size, fault model and
+//! requirements), as one value.
 //!
-//! Each field is declared once. Its option, its key in a scenario file, its help and its place in
-//! the line `reproduce:` all come from that. The first paragraph of a comment is what `-h` prints.
+//! Each field is declared once, which defines its option, its key in a scenario file, its help and
+//! its position in the `reproduce:` line. `-h` prints the first paragraph of a comment.
 
-pub(crate) mod kind;
-mod list;
+pub(crate) mod keyword;
+mod list_values;
 mod settings;
 
 use std::fmt::{self, Display};
@@ -16,22 +17,26 @@ use quorate_kernel::{Faults, Links, Timing};
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 
-pub use self::list::{List, Values};
+pub use self::list_values::{CommaSeparatedList, ValueDomainSpec};
 pub(crate) use self::settings::read_setting;
-use super::known::Known;
+use super::shell_completion::ShellCompletionParser;
 
-/// The headings of the options in the help.
+/// The help heading of the options about faults.
 pub(crate) const FAULTS: &str = "Faults";
+/// The help heading of the options about the network.
 pub(crate) const NETWORK: &str = "Network";
+/// The help heading of the options about the search.
 pub(crate) const SEARCH: &str = "Search";
-/// The heading of the options that fix single events. A search tries them all, and hides these.
+/// The help heading of the options that script individual events. `check` tries all events, and
+/// hides these.
 pub(crate) const SCRIPT: &str = "Events of a run";
 
-/// What is asked about a protocol: the group, the model, the requirements, and for a single run
-/// its events. All that is not set has the default that the protocol's description gives it.
+/// The specification of a check, run or sweep: the protocol, group, model and requirements, and for
+/// a single run its scripted events. Unset fields default to the values in the protocol's
+/// description.
 ///
-/// The fields are the options of the command line and the keys of a scenario file. Single events
-/// are written as they are there. [`Display`] prints the options, and `parse` reads a scenario.
+/// The fields are the command-line options and the keys of a scenario file. Scripted events use the
+/// same string syntax. [`Display`] prints the options, and `parse` reads a scenario.
 ///
 /// ```
 /// use quorate::prelude::*;
@@ -48,30 +53,31 @@ pub(crate) const SCRIPT: &str = "Events of a run";
 #[command(about = None, long_about = None, next_help_heading = "Question")]
 #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
 pub struct Question {
-    /// One line that says what the question shows
+    /// A one-line description of what a scenario file with these options demonstrates
     #[arg(skip)]
     pub title: Option<String>,
     /// A protocol, a built-in scenario, or a scenario file
     ///
     /// `quorate list` and `quorate list --scenarios` print the names.
-    #[arg(value_name = "PROTOCOL|FILE", required = true, value_parser = Known::subject())]
+    #[arg(value_name = "PROTOCOL|FILE", required = true)]
+    #[arg(value_parser = ShellCompletionParser::subject())]
     pub protocol: Option<String>,
     /// Number of processes [default: the fewest for f]
     #[arg(short = 'n', value_name = "N", allow_negative_numbers = true)]
     pub n: Option<i64>,
-    /// Largest number of faults [default: the most for n]
+    /// Number of faults tolerated [default: the most for n]
     #[arg(short = 'f', value_name = "F", allow_negative_numbers = true)]
     pub f: Option<i64>,
     /// The values that can be proposed: how many (3), or their names (1pm,3pm,4pm) [default: 2]
     #[arg(long, value_name = "K|NAME,...")]
-    pub values: Option<Values>,
+    pub values: Option<ValueDomainSpec>,
     /// Set a parameter of the protocol
     ///
     /// `quorate explain PROTOCOL` lists them.
     #[arg(long, value_name = "KEY=VALUE", value_parser = read_setting)]
     #[serde(with = "settings")]
     pub set: Vec<(String, String)>,
-    /// Run the protocol with a known mistake
+    /// Run a mutant: the protocol with a known bug
     ///
     /// `quorate explain PROTOCOL` lists them.
     #[arg(long, value_name = "NAME")]
@@ -82,10 +88,10 @@ pub struct Question {
     /// Use the variant of the protocol that signs its messages
     #[arg(long)]
     pub signed: bool,
-    /// The kind of faults
+    /// The fault model
     #[arg(long, value_name = "KIND", help_heading = FAULTS)]
-    #[arg(value_parser = kind::parser::<Faults>())]
-    #[serde(with = "kind")]
+    #[arg(value_parser = keyword::parser::<Faults>())]
+    #[serde(with = "keyword")]
     pub faults: Option<Faults>,
     /// Number of rounds [default: as many as the protocol needs]
     #[arg(long, value_name = "R")]
@@ -94,29 +100,28 @@ pub struct Question {
     ///
     /// For generals: the order of the commander alone.
     #[arg(long, value_name = "V,V,...", allow_hyphen_values = true)]
-    pub inputs: Option<List>,
-    /// Crash a process: p3@2 in round 2, p3@150ms in time
+    pub inputs: Option<CommaSeparatedList>,
+    /// Crash a process: p3@2 (round 2), or p3@150ms
     ///
     /// p3@2 crashes before it sends in round 2. With p3@2:p0,p1 its messages of that round reach
-    /// p0 and p1, and nobody else.
+    /// only p0 and p1.
     ///
-    /// p3@150ms crashes at that time. With p3@150ms:p0 it crashes in its next step after that
-    /// time, and only the messages to p0 leave. With p3@150ms/2 its disk loses the last two
-    /// records.
+    /// p3@150ms crashes at that time. With p3@150ms:p0 it crashes in its next step after that time,
+    /// and only its messages to p0 are sent. With p3@150ms/2 its disk loses the last two records.
     #[arg(long, value_name = "P@R[:Q,...]", help_heading = SCRIPT)]
     pub crash: Vec<String>,
     /// Restart a crashed process: p3@900ms
     #[arg(long, value_name = "P@TIME", help_heading = SCRIPT)]
     pub restart: Vec<String>,
-    /// Separate groups for a while: 'p0,p1|p2,p3@100ms..2s'
+    /// Partition the network for a time interval: 'p0,p1|p2,p3@100ms..2s'
     ///
     /// With > in place of |, only messages from the left to the right are lost.
     #[arg(long, value_name = "P,...|P,...@FROM..TO", help_heading = SCRIPT)]
     pub partition: Vec<String>,
-    /// Stop a process for a while; it does not notice: p1@10ms..40ms
+    /// Pause a process for a time interval, without its noticing: p1@10ms..40ms
     #[arg(long, value_name = "P@FROM..TO", help_heading = SCRIPT)]
     pub pause: Vec<String>,
-    /// Change a clock: p1@20ms+5ms
+    /// Step a clock or change its rate: p1@20ms+5ms
     ///
     /// With p1@20ms+5ms the timers of p1 fire 5 ms early, with -5ms late. With p1@20ms*1.1 its
     /// clock runs 10 % fast from then on.
@@ -131,74 +136,77 @@ pub struct Question {
     pub flip: Vec<String>,
     /// Make a process Byzantine: p3, p3=silent
     ///
-    /// Other manners are random, equivocate, flip and worst. The default is worst: the lies that
-    /// break a requirement, if there are any.
-    #[arg(long, value_name = "P[=MANNER]", help_heading = FAULTS)]
+    /// The other strategies are random, equivocate, flip and worst. The default, worst, searches
+    /// for lies that violate a requirement.
+    #[arg(long, value_name = "P[=STRATEGY]", help_heading = FAULTS)]
     pub traitor: Vec<String>,
     /// Count a process as faulty although it follows the protocol: p3
     #[arg(long, value_name = "P", help_heading = SCRIPT)]
     pub faulty: Vec<String>,
     /// Change one message of a Byzantine process: p3@2:p1=0
     ///
-    /// p3@2:p1=0 sends 0 to p1 in round 2, and p3@2:p1= sends nothing. On a network, 'p3>p1#2=0'
-    /// changes the message number 2 from p3 to p1; the first has the number 0.
-    #[arg(long, value_name = "P@R:Q=WORD", help_heading = SCRIPT)]
+    /// p3@2:p1=0 sends 0 to p1 in round 2, and p3@2:p1= sends nothing. In a timed run, 'p3>p1#2=0'
+    /// changes message 2 from p3 to p1, counting from 0.
+    #[arg(long, value_name = "P@R:Q=VALUE", help_heading = SCRIPT)]
     pub lie: Vec<String>,
-    /// Drop a message at its sender: p3@2:p1
+    /// Drop a message at its sender (send omission): p3@2:p1
     ///
-    /// p3@2:p1 does not send to p1 in round 2. On a network, 'p3>p1#2' does not send the message
-    /// number 2 from p3 to p1; the first has the number 0.
+    /// With p3@2:p1, p3 does not send to p1 in round 2. In a timed run, 'p3>p1#2' omits message 2
+    /// from p3 to p1, counting from 0.
     #[arg(long, value_name = "P@R:Q", help_heading = SCRIPT)]
     pub omit: Vec<String>,
-    /// Drop a message at its receiver: p3@2:p1
+    /// Drop a message at its receiver (receive omission): p3@2:p1
     ///
-    /// p3@2:p1 does not receive what p1 sends to it in round 2. On a network, 'p1>p3#2' does not
-    /// receive the message number 2 from p1 to p3; the first has the number 0.
+    /// With p3@2:p1, p3 does not receive the message of p1 in round 2. In a timed run, 'p1>p3#2'
+    /// drops message 2 from p1 to p3, counting from 0.
     ///
-    /// In rounds with --links lossy, the link loses the message, and nobody is faulty.
+    /// In rounds with --links lossy, the link loses the message, and no process is faulty.
     #[arg(long, value_name = "P@R:Q", help_heading = SCRIPT)]
-    pub miss: Vec<String>,
+    pub omit_receive: Vec<String>,
     /// Send a request to a process at a time: p1@7.5ms=1
     ///
-    /// There are no other requests then.
+    /// The default requests are then not made.
     #[arg(long, value_name = "P@TIME=V", help_heading = NETWORK)]
-    pub ask: Vec<String>,
-    /// Set what happens to one message: 'p0>p1#2=25ms', =lost, =twice or =never
+    pub request: Vec<String>,
+    /// Set the outcome of one message: 'p0>p1#2=25ms', =lost, =twice or =never
     ///
-    /// 'p0>p1#2=25ms' delays the message number 2 from p0 to p1 by 25 ms; the first has the
-    /// number 0. Of a message that never arrives, the run ends before it does.
-    #[arg(long, value_name = "P>Q#K=FATE", help_heading = SCRIPT)]
+    /// 'p0>p1#2=25ms' delays message 2 from p0 to p1, counting from 0, by 25 ms. With =never, the
+    /// message is still in flight when the run ends.
+    #[arg(long, value_name = "P>Q#K=OUTCOME", help_heading = SCRIPT)]
     pub message: Vec<String>,
-    /// Set the results of random choices of processes: drawn, plain, or p1=2,0
+    /// Set the results of the processes' random choices: random, first, or p1=2,0
     ///
-    /// drawn takes them from the seed, and plain always takes the first option. p1=2,0 sets the
+    /// random derives them from the seed, and first always takes the first option. p1=2,0 sets the
     /// first two choices of p1.
-    #[arg(long, value_name = "WORD|P=K,...", help_heading = SCRIPT)]
-    pub lots: Vec<String>,
+    #[arg(long, value_name = "MODE|P=K,...", help_heading = SCRIPT)]
+    pub choices: Vec<String>,
     /// Set the length of one timeout: 'p1#2=5ms', or =never
     ///
-    /// 'p1#2=5ms' is for the timer number 2 that p1 sets; the first has the number 0.
+    /// 'p1#2=5ms' applies to timer 2 of those that p1 sets, counting from 0.
     #[arg(long, value_name = "P#K=TIME", help_heading = SCRIPT)]
     pub timeout: Vec<String>,
     /// Protect data against flipped bits: parity, crc, secded, tmr [default: none]
     ///
     /// The protocol itself is not changed. `messages=crc,states=secded,records=crc` gives each kind
-    /// of data its own code. A message with a detected error is dropped, and a process with one in
-    /// its state stops. Flips then name bits of the codeword: the data come first.
-    #[arg(long, value_name = "CODE", help_heading = FAULTS, value_parser = Known::codes())]
+    /// of data its own code. A message with a detected error is dropped. A process that detects an
+    /// error in its state stops. The bit number of a scripted flip counts the data bits first, and
+    /// then the check bits.
+    #[arg(long, value_name = "CODE", help_heading = FAULTS)]
+    #[arg(value_parser = ShellCompletionParser::codes())]
     pub protect: Option<String>,
-    /// What is known about delays
+    /// The timing model: what is assumed about message delays
     #[arg(long, value_name = "KIND", help_heading = NETWORK)]
-    #[arg(value_parser = kind::parser::<Timing>())]
-    #[serde(with = "kind")]
+    #[arg(value_parser = keyword::parser::<Timing>())]
+    #[serde(with = "keyword")]
     pub timing: Option<Timing>,
-    /// The kind of links
+    /// The link model
     ///
-    /// Strong links deliver every message. Reliable ones may lose it if an end crashes. Lossy ones
-    /// lose and repeat messages, but deliver what is sent again and again.
+    /// Strong links deliver every message. Reliable links may lose a message if an endpoint
+    /// crashes. Lossy (fair-loss) links lose and duplicate messages, but deliver one that is
+    /// retransmitted for ever.
     #[arg(long, value_name = "KIND", help_heading = NETWORK)]
-    #[arg(value_parser = kind::parser::<Links>())]
-    #[serde(with = "kind")]
+    #[arg(value_parser = keyword::parser::<Links>())]
+    #[serde(with = "keyword")]
     pub links: Option<Links>,
     /// Delay of messages: 5ms, or 1ms..10ms
     #[arg(long, value_name = "TIME[..TIME]", help_heading = SCRIPT)]
@@ -211,12 +219,12 @@ pub struct Question {
     /// With partial synchrony, only before GST.
     #[arg(long, value_name = "PERCENT", help_heading = SCRIPT)]
     pub slow: Option<String>,
-    /// Percentage of messages that arrive twice before GST
+    /// Percentage of messages that are duplicated before GST
     #[arg(long, value_name = "PERCENT", help_heading = SCRIPT)]
-    pub repeat: Option<String>,
-    /// Time after which there are no more faults and all delays are bounded (GST)
-    #[arg(long, value_name = "TIME", visible_alias = "gst", help_heading = SCRIPT)]
-    pub calm: Option<String>,
+    pub duplicate: Option<String>,
+    /// Global stabilisation time: after it, there are no more faults and all delays are bounded
+    #[arg(long, value_name = "TIME", help_heading = SCRIPT)]
+    pub gst: Option<String>,
     /// Latest time at which the run ends
     #[arg(long, value_name = "TIME", help_heading = SCRIPT)]
     pub until: Option<String>,
@@ -227,32 +235,32 @@ pub struct Question {
     /// Deliver the messages of each link in the order of sending
     #[arg(long, help_heading = NETWORK)]
     pub fifo: bool,
-    /// Let disks lose, in a crash, records that they had confirmed
+    /// Let a crash lose records that the disk had already acknowledged
     #[arg(long, help_heading = FAULTS)]
-    pub forgetful: bool,
-    /// Requirements to test [default: all promised ones]
+    pub lossy_disks: bool,
+    /// Requirements to check [default: all claimed ones]
     #[arg(long, value_name = "NAME,...")]
-    pub require: Option<List>,
-    /// Seed of everything random
+    pub require: Option<CommaSeparatedList>,
+    /// Seed of all random choices
     #[arg(long, value_name = "S", help_heading = SEARCH)]
     pub seed: Option<u64>,
     /// Exit with code 0 if this is the verdict, else with 1
     #[arg(long, value_enum, help_heading = OUTPUT)]
-    pub expect: Option<Expect>,
+    pub expect: Option<ExpectedVerdict>,
     /// Stop after this time: 500ms, 60s, 5m
     #[arg(long, value_name = "TIME", help_heading = SEARCH)]
     pub budget: Option<String>,
-    /// The bounds and the method of a search. Only `check` reads them
+    /// The bounds and method of a model-checking search. Only `check` uses them
     #[arg(skip)]
-    pub search: Bounds,
+    pub search: SearchBounds,
 }
 
-/// The bounds of a search, which its verdict names, and its method. In a scenario file they are
-/// the table `[search]`.
+/// The bounds of a model-checking search, which its verdict states, and its method. In a scenario
+/// file they form the table `[search]`.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize)]
 #[command(about = None, long_about = None, next_help_heading = SEARCH)]
 #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
-pub struct Bounds {
+pub struct SearchBounds {
     /// Largest number of timeouts before the last fault [default: 2]
     #[arg(long, alias = "timers", value_name = "K")]
     pub max_timeouts: Option<u8>,
@@ -265,32 +273,32 @@ pub struct Bounds {
     /// Largest number of messages from Byzantine processes [default: no limit]
     #[arg(long, alias = "lies", value_name = "K", help_heading = FAULTS)]
     pub max_lies: Option<u16>,
-    /// Largest number of messages that links lose; they repeat none [default: no limit]
+    /// Largest number of messages that links lose; they duplicate none [default: no limit]
     ///
     /// It implies --links lossy. Messages to and from a process that crashes do not count.
     #[arg(long, value_name = "K", help_heading = FAULTS)]
     pub max_losses: Option<u8>,
-    /// After the last fault: how often other timers may fire before a pending one must [default: 2]
+    /// After GST: how often other timers may fire before a pending one must [default: 2]
     ///
     /// Between 1 and 15.
     #[arg(long, value_name = "K", value_parser = clap::value_parser!(u8).range(1..=15))]
-    pub pace: Option<u8>,
+    pub timer_ratio: Option<u8>,
     /// Deliver each message at most once over lossy links [default: any number of times]
     #[arg(long, help_heading = NETWORK)]
-    pub once: bool,
-    /// Make the requests of time 0 before any message arrives [default: at any time]
+    pub no_duplicates: bool,
+    /// Make the requests of time 0 before any message is delivered [default: at any time]
     #[arg(long, help_heading = NETWORK)]
     pub requests_first: bool,
     /// Compare states by 128-bit fingerprints [default: 64 bits]
     #[arg(long)]
-    pub wide: bool,
-    /// Search every order of deliveries, also where the order makes no difference
+    pub wide_fingerprints: bool,
+    /// Explore every order of deliveries, even where they commute
     #[arg(long)]
     pub no_reduction: bool,
-    /// Let the adversary choose the results of coins in infinite runs [default: chance does]
+    /// Let the adversary choose the results of coin flips in infinite runs [default: random]
     #[arg(long)]
-    pub any_lots: bool,
-    /// Search also what differs only in the names of processes or values
+    pub adversarial_coins: bool,
+    /// Disable symmetry reduction over processes and values
     #[arg(long)]
     pub no_symmetry: bool,
     /// Show a fair run that stays undecided for this many steps
@@ -304,52 +312,52 @@ pub struct Bounds {
     ///
     /// Prints the exact minimum and maximum over all schedules and faults.
     #[arg(long, value_name = "R", value_parser = clap::value_parser!(u32).range(1..=64))]
-    pub odds: Option<u32>,
-    /// How a Byzantine process lies [default: words]
+    pub probabilities: Option<u32>,
+    /// How Byzantine processes are modelled [default: messages]
     #[arg(long, value_enum, help_heading = FAULTS)]
-    pub liar: Option<Lying>,
-    /// Which infinite runs are fair: only those can violate termination [default: weak]
+    pub adversary: Option<ByzantineAdversary>,
+    /// The fairness assumption; only fair infinite runs can violate liveness [default: weak]
     #[arg(long, value_enum)]
     pub fairness: Option<Fairness>,
 }
 
-/// The verdict that a script expects.
+/// The verdict that `--expect` requires for exit code 0.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Expect {
+pub enum ExpectedVerdict {
     /// No requirement is violated
     Holds,
     /// A requirement is violated
     Violated,
-    /// A theorem says that it is impossible
+    /// An impossibility theorem applies
     Impossible,
 }
 
-/// The way in which a Byzantine process lies.
+/// How a search models Byzantine processes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Lying {
-    /// It sends any message that a receiver can tell from the others
-    Words,
-    /// It is two correct copies of the process under one name, each with its own input
+pub enum ByzantineAdversary {
+    /// A Byzantine process sends any message that the receiver can distinguish
+    Messages,
+    /// A Byzantine process is two correct copies with one identity, each with its own input
     Twins,
 }
 
-/// The fairness that infinite runs have.
+/// The fairness assumption for infinite runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Fairness {
-    /// A step that stays possible is taken at some time
+    /// A step that stays enabled is eventually taken
     Weak,
-    /// A step that is possible again and again is taken at some time
+    /// A step that is enabled infinitely often is eventually taken
     Strong,
 }
 
-/// A method for each field that is named, which sets it.
+/// Generates a builder method for each listed field.
 macro_rules! setters {
     ($($field:ident $(.$inner:ident)? => $name:ident: $kind:ty,)*) => {
         $(
-            #[doc = concat!("The same question with `", stringify!($name), "` set.")]
+            #[doc = concat!("Returns the question with `", stringify!($name), "` set.")]
             #[must_use]
             pub fn $name(mut self, value: $kind) -> Self {
                 self.$field$(.$inner)? = Some(value.into());
@@ -360,7 +368,7 @@ macro_rules! setters {
 }
 
 impl Question {
-    /// A question about `n` processes of which at most `f` fail.
+    /// Creates a question about `n` processes, of which at most `f` are faulty.
     pub fn new(n: u16, f: u16) -> Self {
         Self { n: Some(n.into()), f: Some(f.into()), ..Self::default() }
     }
@@ -373,7 +381,7 @@ impl Question {
         links => links: Links,
         rounds => rounds: u16,
         seed => seed: u64,
-        inputs => inputs: impl Into<List>,
+        inputs => inputs: impl Into<CommaSeparatedList>,
         max_flips => max_flips: u16,
         search.max_timeouts => max_timeouts: u8,
         search.max_crashes => max_crashes: u8,
@@ -382,31 +390,32 @@ impl Question {
         search.max_losses => max_losses: u8,
     }
 
-    /// The same question with more requirements to test. Once any is named, no other is tested.
+    /// Adds requirements to check. Once any is named, only the named ones are checked.
     #[must_use]
-    pub fn require(mut self, names: impl Into<List>) -> Self {
-        self.require.get_or_insert(List(Vec::new())).0.extend(names.into().0);
+    pub fn require(mut self, names: impl Into<CommaSeparatedList>) -> Self {
+        self.require.get_or_insert(CommaSeparatedList(Vec::new())).0.extend(names.into().0);
         self
     }
 
-    /// The same question with a parameter of the protocol set.
+    /// Sets a parameter of the protocol.
     #[must_use]
     pub fn set(mut self, key: &str, value: impl Display) -> Self {
         self.set.push((key.into(), value.to_string()));
         self
     }
 
-    /// The name of the protocol or of the scenario; empty if there is none.
+    /// Returns the name of the protocol or scenario file to examine; empty if there is none.
     pub(crate) fn subject(&self) -> &str {
         self.protocol.as_deref().unwrap_or_default()
     }
 
-    /// The names of the requirements that are asked for.
+    /// Returns the requirement names given with `--require`.
     pub(crate) fn required(&self) -> &[String] {
         self.require.as_ref().map_or(&[], |names| &names.0)
     }
 
-    /// The fields that say something, by their keys, in the order of their declaration.
+    /// Returns the options that are set as a TOML table, in declaration order except that the seed
+    /// comes last.
     pub(crate) fn table(&self) -> Table {
         fn prune(table: &mut Table) {
             table.retain(|_, value| match value {
@@ -428,14 +437,17 @@ impl Question {
         table
     }
 
-    /// A scenario with options added. They replace its single values, and add to its events.
+    /// Returns these options of a scenario file, overridden by the command-line `options`. Those
+    /// replace single values and add to the lists of scripted events.
     pub(crate) fn overlay(&self, options: &Self) -> Self {
         let without_seed = |one: &Self| Self { seed: None, ..one.clone() }.table();
         let mut table = without_seed(self);
         for (key, given) in without_seed(options).into_iter().filter(|(key, _)| key != "protocol") {
             match (table.get_mut(&key), given) {
                 (Some(Value::Table(mine)), Value::Table(given)) => mine.extend(given),
-                (Some(Value::Array(mine)), Value::Array(given)) if !LISTS.contains(&&*key) => {
+                (Some(Value::Array(mine)), Value::Array(given))
+                    if !COMMA_LIST_KEYS.contains(&&*key) =>
+                {
                     mine.extend(given);
                 }
                 (_, given) => drop(table.insert(key, given)),
@@ -445,34 +457,34 @@ impl Question {
         Self { seed: options.seed.or(self.seed), ..both }
     }
 
-    /// True if no field is set but those with these keys, and those that do not change a run.
-    pub(crate) fn says_only(&self, keys: &[&str]) -> bool {
+    /// Returns true if no option is set other than `keys`, `protocol`, `expect` and `budget`.
+    pub(crate) fn sets_only(&self, keys: &[&str]) -> bool {
         let is_allowed =
             |key: &str| keys.contains(&key) || ["protocol", "expect", "budget"].contains(&key);
         self.table().keys().all(|key| is_allowed(key))
     }
 
-    /// The command line that asks this question.
+    /// Returns the command line `quorate <verb> ...` that has these options.
     pub(crate) fn command(&self, verb: &str) -> String {
         format!("quorate {verb} {self}")
     }
 
-    /// The kinds of failure that are said to happen.
-    pub(crate) fn kinds(&self) -> Vec<Faults> {
+    /// Returns the fault kinds that the scripted faults imply.
+    pub(crate) fn scripted_fault_kinds(&self) -> Vec<Faults> {
         let all = [
             (&self.crash, Faults::Crash),
             (&self.omit, Faults::Omission),
-            (&self.miss, Faults::GeneralOmission),
+            (&self.omit_receive, Faults::GeneralOmission),
             (&self.lie, Faults::Byzantine),
         ];
-        all.into_iter().filter(|(said, _)| !said.is_empty()).map(|(_, kind)| kind).collect()
+        all.into_iter().filter(|(values, _)| !values.is_empty()).map(|(_, kind)| kind).collect()
     }
 }
 
-/// The keys whose lists are one value, with commas on the command line.
-const LISTS: [&str; 3] = ["values", "inputs", "require"];
+/// The options whose list is a single comma-separated value on the command line.
+const COMMA_LIST_KEYS: [&str; 3] = ["values", "inputs", "require"];
 
-/// Adds the arguments that give a key its value.
+/// Appends the command-line arguments that set `key` to `value`.
 fn push_option(key: &str, value: &Value, out: &mut Vec<String>) {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), String::from);
     let mut push = |text: &str| {
@@ -487,7 +499,7 @@ fn push_option(key: &str, value: &Value, out: &mut Vec<String>) {
             all.iter().for_each(|(name, value)| push(&format!("{name}={}", text(value))));
         }
         Value::Table(all) => all.iter().for_each(|(key, value)| push_option(key, value, out)),
-        Value::Array(all) if LISTS.contains(&key) => {
+        Value::Array(all) if COMMA_LIST_KEYS.contains(&key) => {
             push(&all.iter().map(text).collect::<Vec<_>>().join(","));
         }
         Value::Array(all) => all.iter().for_each(|one| push(&text(one))),
@@ -495,7 +507,7 @@ fn push_option(key: &str, value: &Value, out: &mut Vec<String>) {
     }
 }
 
-/// The arguments of the command line, quoted for a shell.
+/// Formats the options as command-line arguments, quoted for a shell.
 impl Display for Question {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut all = Vec::new();

@@ -1,20 +1,20 @@
-// What can be changed in the past of a run, as options of the command line. The program decides
-// whether a protocol has such a fault; what it answers is shown.
+// The faults that the user can inject into a run, as command-line options. The program decides
+// whether the protocol's fault model allows them, and the lab shows its error if not.
 
 const isSent = (event) => event.event === "send" || event.event === "unsent";
 
-// The changes of one message: { label, option, value }. A lie also has the truth: what is said
-// in its place is chosen next.
-export function ofMessage(run, at) {
+// Returns the faults for one message, as { label, option, value }. A lie also has `truth`, the
+// original message; the user chooses its replacement next.
+export function messageFaults(run, at) {
   const event = run.events[at];
   const [from, to] = [`p${event.process}`, `p${event.to}`];
-  const truth = event.should ?? event.message;
-  if (!run.inTime) {
+  const truth = event.honest ?? event.message;
+  if (!run.isTimed) {
     const sent = `${from}@${event.round}:${to}`;
     const missed = `${to}@${event.round}:${from}`;
     return [
       { label: `${from} does not send it`, option: "--omit", value: sent },
-      { label: `${to} does not receive it`, option: "--miss", value: missed },
+      { label: `${to} does not receive it`, option: "--omit-receive", value: missed },
       { label: "one bit of it flips", option: "--flip", value: `${sent}#0` },
       { label: `${from} lies`, option: "--lie", value: `${sent}=`, truth },
     ];
@@ -33,11 +33,11 @@ export function ofMessage(run, at) {
   ];
 }
 
-// The changes of a process at an event.
-export function ofProcess(run, at) {
+// Returns the faults for the process of the event at index `at`.
+export function processFaults(run, at) {
   const event = run.events[at];
   const name = `p${event.process}`;
-  if (!run.inTime) {
+  if (!run.isTimed) {
     const round = Math.max(1, event.round);
     return [
       { label: `${name} crashes in round ${round}`, option: "--crash", value: `${name}@${round}` },
@@ -62,30 +62,30 @@ export function ofProcess(run, at) {
     { label: `${name} is cut off for 20 ms`, option: "--partition", value: `${cut}${span}` },
     { label: "one bit of its state flips", option: "--flip", value: `${name}@${now}ms` },
     { label: `${name} is a traitor`, option: "--traitor", value: name },
-    ...lots(run, at),
+    ...otherOutcomes(run, at),
   ];
 }
 
-// The other ways in which a random choice of the step can end, if there are few.
-function lots(run, at) {
+// Returns the alternative outcomes of the step's last random choice that has at most 8 outcomes.
+function otherOutcomes(run, at) {
   const { process } = run.events[at];
   const { from, to } = run.steps[run.stepOf(at) - 1];
-  const isLot = (event) => event.event === "choose" && event.process === process;
-  const last = run.events.slice(from, to).findLast((event) => isLot(event) && event.options < 9);
+  const isChoice = (event) => event.event === "choose" && event.process === process;
+  const last = run.events.slice(from, to).findLast((event) => isChoice(event) && event.options < 9);
   if (!last) return [];
-  const before = run.events.filter((event) => isLot(event) && event.i < last.i);
+  const before = run.events.filter((event) => isChoice(event) && event.i < last.i);
   const ways = Array.from({ length: last.options }, (_, way) => way);
   return ways.filter((way) => way !== last.chosen).map((way) => ({
-    label: `it draws ${way} in place of ${last.chosen}`,
-    option: "--lots",
+    label: `it draws ${way} instead of ${last.chosen}`,
+    option: "--choices",
     value: `p${process}=${[...before.map((event) => event.chosen), way].join(",")}`,
   }));
 }
 
 const round = (ms) => Number(ms.toFixed(3));
 
-// The words that a liar can say, as the program lists them when it is given one that is none.
-export function lies(complaint) {
-  const [, list] = /it can say (.*)$/s.exec(complaint) || [];
+// Parses the possible lies from the error that the program prints for an invalid lie.
+export function lies(errorText) {
+  const [, list] = /it can say (.*)$/s.exec(errorText) || [];
   return list ? list.trim().split("; ") : [];
 }

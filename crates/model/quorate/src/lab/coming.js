@@ -1,11 +1,11 @@
-// What can come next on a network, as the program lists it: each event can be let come first.
+// Lists the events that can happen next in a timed run, and lets the user schedule one first.
 import { $, button, element } from "./dom.js";
 
-// How long a step is shown before the program is asked, in milliseconds: who scrolls asks nothing.
-const REST = 150;
+// The debounce delay in ms before the program is queried, so that scrolling sends no queries.
+const DEBOUNCE_MS = 150;
 
-export class Coming {
-  // `choose` is called with an event that is to come next.
+export class NextEvents {
+  // `choose` is called with the event that the user schedules next.
   constructor(ask, choose) {
     this.ask = ask;
     this.choose = choose;
@@ -16,17 +16,17 @@ export class Coming {
   }
 
   show(run, step) {
-    this.box.hidden = !run.inTime;
+    this.box.hidden = !run.isTimed;
     const ms = step > 0 ? run.when(step) / (run.header.time?.ticks_per_ms ?? 1) : 0;
     if (run === this.run && ms === this.ms) return;
     [this.run, this.ms, this.events] = [run, ms, []];
-    // What could come after another step is no choice any more.
+    // The events listed for the previous step are stale.
     this.list.replaceChildren();
     clearTimeout(this.waiting);
-    this.waiting = setTimeout(() => this.#load(), REST);
+    this.waiting = setTimeout(() => this.#load(), DEBOUNCE_MS);
   }
 
-  // Lets the event with this number, from 1, come next.
+  // Schedules the listed event with this number, counted from 1.
   pick(number) {
     const event = this.events[number - 1];
     if (event) this.choose(event);
@@ -34,7 +34,7 @@ export class Coming {
 
   async #load() {
     const { run, ms } = this;
-    if (!run?.inTime || !this.box.open) return;
+    if (!run?.isTimed || !this.box.open) return;
     const answer = await this.ask([...run.words, "--next", `${ms}ms`, "--format", "json"]);
     if (run !== this.run || ms !== this.ms) return;
     this.events = answer.out ? JSON.parse(answer.out).next : [];
@@ -46,7 +46,7 @@ export class Coming {
       const due = element("span", { class: "quiet" }, ` at ${event.due} ms`);
       return element("li", {}, node, event.due < 1e9 ? due : "");
     });
-    const none = "nothing: all has arrived, and no timer runs";
+    const none = "nothing: no message is in flight, and no timer is set";
     const nothing = element("li", { class: "quiet" }, none);
     this.list.replaceChildren(...(items.length > 0 ? items : [nothing]));
   }

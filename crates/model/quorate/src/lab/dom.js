@@ -1,4 +1,4 @@
-// Small helpers for the page.
+// DOM helpers.
 
 export const $ = (id) => document.getElementById(id);
 
@@ -16,14 +16,14 @@ export function button(text, action, attributes) {
   return element("button", { type: "button", click: action, ...attributes }, text);
 }
 
-// A table with a head of these texts.
+// Builds a table of CSS class `kind`, with the column titles `head`.
 export function table(kind, head, rows) {
   const cells = head.map((text) => element("th", { scope: "col" }, text));
   return element("table", { class: kind }, element("thead", {}, element("tr", {}, ...cells)),
     element("tbody", {}, ...rows));
 }
 
-// A style sheet that follows the system's choice of light or dark follows the switch instead.
+// Makes a style sheet's `prefers-color-scheme` rules follow the theme button instead of the system.
 export function follow(sheet, dark) {
   for (const rule of sheet.cssRules) {
     if (!(rule instanceof CSSMediaRule)) continue;

@@ -1,26 +1,27 @@
-// The program quorate in a browser: quorate.wasm, and what it needs of an operating system.
+// Runs the `quorate` program in a browser: loads quorate.wasm, and implements the WASI calls that
+// it needs on an in-memory file system.
 //
 // It works in a page, in a worker and in Node.js, and needs nothing else:
 //
 //     const engine = await start(fetch("quorate.wasm"));
 //     const { code, out, err, files } = await engine.run(["check", "om", "-n", "3", "-f", "1"]);
 
-/** The exit code of a run that ended by a defect, as in the program itself. */
+/** The program's exit code for an internal error. */
 const INTERNAL = 70;
 
-/** Errors as WASI numbers them. */
+/** WASI error numbers. */
 const BAD_FILE = 8, EXISTS = 20, INVALID = 28, IS_FOLDER = 31, MISSING = 44, UNSUPPORTED = 52, NOT_FOLDER = 54;
 
-/** Kinds of files as WASI numbers them. */
+/** WASI file types. */
 const TERMINAL = 2, FOLDER = 3, FILE = 4;
 
-/** Texts are without colours. */
+/** The environment variables: output is not coloured. */
 const ENVIRONMENT = ["NO_COLOR=1"];
 
-/** The end of a line that the next overwrites. */
+/** The carriage return that ends a progress line, which the next line overwrites. */
 const RETURN = "\r".charCodeAt(0);
 
-/** The number of the one open folder: the root. */
+/** The file descriptor of the root, the only preopened directory. */
 const ROOT = 3;
 
 /**
@@ -34,22 +35,22 @@ export async function start(wasm) {
   const given = await wasm;
   const module = given instanceof WebAssembly.Module ? given : await compiled(given);
   return {
-    /** The compiled program, which another worker can be given. */
+    /** The compiled module, which can be passed to another worker. */
     module,
 
     /**
-     * Runs the program with these words, as on a command line, until it ends.
+     * Runs the program to completion with these command-line arguments.
      *
-     * @param words the words after `quorate`
-     * @param files the files that it can read: texts or bytes by path. Every path is absolute.
-     * @param told is called with each text that the program writes to standard error, at once:
-     *   once a second how far a long search is. Such a line ends with a carriage return, and is not
-     *   in what is returned.
-     * @returns as a promise: the exit code, standard output, standard error, and the files that
-     *   were written. A file is a text, or its bytes if these are no text.
+     * @param words the arguments after `quorate`
+     * @param files the files that it can read, as strings or bytes by absolute path
+     * @param onProgress called immediately with each write to standard error. A long search reports
+     *   its progress once a second, in lines that end with a carriage return and are omitted
+     *   from the result.
+     * @returns a promise of the exit code, standard output, standard error, and the files that
+     *   were written. A file is a string, or bytes if it is not valid UTF-8.
      */
-    async run(words, files = {}, told = () => {}) {
-      const system = new System(["quorate", ...words], files, told);
+    async run(words, files = {}, onProgress = () => {}) {
+      const system = new System(["quorate", ...words], files, onProgress);
       const instance = await WebAssembly.instantiate(module, system.imports(module));
       system.memory = instance.exports.memory;
       const code = system.run(instance.exports._start);
@@ -58,7 +59,7 @@ export async function start(wasm) {
   };
 }
 
-/** The module of a response or of bytes, which may be compressed with gzip. */
+/** Compiles a module from a response or from bytes, which may be compressed with gzip. */
 async function compiled(given) {
   const bytes = new Uint8Array(given instanceof Response ? await given.arrayBuffer() : given);
   if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) return WebAssembly.compile(bytes);
@@ -66,7 +67,7 @@ async function compiled(given) {
   return WebAssembly.compile(await new Response(plain).arrayBuffer());
 }
 
-/** What ends the program: its exit code. */
+/** Thrown by `proc_exit` to unwind the program with its exit code. */
 class Exit {
   constructor(code) {
     this.code = code;
@@ -81,7 +82,7 @@ class File {
     this.isWritten = false;
   }
 
-  /** What it holds. */
+  /** The file's bytes, without the spare capacity. */
   get content() {
     return this.bytes.subarray(0, this.size);
   }
@@ -107,7 +108,7 @@ class File {
   }
 }
 
-/** A path without what does not matter: "/a/b" for "a//./b/". */
+/** Normalises a path: "a//./b/" becomes "/a/b". */
 function normal(path) {
   const parts = [];
   for (const part of path.split("/")) {
@@ -117,20 +118,20 @@ function normal(path) {
   return `/${parts.join("/")}`;
 }
 
-/** One run: the words, the files, and the functions of WASI that a program without threads needs. */
+/** The WASI environment of one single-threaded invocation: arguments, files and system calls. */
 class System {
-  constructor(words, files, told) {
+  constructor(words, files, onProgress) {
     this.words = words;
-    this.told = told;
+    this.onProgress = onProgress;
     this.memory = undefined;
     this.files = new Map();
-    // A search keeps there what memory has no room for.
+    // A search spills to /var/tmp when it exceeds its memory limit.
     this.folders = new Set(["/", "/var", "/var/tmp"]);
     for (const [path, content] of Object.entries(files)) {
       const bytes = typeof content === "string" ? new TextEncoder().encode(content) : content.slice();
       this.put(normal(path), new File(bytes));
     }
-    // Standard input is empty. Files have a place from which they are read and written.
+    // Standard input is empty. `at` is the read and write offset of an open file.
     this.open = new Map([0, 1, 2].map((number) => [number, { file: new File(), at: 0 }]));
     this.open.set(ROOT, { folder: "/" });
     this.live = new TextDecoder();
@@ -149,7 +150,7 @@ class System {
       return 0;
     } catch (ended) {
       if (ended instanceof Exit) return ended.code;
-      // The program says itself why it gave up, unless the engine of the browser ended it.
+      // The program reports its own failures, except when the WebAssembly engine aborts it.
       if (!this.text(2)) this.write(2, new TextEncoder().encode(`quorate: ${ended.message}\n`));
       return INTERNAL;
     }
@@ -175,8 +176,8 @@ class System {
   write(number, bytes) {
     const open = this.open.get(number);
     if (number === 2) {
-      this.told(this.live.decode(bytes, { stream: true }));
-      // What comes next overwrites a line that ends so: it tells how far a search is.
+      this.onProgress(this.live.decode(bytes, { stream: true }));
+      // A line that ends with a carriage return reports progress, and is not kept.
       if (bytes.at(-1) === RETURN) return;
     }
     const at = open.appends ? open.file.size : open.at;
@@ -184,7 +185,7 @@ class System {
     open.at = at + bytes.length;
   }
 
-  /** What the module imports. What is not here says that it is not supported. */
+  /** Builds the module's imports. Calls that are not implemented return `UNSUPPORTED`. */
   imports(module) {
     const system = this.calls();
     const all = {};
@@ -205,7 +206,7 @@ class System {
     const number32 = (at, value) => view().setUint32(at, value, true);
     const number64 = (at, value) => view().setBigUint64(at, BigInt(value), true);
 
-    /** Writes texts one after another, each with a zero at its end, and where they begin. */
+    /** Returns a call that writes `texts` as NUL-terminated strings, with a pointer to each. */
     const list = (texts) => (pointers, at) => {
       for (const text of texts) {
         const encoded = new TextEncoder().encode(`${text}\0`);
@@ -222,7 +223,7 @@ class System {
       return 0;
     };
 
-    /** Calls `each` with the parts of memory that a list of them names. */
+    /** Calls `each` with every buffer of an iovec array. */
     const parts = (at, count, each) => {
       for (let k = 0; k < count; k += 1) {
         each(bytes(view().getUint32(at + 8 * k, true), view().getUint32(at + 8 * k + 4, true)));
@@ -230,7 +231,7 @@ class System {
     };
 
     const status = (at, name, kind, size) => {
-      // Each file has a number of its own by which programs know it again.
+      // Derive an inode number from the path, so that the program can recognise a file.
       let inode = 1n;
       for (const letter of name) inode = (inode * 31n + BigInt(letter.codePointAt(0))) % (1n << 61n);
       bytes(at, 64).fill(0);
@@ -264,7 +265,7 @@ class System {
         return 0;
       },
       random_get: (at, length) => {
-        // At most so many bytes are given at once.
+        // `getRandomValues` fills at most 65,536 bytes per call.
         for (let done = 0; done < length; done += 65536) {
           crypto.getRandomValues(bytes(at + done, Math.min(65536, length - done)));
         }
@@ -282,11 +283,11 @@ class System {
         const open = this.open.get(number);
         if (!open) return BAD_FILE;
         bytes(at, 24).fill(0);
-        // The program tells a terminal how far a search is. One has no place to go to.
+        // Standard error poses as a terminal, because the program reports progress only to one.
         const isTerminal = number === 2;
         view().setUint8(at, isTerminal ? TERMINAL : open.file ? FILE : FOLDER);
         view().setUint16(at + 2, open.appends ? 1 : 0, true);
-        // All else is allowed.
+        // Grant all rights, except seek and tell on the terminal.
         view().setBigUint64(at + 8, isTerminal ? ~0x24n : ~0n, true);
         view().setBigUint64(at + 16, ~0n, true);
         return 0;
@@ -404,8 +405,8 @@ class System {
 }
 
 /**
- * Functions that the C library of some toolchains lacks: no thread can be started, and no path
- * leads elsewhere.
+ * Stubs for functions that the C library of some toolchains lacks. Creating a thread fails, and so
+ * does `realpath`.
  */
 const LIBRARY = {
   pthread_attr_init: () => 0,

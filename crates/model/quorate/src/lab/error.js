@@ -1,18 +1,18 @@
-// A published error: its story, the run that shows it, and the repaired protocol.
+// The panel for an erratum: its description, its counterexample, and the repaired protocol.
 import { $, button, element } from "./dom.js";
-import { complaint } from "./program.js";
+import { errorText } from "./program.js";
 import { split } from "./words.js";
 
 const PAGE = "/error.html";
 
 export class PublishedError {
-  // `lab` has what the page does: start, search, find, add, fill, tell.
+  // `lab` holds the page's actions: start, search, find, add, fill, tell.
   constructor(lab) {
     this.lab = lab;
     this.box = $("error");
   }
 
-  // Opens an entry of the program's list, with one of its wrong rules.
+  // Opens an entry of `quorate errata` at the case with index `at`.
   async open(entry, at = 0) {
     this.entry = entry;
     this.case = entry.cases[at];
@@ -33,7 +33,7 @@ export class PublishedError {
     this.lab.fill(line, true);
     const answer = await this.lab.search([...line, "--html", PAGE, "-q"], "Searching all runs");
     const page = answer.files[PAGE];
-    if (!page) return this.lab.tell(complaint(answer), "bad");
+    if (!page) return this.lab.tell(errorText(answer), "bad");
     return this.lab.add(page, { title: "as published", isFirst: true });
   }
 

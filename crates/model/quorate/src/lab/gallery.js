@@ -1,8 +1,7 @@
-// The stories, the published errors and the scenarios of the program, with a sentence each.
+// The gallery dialog: lists the exercises, errata and scenarios by title.
 import { $, button, element } from "./dom.js";
 
-// `learn` opens an exercise by its name, `tell` a published error, and `show` makes the run of a
-// scenario.
+// `learn` opens an exercise by name, `tell` opens an erratum, and `show` runs a scenario.
 export async function openGallery(ask, learn, tell, show) {
   const lists = [["exercise"], ["errata"], ["list", "--scenarios"]];
   const [exercises, errata, scenarios] =

@@ -1,19 +1,20 @@
-// A running group: its processes as they are, and what can be done to them by click.
+// The view of a live group (`lab --attach`): the status of each process, and buttons that inject
+// faults.
 import { $, button, element, table } from "./dom.js";
 
-// How often the group is asked, in milliseconds.
-const PAUSE = 700;
-// The most lines of what has happened that are kept.
+// The polling interval in milliseconds.
+const POLL_MS = 700;
+// The maximum number of lines in the event log.
 const LINES = 40;
 
-const NAMES = { part: "part", term: "term", index: "log index", revision: "revision" };
-const ORDERS = {
+const NAMES = { part: "role", term: "term", index: "log index", revision: "revision" };
+const ACTIONS = {
   runs: [["put", "Write"], ["pause", "Pause"], ["kill", "Kill"]],
   paused: [["resume", "Resume"], ["kill", "Kill"]],
-  down: [["start", "Start again"]],
+  down: [["start", "Restart"]],
 };
 
-export async function attend() {
+export async function attach() {
   document.body.classList.add("attached");
   const frame = element("div", { class: "wide" });
   const lines = element("ol", {});
@@ -44,14 +45,14 @@ export async function attend() {
       processes.forEach((one, at) => changes(before[at], one).forEach(tell));
       before = processes;
     } catch {
-      said.textContent = "The server of this page does not answer. Start it again.";
+      said.textContent = "The server of this page does not respond. Restart it.";
     }
-    await new Promise((resolve) => setTimeout(resolve, PAUSE));
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
 }
 
 function draw(processes, before, order) {
-  const head = ["process", "state", ...Object.values(NAMES), "do"];
+  const head = ["process", "state", ...Object.values(NAMES), "actions"];
   const rows = processes.map((one, at) => {
     const said = Object.keys(NAMES).map((key) => {
       const value = one.said?.[key];
@@ -60,7 +61,7 @@ function draw(processes, before, order) {
       return element("td", { class: isNew ? "changed" : undefined }, String(value ?? "-"));
     });
     const cut = one.cut ? ["heal", "Heal"] : ["cut", "Cut off"];
-    const orders = [...ORDERS[one.life], cut].map(([verb, text]) =>
+    const orders = [...ACTIONS[one.life], cut].map(([verb, text]) =>
       button(text, () => order(`${verb} ${one.name}`), { "data-order": `${verb} ${one.name}` }));
     const leads = one.said?.part === "leader";
     return element("tr", { class: leads ? "current" : one.life === "runs" ? undefined : "out" },
@@ -71,7 +72,7 @@ function draw(processes, before, order) {
   return table(undefined, head, rows);
 }
 
-// What is different about a process, in words.
+// Returns log lines for the changes in a process's status since the last poll.
 function changes(before, now) {
   if (!before) return [];
   const all = [];

@@ -1,14 +1,14 @@
-// The lab: runs as branches, the step that is shown, and what connects the parts of the page.
-// Nothing here knows a protocol; whatever is said about one comes from the program.
+// The lab's main module: holds the tree of runs and the current step, and connects the parts of the
+// page. It knows no protocol; all such information comes from the `quorate` program.
 import { $, button, element, follow } from "./dom.js";
-import { Coming } from "./coming.js";
+import { NextEvents } from "./coming.js";
 import { PublishedError } from "./error.js";
 import { openGallery } from "./gallery.js";
-import { attend } from "./group.js";
+import { attach } from "./group.js";
 import { Lesson } from "./lesson.js";
 import { Menu } from "./menu.js";
 import { Picture } from "./picture.js";
-import { Program, complaint, given } from "./program.js";
+import { Program, errorText, given } from "./program.js";
 import * as question from "./question.js";
 import { Run } from "./run.js";
 import { formats, save } from "./save.js";
@@ -20,7 +20,7 @@ const PAGE = "/run.html";
 const SCENARIO = "/run.toml";
 const LINK_MAX = 300;
 
-// Questions that are answered at once are not held up by a search.
+// Searches run in their own worker, so that they do not delay quick commands.
 const program = new Program();
 const searcher = new Program();
 let busy = program;
@@ -31,24 +31,24 @@ let why = null;
 let playing = 0;
 let isTableByRound = true;
 
-const ask = (words, files) => waiting("Making the run", program, () => program.ask(words, files));
+const ask = (words, files) => waiting("Running", program, () => program.ask(words, files));
 const search = (words, text) =>
-  waiting(text, searcher, (told) => searcher.ask(words, {}, told));
+  waiting(text, searcher, (onProgress) => searcher.ask(words, {}, onProgress));
 const picture = new Picture($("picture"), pick);
 const before = new Picture($("picture-before"), () => {});
 const change = (words, title) => make(words, { title, parent: current });
 const menu = new Menu(ask, change);
 const run = () => branches[current]?.run;
-const coming = new Coming((words) => program.ask(words), ({ option, value, text }) =>
+const coming = new NextEvents((words) => program.ask(words), ({ option, value, text }) =>
   change(changed(run().words, option, value), run().named(text)));
 const lesson = new Lesson({ ask, search, make, add, start, run });
 const published = new PublishedError({ start, search, find, add, fill: question.fill, tell });
 
-// Shows for how long the program has worked, and lets it be stopped.
+// Runs `work`, and meanwhile shows the elapsed time and a button that stops the worker.
 async function waiting(text, worker, work) {
   const began = performance.now();
   let progress = "";
-  const told = (said) => { progress = said.trim().split(/[\r\n]/).at(-1); };
+  const onProgress = (said) => { progress = said.trim().split(/[\r\n]/).at(-1); };
   const tick = () => {
     const seconds = Math.round((performance.now() - began) / 1000);
     busy = worker;
@@ -57,7 +57,7 @@ async function waiting(text, worker, work) {
   };
   const ticking = setInterval(tick, 1000);
   try {
-    return await work(told);
+    return await work(onProgress);
   } finally {
     clearInterval(ticking);
     $("searching").hidden = true;
@@ -66,7 +66,7 @@ async function waiting(text, worker, work) {
 
 // ---- Runs.
 
-// Makes a run and shows it; returns what the program complains about, if it does.
+// Executes a run and displays it. Returns the program's error message if it fails.
 async function make(words, options) {
   let answer;
   try {
@@ -75,12 +75,12 @@ async function make(words, options) {
     return error.message;
   }
   const html = answer.files[PAGE];
-  if (!html) return complaint(answer);
+  if (!html) return errorText(answer);
   add(html, options);
   return undefined;
 }
 
-// Shows a run that the program wrote as a page.
+// Adds a run from the HTML page that the program wrote for it, and displays it.
 function add(html, { title, parent, asked, at, until, isFirst }) {
   const made = new Run(html, question.names());
   if (isFirst) branches.length = 0;
@@ -90,7 +90,7 @@ function add(html, { title, parent, asked, at, until, isFirst }) {
   turn(made);
 }
 
-// Asks for the last moment from which a run that breaks something could still end well.
+// Finds a violating run's point of no return: the last moment at which the violation was avoidable.
 async function turn(made) {
   if (made.violated.length === 0 || made.words.length < 2) return;
   const words = [...made.words, "--point-of-no-return", "--format", "json"];
@@ -109,7 +109,7 @@ function open(index, at) {
   picture.draw(run());
   compare();
   question.chosen(run());
-  isTableByRound = !run().inTime;
+  isTableByRound = !run().isTimed;
   step = Math.max(0, Math.min(at ?? step, run().steps.length));
   listBranches();
   listFaults();
@@ -133,7 +133,7 @@ const runAgain = () => {
   return start(["run", ...question.words()]);
 };
 
-// The run from which this one was made, beside it.
+// Shows or hides the parent run beside the current one.
 function compare() {
   const isBeside = $("beside").getAttribute("aria-pressed") === "true";
   const other = branches[branches[current].parent]?.run;
@@ -151,8 +151,8 @@ async function find(words = question.searchWords()) {
   tell("");
   $("find").disabled = true;
   try {
-    // A run on a network is handed over as a scenario, one in rounds as a command.
-    const wanted = run()?.inTime ? ["--trace", SCENARIO] : [];
+    // The program returns a timed run as a scenario file, and a run in rounds as a command line.
+    const wanted = run()?.isTimed ? ["--trace", SCENARIO] : [];
     const line = [...words, "--format", "json", ...wanted];
     await found(words, await search(line, "Searching all runs"));
   } catch (error) {
@@ -163,27 +163,27 @@ async function find(words = question.searchWords()) {
 }
 
 async function found(asked, answer) {
-  if (!answer.out) return tell(complaint(answer), "bad");
+  if (!answer.out) return tell(errorText(answer), "bad");
   const report = JSON.parse(answer.out);
   const tone = report.verdict === "inconclusive" ? "" : "good";
   if (report.verdict !== "violated") return tell(proof(report), tone);
-  // A shortest one is known only where all runs were searched.
-  const options = { title: "shortest break", asked };
+  // Only an exhaustive search guarantees a shortest counterexample.
+  const options = { title: "shortest violation", asked };
   if (run()?.header.protocol === report.protocol) options.parent = current;
   let line = split(report.run || "").slice(1);
-  if (line[0] === "sweep") options.title = "a break";
+  if (line[0] === "sweep") options.title = "a violation";
   if (line[0] !== "run") {
-    // If the scenario was not asked for at once, the words that find it soonest are asked.
+    // If the first search wrote no scenario file, run the quickest command that reproduces it.
     const soonest = [...(line.length > 0 ? line : asked), "-q", "--trace", SCENARIO];
     const given = answer.files[SCENARIO] ? answer : await searcher.ask(soonest);
     const scenario = given.files[SCENARIO];
-    if (!scenario) return tell(complaint(given), "bad");
+    if (!scenario) return tell(errorText(given), "bad");
     options.files = { [SCENARIO]: scenario };
     line = ["run", SCENARIO];
   }
   const error = await make(line, options);
   if (error) return tell(error, "bad");
-  const broken = run().violated.map((judged) => run().brokenAt(judged));
+  const broken = run().violated.map((judged) => run().violatedAt(judged));
   go(broken.length > 0 ? Math.min(...broken) : run().steps.length);
   return undefined;
 }
@@ -194,7 +194,7 @@ function tell(text, tone = "") {
   $("answer").textContent = text;
 }
 
-// ---- What is shown.
+// ---- Display.
 
 function go(to) {
   if (!run()) return;
@@ -209,18 +209,18 @@ function show() {
   $("slider").value = String(step);
   $("count").textContent = `${step} of ${last}`;
   const said = step > 0
-    ? `${shown.whenSaid(step)}: ${shown.sentence(step)}` : "nothing has happened yet";
+    ? `${shown.whenText(step)}: ${shown.sentence(step)}` : "nothing has happened yet";
   $("now").textContent = said;
   $("now").title = said;
   $("slider").setAttribute("aria-valuetext", said);
   $("change").disabled = step === 0;
   const now = step > 0 ? shown.steps[step - 1] : { from: -1, to: -1 };
-  const broken = shown.violated.filter((judged) => step >= shown.brokenAt(judged));
+  const broken = shown.violated.filter((judged) => step >= shown.violatedAt(judged));
   const lit = new Set(broken.flatMap((judged) => shown.shown(judged)));
   picture.paint(shown.eventsAt(step), now, why?.cone ?? null, lit, shown.turning?.at);
   coming.show(shown, step);
   const turning = shown.turning && shown.stepOf(shown.turning.at);
-  const marks = [turning, ...broken.map((one) => shown.brokenAt(one))];
+  const marks = [turning, ...broken.map((one) => shown.violatedAt(one))];
   $("marks").replaceChildren(...marks.filter(Boolean).map((value) => element("option", { value })));
   verdict(shown, step, { ...why, toggle: toggleWhy }, go);
   drawTable();
@@ -255,7 +255,7 @@ function toggleWhy(judged) {
   const goals = about ? shown.shown(about) : now ? [now.to - 1] : [];
   if (goals.length === 0) return undefined;
   why = { judged: about, cone: shown.causes(goals) };
-  return go(Math.max(step, about ? shown.brokenAt(about) : 0));
+  return go(Math.max(step, about ? shown.violatedAt(about) : 0));
 }
 
 function listBranches() {
@@ -272,7 +272,7 @@ function listBranches() {
   nodes[current].scrollIntoView({ block: "nearest", inline: "nearest" });
 }
 
-// What was changed in this run; each can be taken back.
+// Lists the faults injected into this run, each as a button that removes it.
 function listFaults() {
   const isDelay = ([, value]) => /=[\d.]+[um]?s$/.test(value);
   const every = faults(run().words);
@@ -283,10 +283,10 @@ function listFaults() {
       const error = await make(rest, { title: `without ${value}`, parent: current });
       tell(error || "", "bad");
     };
-    return button(`${option} ${value} ×`, undo, { title: "make the run without this" });
+    return button(`${option} ${value} ×`, undo, { title: "run again without this change" });
   });
   const rest = every.length - nodes.length;
-  const times = rest === 1 ? "the time of 1 message" : `the times of ${rest} messages`;
+  const times = rest === 1 ? "the delay of 1 message" : `the delays of ${rest} messages`;
   const more = all.length > nodes.length ? `and ${rest} more` : times;
   if (rest > 0) nodes.push(element("span", { class: "quiet" }, more));
   if (nodes.length > 0) nodes.unshift("Changes: ");
@@ -312,7 +312,7 @@ async function share() {
   const note = length > LINK_MAX ? ` It is long: ${length} characters.` : "";
   try {
     await navigator.clipboard.writeText(url);
-    tell(`The link to this run is copied.${note}`);
+    tell(`Copied the link to this run.${note}`);
   } catch {
     tell(`Copy the link from here: ${url}`);
   }
@@ -344,7 +344,7 @@ async function learn(name, scene) {
   if (!error && given.solved) await lesson.solve();
 }
 
-// ---- Hands.
+// ---- User input.
 
 function pick(events, isMessage, press) {
   menu.open(run(), events, isMessage, [press.clientX, press.clientY]);
@@ -409,7 +409,7 @@ function gallery() {
 async function words(title, line) {
   const answer = await ask(line);
   $("text-title").textContent = title;
-  $("text-body").textContent = answer.out || complaint(answer);
+  $("text-body").textContent = answer.out || errorText(answer);
   $("text").showModal();
 }
 
@@ -475,12 +475,12 @@ window.addEventListener("hashchange", fromLink);
 theme(matchMedia("(prefers-color-scheme: dark)").matches);
 try {
   if (given.attached) {
-    await attend();
+    await attach();
   } else {
     await question.load(program, searcher);
     if (given.exercise && !location.hash) await learn(given.exercise, given.solved ? Infinity : 0);
     else await fromLink();
-    // The first picture stands in the page; the program starts once that is shown.
+    // The first diagram is embedded in the page, so the worker starts only after it is displayed.
     setTimeout(() => program.wake(), 100);
   }
 } catch (error) {

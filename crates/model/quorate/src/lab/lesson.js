@@ -1,11 +1,11 @@
-// An exercise: a story of a few scenes, and then something to find. The program has the text,
-// checks the answer and solves it.
+// The exercise panel: a story of a few scenes, followed by a task. The program supplies the text,
+// checks answers and computes the solution.
 import { $, button, element, table } from "./dom.js";
-import { complaint } from "./program.js";
+import { errorText } from "./program.js";
 import { join } from "./words.js";
 
 export class Lesson {
-  // `lab` has what the page does: ask, search, make, start, run.
+  // `lab` holds the page's actions: ask, search, make, add, start, run.
   constructor(lab) {
     this.lab = lab;
     this.box = $("lesson");
@@ -22,10 +22,10 @@ export class Lesson {
   // Opens an exercise by its name, at one of its scenes; the last one is the task.
   async open(name, at = 0) {
     const answer = await this.lab.ask(["exercise", name, "--format", "json"]);
-    if (!answer.out) return complaint(answer);
+    if (!answer.out) return errorText(answer);
     this.name = name;
-    this.told = JSON.parse(answer.out);
-    await this.#show(Math.min(at, this.told.story.length));
+    this.exercise = JSON.parse(answer.out);
+    await this.#show(Math.min(at, this.exercise.story.length));
     return undefined;
   }
 
@@ -35,7 +35,7 @@ export class Lesson {
   }
 
   async #show(at) {
-    const { title, story, task } = this.told;
+    const { title, story, task } = this.exercise;
     this.at = at;
     const scene = story[at];
     const count = `${at + 1} of ${story.length + 1}`;
@@ -69,7 +69,7 @@ export class Lesson {
         element("label", {}, element("input", { type: "checkbox", value: who }), ` ${who}`));
       const ready = button("Check", check(() => named().join(",") || "nobody"), { class: "main" });
       return element("div", {}, seen(task), element("p", { class: "tools" },
-        element("span", {}, "Who can have lied?"), ...boxes, ready, solve));
+        element("span", {}, "Who could have lied?"), ...boxes, ready, solve));
     }
     const most = task.changes ? `At most ${task.changes} of them` : "Any number of them";
     const options = task.options.map((one) => `--${one}`).join(", ");
@@ -83,15 +83,15 @@ export class Lesson {
   async #check(answer) {
     const words = ["exercise", this.name, "--answer", answer, "--format", "json"];
     const said = await this.lab.search(words, "Checking");
-    const { solved, text } = said.out ? JSON.parse(said.out) : { text: complaint(said) };
-    const learnt = solved ? `\n${this.told.task.lesson}` : "";
+    const { solved, text } = said.out ? JSON.parse(said.out) : { text: errorText(said) };
+    const learnt = solved ? `\n${this.exercise.task.lesson}` : "";
     this.#tell(`${solved ? "✓ Solved" : "✗ Not yet"}: ${text}.${learnt}`, solved);
   }
 
   async solve() {
     const words = ["exercise", this.name, "--solution", "--format", "json"];
     const said = await this.lab.search(words, "Solving");
-    if (!said.out) return this.#tell(complaint(said), false);
+    if (!said.out) return this.#tell(errorText(said), false);
     const { text, runs } = JSON.parse(said.out);
     document.body.classList.remove("hidden-run");
     for (const [index, { run, scenario, page }] of runs.entries()) {
@@ -104,7 +104,7 @@ export class Lesson {
       const files = scenario ? { "/solution.toml": scenario } : {};
       await this.lab.make(line, { title, files });
     }
-    return this.#tell(`${text}\n${this.told.task.lesson}`, true);
+    return this.#tell(`${text}\n${this.exercise.task.lesson}`, true);
   }
 
   #tell(text, isGood) {
@@ -113,7 +113,7 @@ export class Lesson {
   }
 }
 
-// What some processes received: one row a sender and round.
+// Builds a table of the messages that the observing processes received, by round and sender.
 function seen({ seen: all, by }) {
   const rows = new Map();
   for (const one of all) {

@@ -1,11 +1,11 @@
-// The menu that changes the past: for the events of a mark, or of the current step.
+// The menu that injects a fault at a mark of the diagram, or at the current step.
 import { $, button, element } from "./dom.js";
-import { complaint } from "./program.js";
-import { lies, ofMessage, ofProcess } from "./changes.js";
+import { errorText } from "./program.js";
+import { lies, messageFaults, processFaults } from "./changes.js";
 import { changed } from "./words.js";
 
 export class Menu {
-  // `ask` asks the program, and `change` makes the run again and returns what it complains about.
+  // `ask` runs a command. `change` repeats the run with new arguments, and returns any error.
   constructor(ask, change) {
     this.ask = ask;
     this.change = change;
@@ -24,14 +24,14 @@ export class Menu {
     this.before?.focus({ preventScroll: true });
   }
 
-  // `place` is a point on the screen, or nothing for the middle of the diagram.
+  // Opens the menu at `place`, a point on the screen, or by default in the middle of the diagram.
   open(run, events, isMessage, place) {
     this.run = run;
     this.before = document.activeElement;
     const sent = events.filter((at) => ["send", "unsent"].includes(run.events[at].event));
     const parts = (isMessage ? sent.slice(0, 1) : sent).map((at) => this.#message(at, isMessage));
-    if (!isMessage) parts.unshift(this.#choices(ofProcess(run, events[0])));
-    const name = isMessage ? run.says[sent[0]] : run.name(run.events[events[0]].process);
+    if (!isMessage) parts.unshift(this.#choices(processFaults(run, events[0])));
+    const name = isMessage ? run.namedTexts[sent[0]] : run.name(run.events[events[0]].process);
     const close = button("×", () => this.close(), { class: "close", "aria-label": "close" });
     this.error = element("p", { role: "alert", class: "lies" });
     this.node.replaceChildren(close, element("h2", {}, name), ...parts, this.error);
@@ -40,11 +40,11 @@ export class Menu {
     this.node.querySelector(".choices button, summary")?.focus({ preventScroll: true });
   }
 
-  // Of several messages each has its own part, closed at first.
+  // Renders the faults for one message, in a collapsed section if the step has several.
   #message(at, isAlone) {
-    const choices = this.#choices(ofMessage(this.run, at));
+    const choices = this.#choices(messageFaults(this.run, at));
     if (isAlone) return choices;
-    const text = this.run.named(this.run.told[at].replace(/^p\d+ /, ""));
+    const text = this.run.named(this.run.texts[at].replace(/^p\d+ /, ""));
     return element("details", {}, element("summary", {}, text), choices);
   }
 
@@ -62,12 +62,12 @@ export class Menu {
     return box;
   }
 
-  // The program lists the words of a liar when it is given one that it cannot say.
+  // Offers the possible lies, which the program lists in its error for the invalid lie `?`.
   async #lie(change, pressed) {
     const words = changed(this.run.words, change.option, `${change.value}?`);
     const answer = await this.ask([...words, "-q"]);
     const said = lies(answer.err);
-    if (said.length === 0) return this.#complain(complaint(answer));
+    if (said.length === 0) return this.#complain(errorText(answer));
     const box = element("div", { class: "choices lie" });
     for (const word of ["", ...said.filter((one) => one !== change.truth)]) {
       const label = word ? `says ${word}` : "says nothing";

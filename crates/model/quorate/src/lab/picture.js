@@ -1,9 +1,9 @@
-// The space-time diagram. The program draws it, and says which event each mark stands for.
+// Displays the space-time diagram. The program draws the SVG, and tags each mark with its events.
 import { follow } from "./dom.js";
 import { led, marks, paintMarks, sifter } from "./marks.js";
 
 export class Picture {
-  // `pick` is called with the positions of the events of a mark that was clicked.
+  // `pick` is called with the event indices of a mark when the user clicks it.
   constructor(host, pick) {
     this.host = host;
     this.root = host.attachShadow({ mode: "open" });
@@ -15,7 +15,7 @@ export class Picture {
     });
   }
 
-  // The style of the program's own page is kept apart from the lab's.
+  // Draws a run in a shadow root, which isolates the diagram's styles from the lab's.
   draw(run) {
     const style = document.createElement("style");
     style.textContent = `${run.style}
@@ -39,8 +39,8 @@ export class Picture {
     this.theme(this.dark);
   }
 
-  // The names of the processes stay in sight where the picture is wider than its place. They are a
-  // picture of their own, so that nothing is painted again when that scrolls.
+  // Pins the process names when the diagram scrolls horizontally. They are a separate SVG, so that
+  // scrolling repaints nothing.
   #names(svg) {
     const make = (name) => document.createElementNS(svg.namespaceURI, name);
     const [over, group, ground] = [make("svg"), make("g"), make("rect")];
@@ -61,14 +61,14 @@ export class Picture {
     over.style.width = `${(100 * wide) / whole}%`;
     const place = { class: "names", x: 0, y, width: wide, height };
     for (const [key, value] of Object.entries(place)) ground.setAttribute(key, value);
-    const sift = sifter(this.host, svg, this.marks);
-    sift();
-    // Marks are there for a screen more on both sides, so that most frames paint nothing.
-    let sifted = this.host.scrollLeft;
+    const cull = sifter(this.host, svg, this.marks);
+    cull();
+    // Marks are rendered one screen ahead on both sides, so that most frames repaint nothing.
+    let culledAt = this.host.scrollLeft;
     this.host.onscroll = () => {
-      if (Math.abs(this.host.scrollLeft - sifted) > 0.8 * this.host.clientWidth) {
-        sifted = this.host.scrollLeft;
-        sift();
+      if (Math.abs(this.host.scrollLeft - culledAt) > 0.8 * this.host.clientWidth) {
+        culledAt = this.host.scrollLeft;
+        cull();
       }
       ground.classList.toggle("above", this.host.scrollLeft > 0);
     };
@@ -80,8 +80,9 @@ export class Picture {
     if (style?.sheet) follow(style.sheet, dark);
   }
 
-  // Shows what has happened; `now` has the events of the step, `cone` those that count, if not all.
-  // `lit` are those that show a violation, and `turning` is the point of no return.
+  // Shows the first `happened` events. `now` is the event range of the current step, `cone` the
+  // causal past to highlight (or null), `lit` the witnesses of a violation, and `turning` the point
+  // of no return.
   paint(happened, now, cone, lit, turning) {
     let current;
     paintMarks(this.marks, (mark) => {
@@ -97,13 +98,13 @@ export class Picture {
         turning: events.includes(turning),
       };
     });
-    // A whole run is shown from its beginning.
+    // A newly opened complete run is scrolled to its start.
     if (this.isNew && happened === this.length) this.host.scrollTo(0, 0);
     else if (current) this.#reveal(current);
     this.isNew = false;
   }
 
-  // Keeps the current step in sight where the picture is larger than its place.
+  // Scrolls the current step into view.
   #reveal(node) {
     const [seen, frame] = [node.getBoundingClientRect(), this.host.getBoundingClientRect()];
     const [across, down] = [frame.width / 3, frame.height / 3];

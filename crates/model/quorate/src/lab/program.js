@@ -1,13 +1,14 @@
-// Asks the program: words of its command line go in, what it printed and wrote comes out.
+// Invokes the `quorate` program in a worker: takes command-line arguments, and returns its output
+// and the files that it wrote.
 import { start } from "./engine.js";
 import { $ } from "./dom.js";
 
-// What the page was written with: what to show, and the answers to its first questions.
+// Data embedded in the page: what to show first, and precomputed results of the first commands.
 export const given = JSON.parse($("given").textContent);
 const known = new Map(given.answers.map(({ words, answer }) => [JSON.stringify(words), answer]));
 
-// The program stands at the end of the page as text: the first picture does not wait for it. It is
-// compiled once for every thread that runs it.
+// The WebAssembly is embedded as base64 at the end of the page, so that it does not delay the first
+// diagram. It is compiled once, and all workers share the module.
 const read = new Promise((resolve) => document.addEventListener("DOMContentLoaded", resolve));
 let compiled;
 function compile() {
@@ -19,31 +20,31 @@ function compile() {
 const thread = new Blob([$("worker").textContent], { type: "text/javascript" });
 const address = URL.createObjectURL(thread);
 
-// The program in a thread of its own, so that the page stays awake while it works.
+// The program in its own worker, so that the page stays responsive while it runs.
 export class Program {
   #worker = null;
   #last = 0;
   #waiting = new Map();
 
-  // Resolves to { code, out, err, files }. `told` is called with what it says of its progress.
-  async ask(words, files = {}, told = () => {}) {
+  // Runs a command and resolves to { code, out, err, files }. `onProgress` receives its progress.
+  async ask(words, files = {}, onProgress = () => {}) {
     const answer = known.get(JSON.stringify(words));
     if (answer) return answer;
     await this.wake();
     const id = (this.#last += 1);
     return new Promise((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject, told });
+      this.#waiting.set(id, { resolve, reject, onProgress });
       this.#worker.postMessage({ id, words, files: { ...given.files, ...files } });
     });
   }
 
-  // Starts the thread, so that the next answer comes sooner.
+  // Starts the worker in advance, so that the next command returns sooner.
   async wake() {
     const { module } = await compile();
     this.#worker ??= this.#begin(module);
   }
 
-  // Ends what the program does now. The next question starts it again.
+  // Terminates the worker and rejects pending commands. The next command starts a new worker.
   stop() {
     this.#worker?.terminate();
     this.#worker = null;
@@ -54,7 +55,7 @@ export class Program {
     const thread = new Worker(address);
     thread.onmessage = ({ data: { id, progress, ...answer } }) => {
       const waiting = this.#waiting.get(id);
-      if (progress !== undefined) return waiting?.told(progress);
+      if (progress !== undefined) return waiting?.onProgress(progress);
       this.#waiting.delete(id);
       return waiting?.resolve(answer);
     };
@@ -69,8 +70,8 @@ export class Program {
   }
 }
 
-// What the program says when it cannot do something, without its name in front.
-export function complaint({ err, code }) {
+// Extracts the error message from a failed command, without the program's name and usage text.
+export function errorText({ err, code }) {
   const [said] = err.trim().replace(/^(quorate|error): /, "").split(/\s*\n\s*Usage: /);
   return said || `the program ended with code ${code}`;
 }

@@ -1,13 +1,13 @@
-// The question in the header: a protocol, its size, its inputs and other options.
+// The form in the page header: the protocol, n, f, the inputs and other options.
 import { $, element } from "./dom.js";
 import { join, split } from "./words.js";
 
 let protocols = [];
 let pieces = [];
-// The command that looks for a break, with the options that only it has.
+// The command that searches for a violation (`check` or `sweep`), with its specific options.
 let search = ["check"];
 
-// Fills the lists with what the program knows; it is asked in two threads at once.
+// Loads the lists of protocols and mutants from two workers in parallel, and fills the menu.
 export async function load(one, other) {
   const lists = [["list"], ["list", "--museum"]].map((words) => [...words, "--format", "json"]);
   const [all, museum] = await Promise.all([one.ask(lists[0]), other.ask(lists[1])]);
@@ -30,18 +30,18 @@ function tolerance({ faults, restarts, signed, bound }) {
   return `${kind}${restarts ? ", restarts" : ""}${signed ? ", signed" : ""}, ${bound}`;
 }
 
-// The names that processes are to have in the page.
+// Returns the display names that the user entered for the processes.
 export function names() {
   const all = $("names").value.split(",").map((name) => name.trim());
   return all.some(Boolean) ? all : [];
 }
 
-// The fields of a protocol's state that say most.
+// Returns the main fields of a protocol's state.
 export const fields = (name) => protocols.find((one) => one.name === name)?.fields ?? [];
 
 export const knows = (name) => protocols.some((one) => one.name === name);
 
-// One line about the protocol, in the program's words.
+// Shows the title of the selected protocol, and lists its mutants.
 export function about() {
   const one = protocols.find((known) => known.name === $("protocol").value);
   if (!one) return;
@@ -54,7 +54,7 @@ export function about() {
   $("mutant").replaceChildren(element("option", { value: "" }, "none"), ...options);
 }
 
-// A known mistake comes with the question that shows what it breaks.
+// Fills the form with the museum's question that exposes the selected mutant.
 export function exhibit() {
   const piece = pieces.find((one) =>
     one.protocol === $("protocol").value && one.mutant === $("mutant").value);
@@ -62,7 +62,7 @@ export function exhibit() {
   else fill(["run", $("protocol").value]);
 }
 
-// The words of the question, without the command.
+// Returns the form as command-line arguments, without the command.
 export function words() {
   const named = [["-n", "n"], ["-f", "f"], ["--inputs", "inputs"], ["--mutant", "mutant"]];
   const given = named.filter(([, id]) => $(id).value.trim() !== "");
@@ -75,8 +75,8 @@ export function words() {
 
 export const searchWords = () => [search[0], ...words(), ...search.slice(1)];
 
-// Puts a command line into the fields; what has no field stands among the options, which are shown
-// unless `isQuiet`.
+// Fills the form from a command line. Arguments without a field go into "more options", which is
+// expanded unless `isQuiet`.
 export function fill(line, isQuiet = false) {
   const [command, protocol, ...rest] = line;
   search = [command === "sweep" ? "sweep" : "check"];
@@ -101,7 +101,7 @@ export function showMore(isOpen) {
   $("more-open").setAttribute("aria-expanded", String(isOpen));
 }
 
-// What the program chose where nothing was said.
+// Shows the defaults that the program chose as placeholders of the empty fields.
 export function chosen(run) {
   $("n").placeholder = run.header.n;
   $("f").placeholder = run.header.f;

@@ -1,35 +1,36 @@
-// One run as the program wrote it: its trace, each event in words, and its picture.
+// A run, parsed from the program's HTML page: its trace, a description of each event, and its
+// diagram.
 import { causes } from "./causes.js";
 import { split } from "./words.js";
 
-const SPEAKS = new Set(["send", "unsent"]);
-// What a process does in a step of a run in time; anything else begins one.
-const DOINGS = new Set([
+const SENDS = new Set(["send", "unsent"]);
+// Events that continue a step of a timed run. Any other event starts a new step.
+const STEP_EFFECTS = new Set([
   "send", "unsent", "store", "choose", "toss", "output", "decide", "expose", "state", "broken",
 ]);
-// What is left out of a sentence: the table has it.
-const SILENT = new Set(["state", "choose"]);
+// Events that are omitted from the description of a step, because the state table shows them.
+const UNDESCRIBED = new Set(["state", "choose"]);
 
 export class Run {
-  // `names` stand in the place of p0, p1, ...
+  // `names` are display names that replace p0, p1, ...
   constructor(html, names = []) {
     const page = new DOMParser().parseFromString(html, "text/html");
     const { trace, words } = JSON.parse(page.getElementById("data").textContent);
     this.header = trace.header;
     this.events = trace.events;
-    this.closing = trace.closing;
+    this.footer = trace.footer;
     this.names = names;
-    this.told = words;
-    this.says = words.map((text) => this.named(text));
+    this.texts = words;
+    this.namedTexts = words.map((text) => this.named(text));
     this.picture = page.getElementById("picture");
     this.style = page.querySelector("style").textContent;
-    this.inTime = Boolean(this.header.time);
+    this.isTimed = Boolean(this.header.time);
     this.words = split(this.header.reproduce).slice(1);
     this.position = new Map(this.events.map((event, at) => [event.i, at]));
     this.steps = this.#steps();
   }
 
-  // The name of a process, and a text with the names of processes in it.
+  // Returns the display name of a process.
   name(process) {
     return this.names[process] || `p${process}`;
   }
@@ -40,22 +41,22 @@ export class Run {
   }
 
   get violated() {
-    return this.closing.requirements.filter((one) => one.verdict === "violated");
+    return this.footer.requirements.filter((one) => one.verdict === "violated");
   }
 
-  // The sign of the verdict, and its class.
+  // The symbol and the CSS class of the verdict.
   get mark() {
     if (this.violated.length > 0) return ["✗", "bad"];
-    return this.closing.verdict === "inconclusive" ? ["?", "quiet"] : ["✓", "good"];
+    return this.footer.verdict === "inconclusive" ? ["?", "quiet"] : ["✓", "good"];
   }
 
-  // A step is what one process does at once: it sends, or it receives and changes its state.
+  // Groups events into steps, in which one process either sends, or receives and changes its state.
   #steps() {
     const steps = [];
     let before;
     this.events.forEach((event, at) => {
       const apart = !before || before.process !== event.process || before.round !== event.round ||
-        (this.inTime ? !DOINGS.has(event.event) : this.#begins(before, event));
+        (this.isTimed ? !STEP_EFFECTS.has(event.event) : this.#begins(before, event));
       if (apart) steps.push({ from: at, to: at + 1 });
       else steps.at(-1).to = at + 1;
       before = event;
@@ -64,44 +65,45 @@ export class Run {
   }
 
   #begins(before, event) {
-    return event.event !== "state" && SPEAKS.has(before.event) !== SPEAKS.has(event.event);
+    return event.event !== "state" && SENDS.has(before.event) !== SENDS.has(event.event);
   }
 
-  // The number of steps after which an event has happened.
+  // Returns the step, counted from 1, that contains the event at index `at`.
   stepOf(at) {
     return this.steps.findIndex((step) => at < step.to) + 1;
   }
 
-  // The number of steps after which this run differs from another: there the eye should be.
+  // Returns the first step in which this run differs from `other`, or the last step if none does.
   parts(other) {
-    const said = (run, at) => run.says.slice(run.steps[at]?.from, run.steps[at]?.to ?? 0).join();
+    const said = (run, at) =>
+      run.namedTexts.slice(run.steps[at]?.from, run.steps[at]?.to ?? 0).join();
     const first = this.steps.findIndex((_, at) => said(this, at) !== said(other, at));
     return first < 0 ? this.steps.length : first + 1;
   }
 
-  // The number of steps up to a round or a number of milliseconds; all if neither is given.
+  // Returns the number of steps up to `moment`, a round or a time in ms; all steps if it is absent.
   until(moment) {
     if (moment === undefined || moment === null) return this.steps.length;
-    const last = moment * (this.inTime ? this.header.time.ticks_per_ms : 1);
+    const last = moment * (this.isTimed ? this.header.time.ticks_per_ms : 1);
     let step = 0;
     while (step < this.steps.length && this.when(step + 1) <= last) step += 1;
     return step;
   }
 
-  // The number of events after some steps.
+  // Returns the number of events in the first `step` steps.
   eventsAt(step) {
     return step > 0 ? this.steps[Math.min(step, this.steps.length) - 1].to : 0;
   }
 
-  // The round, or the moment, in which a step is.
+  // Returns the round of a step or, in a timed run, its time in ticks.
   when(step) {
     const event = this.events[this.steps[step - 1].from];
-    return this.inTime ? event.at ?? 0 : event.round;
+    return this.isTimed ? event.at ?? 0 : event.round;
   }
 
-  whenSaid(step) {
+  whenText(step) {
     const when = this.when(step);
-    if (this.inTime) return this.time(when);
+    if (this.isTimed) return this.time(when);
     return when > 0 ? `round ${when}` : "before round 1";
   }
 
@@ -109,7 +111,7 @@ export class Run {
     return `${Number((ticks / this.header.time.ticks_per_ms).toFixed(3))} ms`;
   }
 
-  // The first step of the next round or moment, or the last of the one before.
+  // Returns the step that ends the next round or instant (`forward`), or the previous one.
   beside(step, forward) {
     const last = this.steps.length;
     const group = forward ? this.when(Math.min(step + 1, last)) : step > 0 && this.when(step);
@@ -119,15 +121,16 @@ export class Run {
     return to;
   }
 
-  // A step in one sentence: the process is named once, and so is what it sends to several.
+  // Describes a step in one sentence, naming the process once and merging sends of the same
+  // message.
   sentence(step) {
     const { from, to } = this.steps[step - 1];
     const name = `p${this.events[from].process} `;
     const parts = [];
     for (let at = from; at < to; at += 1) {
-      if (SILENT.has(this.events[at].event)) continue;
-      const said = parts.length > 0 && this.told[at].startsWith(name)
-        ? this.told[at].slice(name.length) : this.told[at];
+      if (UNDESCRIBED.has(this.events[at].event)) continue;
+      const said = parts.length > 0 && this.texts[at].startsWith(name)
+        ? this.texts[at].slice(name.length) : this.texts[at];
       const [, start, end] = /^(.*) (?:to|from) (p\d+)$/.exec(said) || [];
       const last = parts.at(-1);
       const same = last && start && last.start.replace(name, "") === start.replace(name, "");
@@ -135,37 +138,37 @@ export class Run {
       else parts.push({ text: said, start: start || said });
     }
     const words = parts.map((part) => part.text).join("; ");
-    return this.named(words || this.told[from]);
+    return this.named(words || this.texts[from]);
   }
 
-  // The positions of the events that show a violation.
+  // Returns the indices of the events that witness a violation.
   shown(judged) {
     return judged.events.filter((i) => this.position.has(i)).map((i) => this.position.get(i));
   }
 
-  // The step at which a requirement is seen to be violated.
-  brokenAt(judged) {
+  // Returns the step at which the violation of a requirement becomes visible.
+  violatedAt(judged) {
     const at = this.shown(judged);
     return at.length > 0 ? this.stepOf(Math.max(...at)) : this.steps.length;
   }
 
   causes(goals) {
-    return causes(this.events, goals, this.inTime);
+    return causes(this.events, goals, this.isTimed);
   }
 
-  // The causes in a few lines: faults first to be kept, then what came last.
+  // Selects at most `most` events from a causal past: faults first, then the latest events.
   why(cone, most = 8) {
-    const odd = (event) => event.should !== undefined || event.flipped || event.unasked ||
+    const odd = (event) => event.honest !== undefined || event.flipped || event.spontaneous ||
       ["crash", "flip", "flip-record", "unsent", "missed", "pause", "broken"].includes(event.event);
     const all = [...cone].sort((a, b) => a - b);
     const silent = ["state", "choose", "receive"];
     const plain = all.filter((at) => !silent.includes(this.events[at].event));
-    const told = new Set(plain.filter((at) => odd(this.events[at])).slice(0, most - 2));
-    for (const at of [...plain].reverse()) if (told.size < most) told.add(at);
-    return plain.filter((at) => told.has(at));
+    const selected = new Set(plain.filter((at) => odd(this.events[at])).slice(0, most - 2));
+    for (const at of [...plain].reverse()) if (selected.size < most) selected.add(at);
+    return plain.filter((at) => selected.has(at));
   }
 
-  // The value that each process was given, as the program takes them.
+  // The input of each process, in the format of `--inputs`.
   get inputs() {
     const plan = this.header.time?.plan?.inputs;
     const given = this.events.filter((event) => event.event === "input");
@@ -173,7 +176,7 @@ export class Run {
     return values.some(Boolean) ? values.join(",") : "";
   }
 
-  // What each process decided, or delivered last.
+  // The last decision of each process, or "" if it has none.
   get results() {
     const results = Array(this.header.n).fill("");
     for (const event of this.events) {

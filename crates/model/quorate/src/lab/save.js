@@ -1,10 +1,10 @@
-// A run as a file: pictures, tables, and what other programs read.
+// Exports a run as an image, a table or a trace file.
 import { element } from "./dom.js";
 
 // The size of a slide.
 const [WIDTH, HEIGHT] = [1920, 1080];
 
-// Each way to save a run: its name, and what makes the file.
+// The export formats by name, each with the option or the function that produces the file.
 export const formats = {
   "SVG": { end: "svg", type: "image/svg+xml", option: "--svg" },
   "SVG for slides, 16:9": { end: "svg", type: "image/svg+xml", make: slide },
@@ -29,7 +29,7 @@ export async function save(name, of, ask) {
   setTimeout(() => URL.revokeObjectURL(href), 1000);
 }
 
-// The diagram alone, in the middle of a slide.
+// Returns the diagram as an SVG, centred on a slide.
 function slide({ run }) {
   const svg = document.importNode(run.picture, true);
   const { x, y, width, height } = run.picture.viewBox.baseVal;
@@ -41,7 +41,7 @@ function slide({ run }) {
   svg.setAttribute("width", WIDTH);
   svg.setAttribute("height", HEIGHT);
   const style = document.createElementNS("http://www.w3.org/2000/svg", "style");
-  // A slide is light, whatever the system is.
+  // A slide always uses the light theme.
   const light = run.style.replaceAll("(prefers-color-scheme:dark)", "not all");
   style.textContent = `${light} svg{background:#fff;max-width:none}`;
   svg.prepend(style);
@@ -59,7 +59,7 @@ async function png(of) {
   return new Promise((resolve) => canvas.toBlob(resolve, "image/png"));
 }
 
-// The cells of a table as texts. Lines within a cell are kept apart.
+// Returns the text of each table cell. Fields within a cell are separated by semicolons.
 function cells(table) {
   const text = (cell) => {
     const parts = cell.querySelectorAll(".field");

@@ -1,15 +1,15 @@
-// The same run as tables: the state of each process, by round or moment, and field by field.
+// The state tables of a run: the state of each process by round or time, and by field.
 import { button, element, table } from "./dom.js";
 
-// More rows than this are not shown at once.
+// The maximum number of rows shown at once.
 const ROWS = 120;
 
 function heads(run, first) {
   const special = run.header.special;
   const faults = new Map(run.header.faulty.map((one) => [one.process, one.kind]));
   const cells = Array.from({ length: run.header.n }, (_, process) => {
-    // On a network, parts change hands; the fields say who has one.
-    const part = !run.inTime && special?.process === process && special.part;
+    // In a timed run, roles move between processes, so the state fields show them instead.
+    const part = !run.isTimed && special?.process === process && special.part;
     const parts = [part, faults.get(process)];
     const text = parts.filter(Boolean).join(", ");
     const note = element("span", { class: faults.has(process) ? "lies" : "quiet" }, text);
@@ -18,7 +18,7 @@ function heads(run, first) {
   return element("thead", {}, element("tr", {}, element("th", { scope: "col" }, first), ...cells));
 }
 
-// What changes in a run, made once.
+// Caches the state changes of each run.
 const known = new WeakMap();
 
 function changesOf(run) {
@@ -26,7 +26,7 @@ function changesOf(run) {
   return known.get(run);
 }
 
-// The fields of each process before and after every step that changes one.
+// Returns the fields of each process before and after every step that changes one.
 function history(run) {
   const fields = Array.from({ length: run.header.n }, () => []);
   const changes = [];
@@ -53,8 +53,8 @@ function history(run) {
   return changes;
 }
 
-// A list is drawn as cells, one an entry; entries that begin alike have the same colour. A long
-// one is folded, and has a line for each entry.
+// Renders a value. A list gets one cell per entry, coloured by the entry's first word. A long list
+// is collapsed, with one line per entry.
 function content(value) {
   const [, inside] = /^[[{](.+)[\]}]$/s.exec(value) ?? [];
   const isLong = value.length > (inside ? 400 : 120);
@@ -73,7 +73,7 @@ function content(value) {
   return element("span", { class: "cells" }, ...cells);
 }
 
-// The parts of a list, whatever brackets they have themselves.
+// Splits a list at the commas that are not inside brackets.
 function entries(text) {
   const parts = [""];
   let depth = 0;
@@ -95,7 +95,8 @@ function field({ name, value, isNew, was }) {
   return text;
 }
 
-// One row a round, with what was computed in it; in time one row a moment, with what changed alone.
+// Builds a table with one row per round, including the values computed in it. A timed run gets one
+// row per instant, with only the changed fields.
 export function byRound(run, step, chosen, go) {
   const rows = new Map();
   for (const change of changesOf(run)) {
@@ -108,7 +109,7 @@ export function byRound(run, step, chosen, go) {
   const around = Math.max(0, all.findIndex(([when]) => when === current) - ROWS / 2);
   const body = all.slice(around, around + ROWS).map(([when, changes]) => {
     const row = element("tr", { class: when === current ? "current" : undefined });
-    const title = run.inTime ? run.time(when) : when > 0 ? String(when) : "start";
+    const title = run.isTimed ? run.time(when) : when > 0 ? String(when) : "start";
     row.append(element("th", { scope: "row" }, button(title, () => go(changes.at(-1).step))));
     for (let process = 0; process < run.header.n; process += 1) {
       const cell = element("td", {});
@@ -116,7 +117,7 @@ export function byRound(run, step, chosen, go) {
         if (change.step > step) cell.classList.add("ahead");
         if (change.step === step) cell.classList.add("now");
         const counts = (it) => it.isNew && (chosen.length === 0 || chosen.includes(it.name));
-        const shown = change.fields.filter((it) => !run.inTime || counts(it));
+        const shown = change.fields.filter((it) => !run.isTimed || counts(it));
         cell.append(...change.computed.map(field), ...shown.map(field));
         cell.append(...change.notes.map((note) => element("strong", { class: "field" }, note)));
         cell.addEventListener("click", () => go(change.step));
@@ -125,12 +126,12 @@ export function byRound(run, step, chosen, go) {
     }
     return row;
   });
-  return element("table", {}, heads(run, run.inTime ? "time" : "round"),
+  return element("table", {}, heads(run, run.isTimed ? "time" : "round"),
     element("tbody", {}, ...body));
 }
 
-// One row a field, as the processes are after this step. `chosen` are the fields that say most, if
-// the program names any; the others, and those that never change, stand apart.
+// Builds a table with one row per field, showing the states after `step`. `chosen` are the
+// protocol's main fields, if it names any; other fields and constant ones are listed separately.
 export function byField(run, step, chosen) {
   const changes = changesOf(run).filter((change) => change.fields.length > 0);
   const latest = Array.from({ length: run.header.n }, (_, process) =>
@@ -150,20 +151,20 @@ export function byField(run, step, chosen) {
     box.append(element("details", {}, element("summary", {}, "other fields"), draw(others)));
   }
   if (still.length > 0) {
-    box.append(element("p", { class: "quiet" }, `never change: ${still.join(", ")}`));
+    box.append(element("p", { class: "quiet" }, `constant fields: ${still.join(", ")}`));
   }
   return box;
 }
 
 const of = (change, name) => change?.fields.find((it) => it.name === name);
 
-// A word with details in brackets shows only the word, until it is opened.
+// Collapses a long value of the form `Name(details)` to its name.
 function folded(value) {
   const [, word, rest] = /^(\w+) ?\((.{20,})\)$/s.exec(value) ?? [];
   return word ? element("details", {}, element("summary", {}, word), rest) : content(value);
 }
 
-// A field as it is now; marked if this step changed it.
+// Renders the current value of a field, highlighted if this step changed it.
 function now(it, isThisStep) {
   const isNew = Boolean(it?.isNew && isThisStep);
   const cell = element("td", { class: isNew && "changed" }, folded(it?.value ?? "-"));
@@ -171,7 +172,7 @@ function now(it, isThisStep) {
   return cell;
 }
 
-// What each run came to, with what differs from the run that it was made from.
+// Builds a table of each run's decisions and verdict, highlighting differences from its parent run.
 export function compared(branches, current, open) {
   const most = Math.max(...branches.map((branch) => branch.run.header.n));
   const names = Array.from({ length: most }, (_, process) => branches[current].run.name(process));
@@ -187,7 +188,7 @@ export function compared(branches, current, open) {
     });
     const violated = branch.run.violated.map((one) => one.name).join(", ");
     const [mark, tone] = branch.run.mark;
-    const verdict = `${mark} ${violated || branch.run.closing.verdict}`;
+    const verdict = `${mark} ${violated || branch.run.footer.verdict}`;
     return element("tr", { class: index === current ? "current" : undefined },
       element("th", { scope: "row" }, button(`${index + 1} ${branch.title}`, () => open(index))),
       ...cells, element("td", { class: tone }, verdict));

@@ -1,6 +1,6 @@
-// The words of a command line: read, changed, and written into links.
+// Parses and edits command-line arguments, and encodes them in URL fragments.
 
-// Splits a line as a shell does; the program puts quotes only around whole words.
+// Splits a command line as a shell does. The program quotes only whole arguments.
 export function split(line) {
   const words = [];
   for (const [, quoted, double, plain] of line.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g)) {
@@ -13,12 +13,12 @@ export function join(words) {
   return words.map((word) => (/^[\w@:,.=+/#-]+$/.test(word) ? word : `'${word}'`)).join(" ");
 }
 
-// What a word of an option is about: a new word about the same takes its place.
+// Returns the target of an option's value. A new value with the same target replaces the old one.
 function about(option, word) {
-  return ["--message", "--lie", "--timeout", "--lots"].includes(option) ? word.split("=")[0] : word;
+  return ["--message", "--lie", "--timeout", "--choices"].includes(option) ? word.split("=")[0] : word;
 }
 
-// Adds an option to a run, in place of one about the same thing.
+// Adds an option to the arguments, replacing any with the same target.
 export function changed(words, option, value) {
   return [...without(words, option, value), option, value];
 }
@@ -29,10 +29,10 @@ export function without(words, option, value) {
   return words.filter((_, at) => !same(at) && !(at > 0 && same(at - 1)));
 }
 
-// The options of a run that change what happens in it, in pairs.
+// The options that inject a fault or script an event. Each takes one value.
 const FAULTS = new Set([
-  "--crash", "--traitor", "--faulty", "--lie", "--omit", "--miss", "--flip", "--restart",
-  "--partition", "--pause", "--clock", "--message", "--timeout", "--lots",
+  "--crash", "--traitor", "--faulty", "--lie", "--omit", "--omit-receive", "--flip", "--restart",
+  "--partition", "--pause", "--clock", "--message", "--timeout", "--choices",
 ]);
 
 export function faults(words) {
@@ -40,14 +40,14 @@ export function faults(words) {
   return pairs.filter(([word]) => FAULTS.has(word));
 }
 
-// A command without these: the changes of a run stand in the run, not in the question.
+// Strips the fault options from a `run` command: they belong to the run, not to the question.
 export function plain(words) {
   const isChange = (at) => faults(words.slice(at, at + 2)).length > 0;
   if (words[0] !== "run") return words;
   return words.filter((_, at) => !isChange(at) && !(at > 0 && isChange(at - 1)));
 }
 
-// Only what a link cannot hold is escaped.
+// Encodes a run as a URL fragment, escaping only the characters that require it.
 export function toHash(words, step, names = []) {
   const plain = /%(3A|2C|3D|40|2F)/g;
   const escaped = (word) => encodeURIComponent(word).replace(plain, decodeURIComponent);

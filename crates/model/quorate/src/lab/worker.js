@@ -1,11 +1,11 @@
-// A worker that runs the program quorate: a long search does not stop the page, and ends with
-// `worker.terminate()`.
+// A Web Worker that runs the `quorate` program, so that a long search does not block the page and
+// can be stopped with `worker.terminate()`.
 //
 //     worker.postMessage({ wasm });                       first: its bytes, or the compiled module
 //     worker.postMessage({ id: 1, words: ["check", "om", "-n", "3", "-f", "1"], files: {} });
 //
-// It answers { id, code, out, err, files }, and { id, progress } with each text that the program
-// writes to standard error before.
+// It replies with { id, code, out, err, files }. Before that, it posts { id, progress } for each
+// write to standard error.
 import { start } from "./engine.js";
 
 let engine;
@@ -17,8 +17,8 @@ self.onmessage = async ({ data }) => {
   }
   const { id, words, files } = data;
   try {
-    const told = (progress) => self.postMessage({ id, progress });
-    self.postMessage({ id, ...(await (await engine).run(words, files, told)) });
+    const onProgress = (progress) => self.postMessage({ id, progress });
+    self.postMessage({ id, ...(await (await engine).run(words, files, onProgress)) });
   } catch (error) {
     self.postMessage({ id, code: 70, out: "", err: `quorate: ${error.message}\n`, files: {} });
   }

@@ -1,37 +1,39 @@
-//! The options of `prove`.
+//! The options of the `prove` command, which decides whether any algorithm solves agreement in a
+//! model.
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 
-use quorate_cli::output::Format;
+use quorate_cli::output::OutputFormat;
 
-use crate::input::question::{List, read_setting};
+use crate::input::question::{CommaSeparatedList, read_setting};
 
-/// The options of `prove`.
+/// The options of the `prove` command, which decides whether any algorithm solves agreement in a
+/// model.
 #[derive(Args, Debug)]
 pub(crate) struct ProveArgs {
-    /// The question
+    /// The solvability question to decide, or `verify` to check a certificate
     #[command(subcommand)]
-    pub(crate) theorem: Theorem,
+    pub(crate) theorem: ProveSubcommand,
 }
 
 #[derive(Subcommand, Debug)]
-pub(crate) enum Theorem {
-    /// The number of rounds that does agreement need if processes crash or omit messages?
-    Rounds(RoundsArgs),
-    /// Is agreement possible if processes lie?
-    Traitors(TraitorsArgs),
+pub(crate) enum ProveSubcommand {
+    /// How many rounds does agreement need if processes crash or omit messages?
+    Rounds(ProveRoundBoundArgs),
+    /// Is agreement possible with Byzantine processes?
+    Traitors(ProveByzantineArgs),
     /// Can two armies agree to attack if messages are lost?
-    TwoArmies(ArmiesArgs),
+    TwoArmies(ProveTwoArmiesArgs),
     /// Is agreement possible if there is no bound on delays?
-    Asynchrony(AsynchronyArgs),
-    /// Check a certificate; the check uses no code of the search that made it
-    Verify(VerifyArgs),
+    Asynchrony(ProveAsynchronyArgs),
+    /// Verify a certificate, with a checker that shares no code with the search
+    Verify(VerifyCertificateArgs),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-pub(crate) enum FaultWord {
+pub(crate) enum BenignFaultModel {
     /// A process stops; its last messages may reach only some of the others
     Crash,
     /// A process does not send some of its messages
@@ -40,9 +42,9 @@ pub(crate) enum FaultWord {
     GeneralOmission,
 }
 
-/// How large the group is.
+/// The group size options `-n` and `-f`.
 #[derive(Args, Clone, Copy, Debug)]
-pub(crate) struct SizeArgs {
+pub(crate) struct GroupSizeArgs {
     /// Number of processes
     #[arg(short = 'n', value_name = "N", default_value_t = 3)]
     pub(crate) n: u16,
@@ -51,41 +53,43 @@ pub(crate) struct SizeArgs {
     pub(crate) f: u16,
 }
 
-/// The options of `prove rounds`.
+/// The options of `prove rounds`, which decides whether a number of rounds suffices despite crashes
+/// or omissions.
 #[derive(Args, Debug)]
-pub(crate) struct RoundsArgs {
+pub(crate) struct ProveRoundBoundArgs {
     #[command(flatten)]
-    pub(crate) size: SizeArgs,
+    pub(crate) size: GroupSizeArgs,
     /// Number of rounds after which all decide [default: f, or f/k]
     #[arg(long, value_name = "R")]
     pub(crate) rounds: Option<u16>,
-    /// The kind of faults
-    #[arg(long, value_enum, default_value_t = FaultWord::Crash)]
-    pub(crate) faults: FaultWord,
+    /// The fault model
+    #[arg(long, value_enum, default_value_t = BenignFaultModel::Crash)]
+    pub(crate) faults: BenignFaultModel,
     /// Require that faulty processes agree too, if they decide
     #[arg(long)]
     pub(crate) uniform: bool,
     /// Allow up to k different decisions, with k + 1 values
     #[arg(short, long, value_name = "K", default_value_t = 1)]
     pub(crate) k: u16,
-    /// Rounds in which correct processes decide if 0, 1, ... f processes fail: 2,2,3
+    /// Early deciding: the round of decision if 0, 1, ... f processes fail, as in 2,2,3
     ///
-    /// One number D means round f' + D if f' processes fail, but never a later one than --rounds
-    /// (f + 1 without it).
+    /// A single number D means round f' + D if f' processes fail, but no later than --rounds
+    /// (default f + 1).
     #[arg(long, value_name = "ROUNDS", conflicts_with_all = ["k", "whole"])]
     pub(crate) early: Option<String>,
-    /// Build the whole graph, also where a part of it gives the answer
+    /// Build the whole indistinguishability graph, even if a part of it decides the question
     #[arg(long)]
     pub(crate) whole: bool,
     #[command(flatten)]
-    pub(crate) output: ProofArgs,
+    pub(crate) output: ProofOutputArgs,
 }
 
-/// The options of `prove traitors`.
+/// The options of `prove traitors`, which decides whether agreement is solvable with Byzantine
+/// processes.
 #[derive(Args, Debug)]
-pub(crate) struct TraitorsArgs {
+pub(crate) struct ProveByzantineArgs {
     #[command(flatten)]
-    pub(crate) size: SizeArgs,
+    pub(crate) size: GroupSizeArgs,
     /// Number of rounds after which all decide [default: f + 1]
     #[arg(long, value_name = "R")]
     pub(crate) rounds: Option<u16>,
@@ -100,37 +104,38 @@ pub(crate) struct TraitorsArgs {
     /// Messages are signed but may be late: each round, a process may miss those of f others
     #[arg(long, conflicts_with = "whole")]
     pub(crate) late: bool,
-    /// Build two copies of this protocol into a ring, and show where it breaks
+    /// Run two copies of this protocol in a ring, and show which requirement it violates
     #[arg(long, value_name = "NAME", conflicts_with_all = ["signed", "late", "whole"])]
     pub(crate) protocol: Option<String>,
-    /// Build the whole graph, also where three executions give the answer
+    /// Build the whole indistinguishability graph, even if three executions decide the question
     #[arg(long)]
     pub(crate) whole: bool,
     #[command(flatten)]
-    pub(crate) output: ProofArgs,
+    pub(crate) output: ProofOutputArgs,
 }
 
-/// The options of `prove two-armies`.
+/// The options of `prove two-armies`, which decides whether coordinated attack is solvable despite
+/// lost messages.
 #[derive(Args, Debug)]
-pub(crate) struct ArmiesArgs {
-    /// Number of messages; the armies send in turn
+pub(crate) struct ProveTwoArmiesArgs {
+    /// Number of messages; the armies take turns to send
     #[arg(long, value_name = "K", default_value_t = 3)]
     pub(crate) messages: u16,
-    /// Both armies send in each of this number of rounds
+    /// Number of rounds, in each of which both armies send
     #[arg(long, value_name = "R", conflicts_with = "messages")]
     pub(crate) rounds: Option<u16>,
-    /// The messages that may be lost, with --rounds: any, one-a-round, of-p0, or a number in all
+    /// The possible losses, with --rounds: any, one-a-round, of-p0, or a total number
     ///
-    /// Or a list for each round, of none, p0, p1 and both: none,p0,p1/none,p0/none. The last list
-    /// is also that of all later rounds.
+    /// Or, for each round, a list drawn from none, p0, p1 and both: none,p0,p1/none,p0/none. The
+    /// last list also applies to all later rounds.
     #[arg(long, value_name = "SET", conflicts_with = "messages")]
     pub(crate) loss: Option<String>,
     #[command(flatten)]
-    pub(crate) output: ProofArgs,
+    pub(crate) output: ProofOutputArgs,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-pub(crate) enum MemoryWord {
+pub(crate) enum CommunicationModel {
     /// Messages: each round, a process may miss those of f others
     Messages,
     /// Shared memory: each round, a process takes an immediate snapshot
@@ -139,9 +144,10 @@ pub(crate) enum MemoryWord {
     Snapshot,
 }
 
-/// The options of `prove asynchrony`.
+/// The options of `prove asynchrony`, which decides whether agreement is solvable without a bound
+/// on delays.
 #[derive(Args, Debug)]
-pub(crate) struct AsynchronyArgs {
+pub(crate) struct ProveAsynchronyArgs {
     /// A protocol: show a run of it that stays undecided
     ///
     /// The same as `quorate check PROTOCOL --undecided`.
@@ -153,9 +159,9 @@ pub(crate) struct AsynchronyArgs {
     #[arg(short = 'f', value_name = "F")]
     pub(crate) f: Option<u16>,
     /// How the processes communicate
-    #[arg(long, value_enum, default_value_t = MemoryWord::Messages)]
-    pub(crate) by: MemoryWord,
-    /// All must decide the order of p0 (Byzantine generals)
+    #[arg(long, value_enum, default_value_t = CommunicationModel::Messages)]
+    pub(crate) by: CommunicationModel,
+    /// All must decide the value of p0 (Byzantine generals)
     #[arg(long, conflicts_with_all = ["k", "by"])]
     pub(crate) order: bool,
     /// Number of rounds after which all decide
@@ -166,7 +172,7 @@ pub(crate) struct AsynchronyArgs {
     pub(crate) k: u16,
     /// With a protocol: the value that each process proposes, in order (0,1,-) [default: all]
     #[arg(long, value_name = "V,V,...", requires = "protocol")]
-    pub(crate) inputs: Option<List>,
+    pub(crate) inputs: Option<CommaSeparatedList>,
     /// With a protocol: number of steps that the run stays undecided [default: 30]
     #[arg(
         long, value_name = "STEPS", requires = "protocol",
@@ -177,41 +183,41 @@ pub(crate) struct AsynchronyArgs {
     #[arg(long, value_name = "KEY=VALUE", value_parser = read_setting, requires = "protocol")]
     pub(crate) set: Vec<(String, String)>,
     #[command(flatten)]
-    pub(crate) output: ProofArgs,
+    pub(crate) output: ProofOutputArgs,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-pub(crate) enum AnswerWord {
-    /// No algorithm agrees
+pub(crate) enum ExpectedSolvability {
+    /// No algorithm solves the problem
     Impossible,
-    /// An algorithm agrees
+    /// Some algorithm solves the problem
     Solvable,
 }
 
-/// Where a proof goes, and how far it may go.
+/// The output options and resource limits of `prove`.
 #[derive(Args, Clone, Debug)]
-pub(crate) struct ProofArgs {
+pub(crate) struct ProofOutputArgs {
     /// Write the certificate of the answer to this file
     #[arg(long, value_name = "FILE")]
     pub(crate) certificate: Option<PathBuf>,
     /// Draw the proof of an impossibility, as SVG
     #[arg(long, value_name = "FILE")]
     pub(crate) svg: Option<PathBuf>,
-    /// Draw the graph of views, as SVG, if it is small
+    /// Draw the indistinguishability graph of views, as SVG, if it is small
     #[arg(long, value_name = "FILE")]
     pub(crate) graph: Option<PathBuf>,
     /// Exit with code 0 if this is the answer, else with 1
     #[arg(long, value_enum)]
-    pub(crate) expect: Option<AnswerWord>,
+    pub(crate) expect: Option<ExpectedSolvability>,
     /// Stop after this time: 500ms, 60s, 5m
     #[arg(long, value_name = "TIME", default_value = "60s")]
     pub(crate) budget: String,
     /// Stop when the graph takes this much memory: 500M, 4G
     #[arg(long, value_name = "BYTES", default_value = "4G")]
     pub(crate) memory: String,
-    /// Form of the result
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    pub(crate) format: Format,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    pub(crate) format: OutputFormat,
     /// Print only the verdict
     #[arg(short, long, conflicts_with = "verbose")]
     pub(crate) quiet: bool,
@@ -220,12 +226,12 @@ pub(crate) struct ProofArgs {
     pub(crate) verbose: bool,
 }
 
-/// The options of `prove verify`.
+/// The options of `prove verify`, which checks a certificate of solvability or impossibility.
 #[derive(Args, Debug)]
-pub(crate) struct VerifyArgs {
+pub(crate) struct VerifyCertificateArgs {
     /// A certificate that --certificate wrote
     pub(crate) file: PathBuf,
-    /// Form of the result
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    pub(crate) format: Format,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    pub(crate) format: OutputFormat,
 }

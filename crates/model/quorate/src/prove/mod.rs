@@ -1,34 +1,35 @@
-//! `prove`: what no algorithm can do, what one can, and a certificate for either.
+//! The `prove` command: decides whether any algorithm solves agreement in a model, and produces a
+//! checkable certificate of impossibility or solvability.
 
 pub(crate) mod args;
-mod ask;
-mod bivalent;
-mod covering;
-mod losses;
-mod notes;
-mod pictures;
+mod bivalent_run;
+mod certificate_files;
+mod commands;
+mod covering_argument;
+mod literature_notes;
+mod loss_patterns;
 mod report;
-mod verify;
+mod svg_output;
 
 pub(crate) use args::ProveArgs;
 use quorate_catalogue::Catalogue;
 
-use args::Theorem;
-use quorate_cli::failure::Failure;
+use args::ProveSubcommand;
+use quorate_cli::command_error::CommandError;
 
-/// Proves, and says with which code to exit.
-pub(crate) fn prove(catalogue: &Catalogue, args: &ProveArgs) -> Result<u8, Failure> {
+/// Executes the `prove` command and returns its exit code.
+pub(crate) fn prove(catalogue: &Catalogue, args: &ProveArgs) -> Result<u8, CommandError> {
     match &args.theorem {
-        Theorem::Rounds(args) => ask::rounds(args),
-        Theorem::Traitors(args) => match &args.protocol {
-            Some(protocol) => covering::covering(catalogue, args, protocol),
-            None => ask::traitors(args),
+        ProveSubcommand::Rounds(args) => commands::rounds(args),
+        ProveSubcommand::Traitors(args) => match &args.protocol {
+            Some(protocol) => covering_argument::covering(catalogue, args, protocol),
+            None => commands::traitors(args),
         },
-        Theorem::TwoArmies(args) => ask::two_armies(args),
-        Theorem::Asynchrony(args) => match &args.protocol {
-            Some(protocol) => bivalent::bivalent(catalogue, args, protocol),
-            None => ask::asynchrony(args),
+        ProveSubcommand::TwoArmies(args) => commands::two_armies(args),
+        ProveSubcommand::Asynchrony(args) => match &args.protocol {
+            Some(protocol) => bivalent_run::bivalent(catalogue, args, protocol),
+            None => commands::asynchrony(args),
         },
-        Theorem::Verify(args) => verify::verify(args),
+        ProveSubcommand::Verify(args) => certificate_files::verify(args),
     }
 }

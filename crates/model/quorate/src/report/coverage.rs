@@ -1,62 +1,70 @@
-//! What runs came to: the rules that fired, the faults that met a process after which of them, and
-//! the requirements for which anything was at stake.
+//! Coverage of a search or sweep: the rules executed, the faults injected after each rule, and the
+//! requirements tested non-vacuously.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use quorate_checker::network::Findings;
+use quorate_checker::network::SearchFindings;
 use quorate_kernel::Rule;
 use serde_json::{Value as Json, json};
 
 use quorate_cli::text::grouped;
 
-/// The phase of a process whose rules have not fired yet.
-pub(crate) const BEFORE: u8 = u8::MAX;
-/// The number of phases of one fault are shown.
-const SHOWN: usize = 8;
+/// The placeholder for the index of the last executed protocol rule, for a process that has not
+/// executed any yet.
+pub(crate) const NO_RULE_YET: u8 = u8::MAX;
+/// The maximum number of protocol rules listed per fault kind in the coverage table.
+const PHASES_SHOWN_MAX: usize = 8;
 
-/// By fault, how often it met a process, by the rule that had fired last there.
-pub(crate) type Met = BTreeMap<String, BTreeMap<u8, u64>>;
+/// For each fault kind, how often it hit a process, by the index of the rule that the process had
+/// last executed.
+pub(crate) type FaultCountsByLastRule = BTreeMap<String, BTreeMap<u8, u64>>;
 
-/// What runs came to.
+/// Which protocol rules a set of runs executed and, for a search, which faults occurred and which
+/// requirements were tested.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Coverage {
-    /// The rules, and whether each fired.
+pub(crate) struct RuleAndFaultCoverage {
+    /// The id of each rule of the protocol, and whether some run executed it.
     pub(crate) rules: Vec<(&'static str, bool)>,
-    searched: Option<Searched>,
+    searched: Option<SearchCoverage>,
 }
 
-/// What a search knows besides.
+/// The coverage data that only a model-checking search collects: the faults tried after each
+/// protocol rule, and the requirements tested non-vacuously.
 #[derive(Clone, Debug)]
-struct Searched {
-    met: Met,
-    /// The requirements, and whether some run tested them.
+struct SearchCoverage {
+    faults_by_rule: FaultCountsByLastRule,
+    /// Each requirement's name, and whether some run tested it non-vacuously.
     tested: Vec<(&'static str, bool)>,
 }
 
-/// Which of these rules fired, and which did not.
-pub(crate) fn coverage_of(rules: &[Rule], cited: u64) -> Coverage {
-    let fired = rules.iter().enumerate().map(|(at, rule)| (rule.id, cited >> at & 1 == 1));
-    Coverage { rules: fired.collect(), searched: None }
+/// Builds the rule coverage from a bit mask of the rules executed.
+pub(crate) fn coverage_of(rules: &[Rule], executed_rules: u64) -> RuleAndFaultCoverage {
+    let fired = rules.iter().enumerate().map(|(at, rule)| (rule.id, executed_rules >> at & 1 == 1));
+    RuleAndFaultCoverage { rules: fired.collect(), searched: None }
 }
 
-impl Coverage {
-    /// The same of a search, with what it knows besides of these requirements.
+impl RuleAndFaultCoverage {
+    /// Builds the coverage of a search, including its faults and tested requirements.
     pub(crate) fn searched(
         rules: &[Rule],
-        found: &Findings,
+        found: &SearchFindings,
         requirements: impl Iterator<Item = &'static str>,
     ) -> Self {
         let tested = requirements.enumerate().map(|(at, name)| (name, found.tested >> at & 1 == 1));
-        let searched = Some(Searched { met: found.met.clone(), tested: tested.collect() });
-        Self { searched, ..coverage_of(rules, found.cited) }
+        let searched = Some(SearchCoverage {
+            faults_by_rule: found.fault_coverage.clone(),
+            tested: tested.collect(),
+        });
+        Self { searched, ..coverage_of(rules, found.fired_rules) }
     }
 
     fn ids(&self) -> Vec<&'static str> {
         self.rules.iter().map(|(id, _)| *id).collect()
     }
 
-    /// The lines of a report on what did not come, and on which faults met what.
+    /// Renders the protocol rules that no run executed, and a table of the faults tried by the rule
+    /// that the process had last executed.
     pub(crate) fn text(&self) -> String {
         let mut out = String::new();
         let idle = self.rules.iter().filter(|(_, fired)| !fired).map(|(id, _)| *id);
@@ -67,61 +75,70 @@ impl Coverage {
         }
         let Some(searched) = &self.searched else { return out };
         let title = "Faults tried, by the last rule that the process had executed";
-        out.push_str(&lines_of_phases(&searched.met, &self.ids(), title));
+        out.push_str(&faults_by_rule_text(&searched.faults_by_rule, &self.ids(), title));
         out
     }
 
-    /// The rules as JSON.
+    /// Returns, as JSON, the id of each protocol rule and whether some run executed it.
     pub(crate) fn rules_json(&self) -> Json {
         let rule = |(id, fired): &(&str, bool)| json!({"id": id, "fired": fired});
         self.rules.iter().map(rule).collect()
     }
 
-    /// What a search knows besides, as JSON.
+    /// Returns the fault and requirement coverage of a search as JSON.
     pub(crate) fn searched_json(&self) -> Option<Json> {
-        let Searched { met, tested } = self.searched.as_ref()?;
+        let SearchCoverage { faults_by_rule, tested } = self.searched.as_ref()?;
         let tested_json = |(name, was): &(&str, bool)| json!({"name": name, "tested": was});
         Some(json!({
-            "met": phases_json(met, &self.ids()),
+            "met": faults_by_rule_json(faults_by_rule, &self.ids()),
             "requirements": tested.iter().map(tested_json).collect::<Vec<Json>>(),
         }))
     }
 }
 
-fn phase(phase: u8, ids: &[&'static str]) -> &'static str {
-    match phase {
-        BEFORE => "(none)",
-        phase => ids.get(usize::from(phase)).copied().unwrap_or("?"),
+fn phase_name(rule: u8, ids: &[&'static str]) -> &'static str {
+    match rule {
+        NO_RULE_YET => "(none)",
+        rule => ids.get(usize::from(rule)).copied().unwrap_or("?"),
     }
 }
 
-/// Which fault met a process after which of its rules; nothing if none did.
-pub(crate) fn lines_of_phases(met: &Met, ids: &[&'static str], title: &str) -> String {
+/// Renders a table of how often each fault kind hit a process after each rule. Empty if there were
+/// no faults.
+pub(crate) fn faults_by_rule_text(
+    faults_by_rule: &FaultCountsByLastRule,
+    ids: &[&'static str],
+    title: &str,
+) -> String {
     let mut out = String::new();
-    if met.is_empty() {
+    if faults_by_rule.is_empty() {
         return out;
     }
     let _ = writeln!(out, "{title}:");
-    for (fault, phases) in met {
+    for (fault, phases) in faults_by_rule {
         let cell = |(at, count): (&u8, &u64)| {
-            (*count, format!("{} {}", phase(*at, ids), grouped((*count).into())))
+            (*count, format!("{} {}", phase_name(*at, ids), grouped((*count).into())))
         };
         let mut cells: Vec<(u64, String)> = phases.iter().map(cell).collect();
         cells.sort_by_key(|cell| std::cmp::Reverse(cell.0));
-        let shown: Vec<String> = cells.iter().take(SHOWN).map(|(_, text)| text.clone()).collect();
-        let shown = if shown.is_empty() { "met nothing".into() } else { shown.join(", ") };
-        let more = cells.len().saturating_sub(SHOWN);
+        let shown: Vec<String> =
+            cells.iter().take(PHASES_SHOWN_MAX).map(|(_, text)| text.clone()).collect();
+        let shown = if shown.is_empty() { "never occurred".into() } else { shown.join(", ") };
+        let more = cells.len().saturating_sub(PHASES_SHOWN_MAX);
         let more = if more > 0 { format!(", {more} more") } else { String::new() };
         let _ = writeln!(out, "  {fault:<18} {shown}{more}");
     }
     out
 }
 
-/// The same as JSON.
-pub(crate) fn phases_json(met: &Met, ids: &[&'static str]) -> Json {
+/// Returns, as JSON, how often each fault kind hit a process after each protocol rule.
+pub(crate) fn faults_by_rule_json(
+    faults_by_rule: &FaultCountsByLastRule,
+    ids: &[&'static str],
+) -> Json {
     let of = |phases: &BTreeMap<u8, u64>| -> Json {
-        let all = phases.iter().map(|(at, count)| (phase(*at, ids).to_string(), json!(count)));
+        let all = phases.iter().map(|(at, count)| (phase_name(*at, ids).to_string(), json!(count)));
         Json::Object(all.collect())
     };
-    Json::Object(met.iter().map(|(fault, phases)| (fault.clone(), of(phases))).collect())
+    Json::Object(faults_by_rule.iter().map(|(fault, phases)| (fault.clone(), of(phases))).collect())
 }

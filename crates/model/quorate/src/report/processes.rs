@@ -1,22 +1,22 @@
-//! The lines of a report on what each process did.
+//! Renders the per-process lines of a report: input, output and fault.
 
 use std::fmt::Write;
 
 use serde_json::{Value as Json, json};
 
-use crate::report::Report;
+use crate::report::VerificationReport;
 use quorate_cli::text::{TICKS_PER_MS, ms_text};
 
-/// When something happened.
+/// The time of an event: a round number, or virtual time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum When {
-    /// By the end of this round.
+pub(crate) enum EventTime {
+    /// The event happened by the end of this synchronous round.
     Round(u64),
-    /// So many ticks after the start.
+    /// The event happened this many ticks of virtual time after the start of the run.
     Ticks(u64),
 }
 
-impl When {
+impl EventTime {
     pub(crate) fn text(self) -> String {
         match self {
             Self::Round(round) => format!("in round {round}"),
@@ -32,11 +32,11 @@ impl When {
     }
 }
 
-impl Report {
-    /// What a process did, and when.
-    fn said(&self, value: &str, at: When, more: usize) -> String {
+impl VerificationReport {
+    /// Formats a process's first output, its time, and the number of further outputs.
+    fn output_text(&self, value: &str, at: EventTime, more: usize) -> String {
         let many = ["multicast", "failure-detection", "leader-election", "replicated-log"];
-        let decided = if many.contains(&self.card.problem) { "" } else { "decided " };
+        let decided = if many.contains(&self.descriptor.problem) { "" } else { "decided " };
         let more = match more {
             0 => String::new(),
             more => format!(", and {more} more"),
@@ -44,31 +44,32 @@ impl Report {
         format!("{decided}{value} {}{more}", at.text())
     }
 
-    /// What a process did with its input, and what one did that handed out nothing.
-    fn words(&self) -> (&'static str, &'static str) {
-        match self.card.problem {
+    /// Returns the wording of a report for this problem: the verb for an input (such as
+    /// `proposed`), and the phrase for a process without output.
+    fn problem_verbs(&self) -> (&'static str, &'static str) {
+        match self.descriptor.problem {
             "multicast" => ("multicast", "delivered nothing"),
             "failure-detection" => ("was given", "suspected nobody"),
             "leader-election" => ("was given", "follows nobody"),
-            "replicated-log" => ("asked for", "learned nothing"),
+            "replicated-log" => ("requested", "learned nothing"),
             _ => ("proposed", "did not decide"),
         }
     }
 
-    pub(crate) fn lines_of_processes(&self, out: &mut String) {
+    pub(crate) fn write_processes(&self, out: &mut String) {
         if self.processes.is_empty() || !["run", "up"].contains(&self.command) {
             return;
         }
         let most = 24;
         let longest =
             self.processes.iter().filter_map(|line| Some(line.input.as_ref()?.len())).max();
-        let width = (self.words().0.len() + 1 + longest.unwrap_or(0)).clamp(14, 24);
+        let width = (self.problem_verbs().0.len() + 1 + longest.unwrap_or(0)).clamp(14, 24);
         let _ = writeln!(out);
         for line in self.processes.iter().take(most) {
-            let (proposed, silent) = self.words();
+            let (proposed, silent) = self.problem_verbs();
             let input = line.input.as_ref().map(|v| format!("{proposed} {v}")).unwrap_or_default();
             let output = match (&line.output, line.at) {
-                (Some(value), Some(at)) => self.said(value, at, line.more),
+                (Some(value), Some(at)) => self.output_text(value, at, line.further_outputs),
                 _ if line.fault.as_deref() == Some("traitor") => "(a traitor)".into(),
                 _ => silent.into(),
             };
@@ -82,16 +83,16 @@ impl Report {
             let _ = writeln!(out, "  p{:<4} {input:<width$} {output}{fault}{leads}", line.process);
         }
         if self.processes.len() > most {
-            self.lines_of_the_rest(out, most);
+            self.write_remaining_processes(out, most);
         }
     }
 
-    fn lines_of_the_rest(&self, out: &mut String, most: usize) {
+    fn write_remaining_processes(&self, out: &mut String, most: usize) {
         let mut groups: Vec<(String, usize)> = Vec::new();
         for line in &self.processes[most..] {
             let what = match (&line.output, line.at) {
-                (Some(value), Some(at)) => self.said(value, at, line.more),
-                _ => self.words().1.into(),
+                (Some(value), Some(at)) => self.output_text(value, at, line.further_outputs),
+                _ => self.problem_verbs().1.into(),
             };
             match groups.iter_mut().find(|(known, _)| *known == what) {
                 Some((_, count)) => *count += 1,

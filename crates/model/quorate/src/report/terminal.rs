@@ -1,17 +1,20 @@
-//! Standard output.
+//! Prints a report to standard output.
 
 use quorate_cli::output::{colour, print};
 
-use super::files;
-use crate::report::Report;
-use quorate_cli::failure::Failure;
-use quorate_cli::output::{Format, OutputArgs};
+use super::trace_files;
+use crate::report::VerificationReport;
+use quorate_cli::command_error::CommandError;
+use quorate_cli::output::{OutputArgs, OutputFormat};
 
-/// Writes the files that were asked for, and prints the rest.
-pub(crate) fn present(report: &Report, output: &OutputArgs) -> Result<(), Failure> {
-    let wrote = files::write_outputs(report, output)?;
+/// Writes the requested files, then prints the report as text or JSON.
+pub(crate) fn present(
+    report: &VerificationReport,
+    output: &OutputArgs,
+) -> Result<(), CommandError> {
+    let wrote = trace_files::write_outputs(report, output)?;
     let wrote: Vec<String> = wrote.iter().map(|path| path.display().to_string()).collect();
-    if output.format == Format::Json {
+    if output.format == OutputFormat::Json {
         let mut verdict = report.json();
         if !wrote.is_empty() {
             verdict["wrote"] = wrote.into();
@@ -19,9 +22,9 @@ pub(crate) fn present(report: &Report, output: &OutputArgs) -> Result<(), Failur
         return print(&format!("{verdict}\n"));
     }
     print(&report.text(output, colour()))?;
-    let asked = output.svg.is_some() || output.html.is_some() || output.trace.is_some();
+    let wants_files = output.svg.is_some() || output.html.is_some() || output.trace.is_some();
     match wrote.is_empty() {
-        _ if output.quiet || !asked => Ok(()),
+        _ if output.quiet || !wants_files => Ok(()),
         true => print("wrote no file: no run that breaks a requirement was found\n"),
         false => print(&format!("wrote {}\n", wrote.join(", "))),
     }

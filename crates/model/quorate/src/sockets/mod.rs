@@ -1,25 +1,26 @@
-//! `up` with a protocol that decides once: it runs as real processes, on sockets and disks.
+//! The `up` command for single-decision protocols: runs them as real processes, with sockets and
+//! disks.
 
 #[cfg(feature = "sockets")]
-pub(crate) mod node;
+mod launch_cluster;
 #[cfg(feature = "sockets")]
-mod up;
+pub(crate) mod node;
 
 use std::path::PathBuf;
 
 use clap::Args;
 use quorate_catalogue::Catalogue;
-use quorate_cli::failure::Failure;
+use quorate_cli::command_error::CommandError;
 use quorate_cli::output::OutputArgs;
 
-use crate::input::known::Known;
-use crate::input::reading::find;
+use crate::input::option_parsers::find_protocol;
+use crate::input::shell_completion::ShellCompletionParser;
 
-/// The options of `up`.
+/// The options of the `up` command, which runs a protocol as real processes on this machine.
 #[derive(Args, Debug)]
 pub(crate) struct UpArgs {
     /// The protocol
-    #[arg(value_parser = Known::protocol())]
+    #[arg(value_parser = ShellCompletionParser::protocol())]
     protocol: String,
     /// Number of processes
     #[arg(short = 'n', long, value_name = "N", default_value_t = 3)]
@@ -37,7 +38,7 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "V,V,...", allow_hyphen_values = true)]
     inputs: Option<String>,
     /// Make a process Byzantine: p3=silent|random|equivocate|flip
-    #[arg(long, value_name = "P[=MANNER]")]
+    #[arg(long, value_name = "P[=STRATEGY]")]
     traitor: Vec<String>,
     /// The commander, the first king or the first leader [default: p0]
     #[arg(long, value_name = "P")]
@@ -49,14 +50,14 @@ pub(crate) struct UpArgs {
     output: OutputArgs,
 }
 
-/// Runs a group until it has decided, and returns the exit code of the verdict.
-pub(crate) fn up(catalogue: &Catalogue, args: &UpArgs) -> Result<u8, Failure> {
-    find(catalogue, &args.protocol, false)?;
+/// Runs a cluster until it has decided, and returns the exit code of the verdict.
+pub(crate) fn up(catalogue: &Catalogue, args: &UpArgs) -> Result<u8, CommandError> {
+    find_protocol(catalogue, &args.protocol, false)?;
     if !(1..=64).contains(&args.nodes) {
-        return Err(Failure::usage("a group has between 1 and 64 processes: --nodes 3"));
+        return Err(CommandError::usage("a group has between 1 and 64 processes: --nodes 3"));
     }
     #[cfg(feature = "sockets")]
-    return up::run(catalogue, args);
+    return launch_cluster::run(catalogue, args);
     #[cfg(not(feature = "sockets"))]
-    Err(crate::siblings::missing_feature(&format!("`up {}`", args.protocol), "sockets"))
+    Err(crate::subcommand_dispatch::missing_feature(&format!("`up {}`", args.protocol), "sockets"))
 }

@@ -1,9 +1,10 @@
-// Compares the lab's WebAssembly with the native program, by their answers to the same questions.
+// Checks that the lab's WebAssembly and the native program give the same output for the same
+// commands.
 //
 //     node crates/model/quorate/tests/lab/answers.js target/debug/quorate
 //
-// If they differ, build it again with `cargo xtask lab`, and commit it. A change that alters no
-// answer needs no new file. Whoever repairs a wrong verdict adds its question to SEARCHES.
+// If they differ, rebuild the WebAssembly with `cargo xtask lab`, and commit it. A change that
+// alters no output needs no rebuild. When you fix a wrong verdict, add its question to SEARCHES.
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,7 +12,7 @@ import { join } from "node:path";
 
 import { start } from "../../src/lab/engine.js";
 
-// Searches that end by themselves, so that no answer depends on a clock.
+// Searches that finish without a time limit, so that their results are deterministic.
 const SEARCHES = [
   "check om -n 3 -f 1",
   "check om -n 4 -f 1",
@@ -47,7 +48,7 @@ async function inBrowser(words) {
   return { code, out, page: files[page] };
 }
 
-// Time, threads and memory are not part of an answer.
+// Ignore time, thread counts and memory use in the comparison.
 const comparable = (answer) =>
   JSON.stringify({ ...answer, out: answer.out.replace(/"(seconds|threads|\w*bytes\w*)": ?[-+.\de]+/g, "") });
 

@@ -1,9 +1,9 @@
-// The lab as its users meet it, in headless Chromium.
+// End-to-end tests of the lab in headless Chromium.
 //
-// `node crates/model/quorate/tests/lab/lab.js` installs the packages that it needs (package-lock.json says
-// which), writes the page with `quorate lab --out`, and opens it from disk without a network. It
-// takes the program that QUORATE names, or the newest build, and says so if it cannot run. With
-// SHOTS set to a folder, it keeps a picture of the page after each step.
+// `node crates/model/quorate/tests/lab/lab.js` installs the packages in package-lock.json, writes
+// the page with `quorate lab --out`, and opens it from disk, offline. It tests the program named by
+// QUORATE, or else the newest build, and reports a skip if it cannot run. If SHOTS names a folder,
+// it saves a screenshot there after each step.
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -22,7 +22,7 @@ function onPath(...names) {
   return folders.flatMap((folder) => names.map((name) => join(folder, name))).find(existsSync);
 }
 
-// The newest build of the program.
+// Returns the path of the newest build of the program.
 function built() {
   const root = fileURLToPath(new URL("../../../../../", import.meta.url));
   const folder = process.env.CARGO_TARGET_DIR ?? join(root, "target");
@@ -50,14 +50,14 @@ process.on("exit", () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-// Runs the program, and returns what it printed.
+// Runs the program, and returns its standard output.
 function quorate(...words) {
   const { status, stdout, stderr } = spawnSync(program, words, { encoding: "utf8" });
   assert.equal(status, 0, `quorate ${words.join(" ")}: ${stderr}`);
   return stdout;
 }
 
-// Starts the program, and resolves to the first match in what it prints.
+// Starts the program, and resolves to the first match of `wanted` in its output.
 function start(words, wanted) {
   const child = spawn(program, words, { stdio: ["ignore", "pipe", "inherit"] });
   started.push(child);
@@ -89,7 +89,7 @@ const until = (selector, wanted) =>
   page.locator(selector).filter({ hasText: wanted }).first().waitFor({ timeout: 60_000 });
 const press = async (...keys) => { for (const key of keys) await page.keyboard.press(key); };
 const click = (name) => page.getByRole("button", { name, exact: true }).click();
-// Opens the page anew: a link to another run alone would not load it again.
+// Reloads the page. Changing only the URL fragment would not reload it.
 const open = async (hash = "") => {
   await page.goto("about:blank");
   await page.goto(`${pathToFileURL(file)}${hash}`);
@@ -126,7 +126,7 @@ const steps = {
     assert.match(await text("#verdict"), /hold/);
   },
 
-  async "steps by key, and says what happens"() {
+  async "steps by keyboard, and describes each step"() {
     await press("Home");
     assert.equal(await text("#now"), "nothing has happened yet");
     await press("j");
@@ -135,7 +135,7 @@ const steps = {
     assert.match(await text("#count"), /^(\d+) of \1$/);
   },
 
-  async "has first answers that are those of the program"() {
+  async "embeds results that match the program's"() {
     const differ = await page.evaluate(async () => {
       const given = JSON.parse(document.getElementById("given").textContent);
       const thread = new Blob([document.getElementById("worker").textContent]);
@@ -157,9 +157,9 @@ const steps = {
     assert.deepEqual(differ, []);
   },
 
-  async "finds the shortest break, says why, and where it became too late"() {
+  async "finds the shortest violation, its causes and its point of no return"() {
     await page.click("#find");
-    await until("#branches", "shortest break");
+    await until("#branches", "shortest violation");
     assert.match(await text("#verdict"), /ic2 is violated/);
     await until("#verdict", "Point of no return: step 6");
     await press("t");
@@ -184,7 +184,7 @@ const steps = {
     assert.match(await text("#branches [aria-pressed=true]"), /lies/);
   },
 
-  async "says what the program cannot do"() {
+  async "reports a fault that the program rejects"() {
     await press("Home", "j", "j", "c");
     await click("p0 is a traitor");
     await until("#menu", "Not possible here");
@@ -214,15 +214,15 @@ const steps = {
     assert.match(quorate("replay", run, "-q"), /violated: /);
   },
 
-  async "proves that there is no break"() {
+  async "proves that there is no violation"() {
     await page.selectOption("#protocol", "phase-king");
     await until("#about", "phase-king");
     await until("#state", "mult 3");
     await page.click("#find");
-    await until("#answer", "No break exists");
+    await until("#answer", "No violation exists");
   },
 
-  async "lets one choose what comes next, by key"() {
+  async "schedules the next event by keyboard"() {
     await open("#run+paxos+--inputs+0,1,-+--timing+asynchronous");
     await until("#about", "paxos");
     await page.click("#coming summary");
@@ -230,8 +230,8 @@ const steps = {
     const event = page.locator("#coming li").filter({ hasText: "timer retry of p1" }).first();
     await event.waitFor();
     await press(await event.locator("kbd").innerText());
-    await until("#branches", "timer retry of p1 goes off");
-    assert.match(await text("#now"), /p1's timer retry goes off/);
+    await until("#branches", "timer retry of p1 fires");
+    assert.match(await text("#now"), /p1's timer retry fires/);
   },
 
   async "tells a story, and checks an exercise"() {
@@ -251,18 +251,18 @@ const steps = {
     await until(".result", "Solved: ic2 is violated");
   },
 
-  async "tells of a published error, and shows it repaired"() {
+  async "shows an erratum as published and as repaired"() {
     await open();
     await press("g");
-    await click("CRAQ, a version that nobody keeps");
+    await click("CRAQ, a read of a version that was already discarded");
     await until("#branches", "as published");
     assert.match(await text("#verdict"), /answers is violated/);
     await click("As repaired");
-    await until("#answer", "No break exists");
+    await until("#answer", "No violation exists");
     await isAccessible(page);
   },
 
-  async "does not say of a run without a decision that it holds"() {
+  async "does not report an inconclusive run as holding"() {
     await open("#run+ben-or-common-coin+--require+termination");
     await until("#verdict", "termination cannot be decided here");
     assert.doesNotMatch(await text("#verdict") + await text("#branches"), /✓/);
@@ -270,7 +270,7 @@ const steps = {
 
   async "hides the traitor who is to be found"() {
     await open("#exercise=four-generals-who-lies&scene=0");
-    await until("#lesson", "Who can have lied?");
+    await until("#lesson", "Who could have lied?");
     assert.equal(await page.locator("#picture").isVisible(), false);
     await page.getByLabel("p0").check();
     await click("Check");
@@ -302,7 +302,7 @@ const steps = {
     }
   },
 
-  async "is written for students, as a page and for print"() {
+  async "exports an exercise as a page and as a printable sheet"() {
     const [sheet, solution] = ["sheet.md", "solution.html"].map((name) => join(folder, name));
     quorate("lab", "three-generals", "--exercise", sheet, "--solution", solution);
     assert.match(readFileSync(sheet, "utf8"), /## Exercise/);
@@ -324,7 +324,7 @@ const steps = {
     await online.locator("#happened").getByText(`${name} is down`).waitFor();
     await online.locator("#group tr.current").filter({ hasNotText: name }).waitFor();
     const row = online.locator("tr").filter({ hasText: name });
-    await row.getByRole("button", { name: "Start" }).click();
+    await row.getByRole("button", { name: "Restart" }).click();
     await online.locator("#happened").getByText(`${name} runs`).waitFor();
     const foreign = await fetch(`${address}group?kill+${name}`, { method: "POST" });
     assert.equal(foreign.status, 403);

@@ -1,13 +1,15 @@
-//! `errata`: published errors, each with the run that shows it.
+//! Tests `quorate errata`, which reproduces errors in published protocols.
 
 use std::path::Path;
 
-use crate::program::{folder, quorate, refused, words};
+use crate::program::{assert_rejected, quorate, run_args, temp_folder};
 
-/// Seconds up to which a case is run by this test.
+/// The maximum running time, in seconds, of the errata that
+/// `quick_errata_match_the_documented_table` runs. It applies to the sum of the times in
+/// docs/errata.md for the published and the repaired protocol.
 const QUICK_S: f64 = 2.0;
 
-/// The rows of the table in docs/errata.md, as cells.
+/// Parses the table in docs/errata.md into rows of cells.
 fn rows() -> Vec<Vec<String>> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/errata.md");
     let text = std::fs::read_to_string(path).expect("docs/errata.md is there");
@@ -16,14 +18,14 @@ fn rows() -> Vec<Vec<String>> {
     lines.filter(|line| line.starts_with('|')).map(cells).collect()
 }
 
-/// The seconds in a cell such as `12 states in 0.3 s`.
+/// Parses the seconds in a cell such as `12 states in 0.3 s`.
 fn seconds(cell: &str) -> f64 {
     let time = cell.rsplit(" in ").next().and_then(|text| text.strip_suffix(" s"));
     time.and_then(|text| text.parse().ok()).unwrap_or_else(|| panic!("no time in {cell}"))
 }
 
 #[test]
-fn quick_errors_are_as_the_table_says() {
+fn quick_errata_match_the_documented_table() {
     let mut tried = 0;
     for row in rows() {
         let [name, case, _, breaks, searched, length, _, _, again] = &row[..] else {
@@ -32,15 +34,15 @@ fn quick_errors_are_as_the_table_says() {
         if seconds(searched) + seconds(again) > QUICK_S {
             continue;
         }
-        let came = words(&["errata", name, "--mutant", case, "--format", "json"]);
-        assert_eq!(came.code, 0, "{name} {case}: {}", came.err);
-        let json = came.json();
+        let result = run_args(&["errata", name, "--mutant", case, "--format", "json"]);
+        assert_eq!(result.code, 0, "{name} {case}: {}", result.err);
+        let json = result.json();
         assert_eq!(json["length"], length.as_str(), "{name} {case}");
         let lines = json["published"]["requirements"].as_array().expect("it was judged");
         let broken = |line: &serde_json::Value| {
             line["name"] == breaks.as_str() && line["verdict"] == "violated"
         };
-        // A schedule may go on without an end that could be judged.
+        // A scripted non-terminating schedule is reported as inconclusive.
         let goes_on =
             searched.starts_with("1 run ") && json["published"]["verdict"] == "inconclusive";
         assert!(goes_on || lines.iter().any(broken), "{name} {case} breaks {breaks}");
@@ -65,12 +67,12 @@ fn the_table_has_every_case_of_the_list() {
 }
 
 #[test]
-fn an_error_tells_its_story_and_shows_its_run() {
-    let picture = folder("errata").join("run.svg").display().to_string();
-    let came = words(&["errata", "raft-one-server", "--svg", &picture]);
-    assert_eq!(came.code, 0, "{came:#?}");
+fn erratum_shows_flaw_repair_and_counterexample() {
+    let picture = temp_folder("errata").join("run.svg").display().to_string();
+    let result = run_args(&["errata", "raft-one-server", "--svg", &picture]);
+    assert_eq!(result.code, 0, "{result:#?}");
     for part in ["flaw", "repair", "As published", "violated", "As repaired", "proved"] {
-        assert!(came.out.contains(part), "{part} is missing in {}", came.out);
+        assert!(result.out.contains(part), "{part} is missing in {}", result.out);
     }
     let drawn = std::fs::read_to_string(picture).expect("the picture was written");
     assert!(drawn.starts_with("<svg"), "{drawn:.80}");
@@ -78,10 +80,10 @@ fn an_error_tells_its_story_and_shows_its_run() {
 
 #[test]
 fn a_wrong_name_is_refused_with_the_nearest_one() {
-    let came = quorate("errata raft-one-sever");
-    refused(&came, 2, "a name");
-    assert!(came.err.contains("did you mean raft-one-server?"), "{}", came.err);
-    let came = quorate("errata raft-one-server --mutant change-before");
-    refused(&came, 2, "a mutant");
-    assert!(came.err.contains("did you mean change-before-term?"), "{}", came.err);
+    let result = quorate("errata raft-one-sever");
+    assert_rejected(&result, 2, "a name");
+    assert!(result.err.contains("did you mean raft-one-server?"), "{}", result.err);
+    let result = quorate("errata raft-one-server --mutant change-before");
+    assert_rejected(&result, 2, "a mutant");
+    assert!(result.err.contains("did you mean change-before-term?"), "{}", result.err);
 }

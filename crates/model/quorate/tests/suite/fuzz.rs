@@ -1,8 +1,8 @@
-//! Command lines put together at random: whatever they say, the program ends as it promises.
+//! Fuzzes the command line: the program must never panic and must exit with a documented code.
 
-use crate::program::words;
+use crate::program::run_args;
 
-/// A small generator of numbers; the same seed gives the same ones.
+/// A seeded xorshift generator of pseudo-random numbers.
 pub(crate) struct Random(u64);
 
 impl Random {
@@ -45,7 +45,7 @@ const SUBJECTS: &[&str] = &[
     "x.toml",
 ];
 
-const WORDS: &[(&str, &[&str])] = &[
+const OPTIONS: &[(&str, &[&str])] = &[
     ("-n", &["1", "2", "3", "4", "5", "0", "-3", "x", ""]),
     ("-f", &["0", "1", "2", "3", "-1", "9"]),
     ("--inputs", &["0,1,1", "1", "attack", "0,1,1,0", "", ",", "2,2,2,2"]),
@@ -55,7 +55,7 @@ const WORDS: &[(&str, &[&str])] = &[
     ("--faulty", &["p0", "p2", "p7", ""]),
     ("--lie", &["p0@1:p1=0", "p1@2:p2=1", "p0@1:p1=", "p1@2:p1=0", "p0@1:p1==", ":", "p2@2:p0=0!"]),
     ("--omit", &["p0@1:p1", "p1@2:p0", "p0@1:p0", "p0@1"]),
-    ("--miss", &["p0@1:p1", "p1@1:p0", "p1@1:p1"]),
+    ("--omit-receive", &["p0@1:p1", "p1@1:p0", "p1@1:p1"]),
     ("--flip", &["p0@1", "p1@2#0", "p1@2:p0#0", "p0@1#99", "#", "p2@1:p0"]),
     ("--faults", &["none", "crash", "omission", "general-omission", "byzantine", "worms"]),
     ("--seed", &["0", "7", "18446744073709551615", "-1"]),
@@ -76,7 +76,7 @@ fn line(random: &mut Random) -> Vec<String> {
         line.extend(["--budget".into(), "200ms".into()]);
     }
     for _ in 0..random.below(6) {
-        let (option, values) = WORDS[random.below(WORDS.len())];
+        let (option, values) = OPTIONS[random.below(OPTIONS.len())];
         line.extend([option.into(), random.pick(values).into()]);
     }
     if random.below(4) == 0 {
@@ -86,18 +86,22 @@ fn line(random: &mut Random) -> Vec<String> {
 }
 
 #[test]
-fn any_command_line_ends_with_a_code_that_is_promised() {
+fn random_command_lines_exit_with_a_documented_code() {
     let mut random = Random::new(2026);
     let mut ran = 0;
     for _ in 0..500 {
         let line = line(&mut random);
-        let said = words(&line);
-        assert!([0, 1, 2, 3, 10, 11, 12, 20].contains(&said.code), "{line:?}: {said:#?}");
-        for word in ["panicked", "defect"] {
-            assert!(!said.err.contains(word), "{line:?}: {said:#?}");
+        let result = run_args(&line);
+        assert!([0, 1, 2, 3, 10, 11, 12, 20].contains(&result.code), "{line:?}: {result:#?}");
+        for text in ["panicked", "defect"] {
+            assert!(!result.err.contains(text), "{line:?}: {result:#?}");
         }
-        let refused = [2, 3].contains(&said.code);
-        assert_eq!(refused, said.out.is_empty() && !said.err.is_empty(), "{line:?}: {said:#?}");
+        let refused = [2, 3].contains(&result.code);
+        assert_eq!(
+            refused,
+            result.out.is_empty() && !result.err.is_empty(),
+            "{line:?}: {result:#?}"
+        );
         ran += usize::from(!refused);
     }
     assert!(ran > 50, "only {ran} of 500 lines make sense");

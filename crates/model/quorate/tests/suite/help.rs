@@ -1,15 +1,17 @@
-//! What `-h` and `--help` say, and that it is right.
+//! Tests the layout of `-h` and `--help`, and that their examples work.
 
 use std::process::{Command, Stdio};
 
-use quorate_cli::program::{STORE, TEST};
+use quorate_cli::executables::{STORE, TEST};
 
-use crate::program::{check_help, commands, folder, quorate, split};
+use crate::program::{check_help, commands, quorate, split, temp_folder};
 
-/// The suites of the siblings look at their commands.
+/// The `-h` of each command fits one screen. The commands of `quorate-test` and `quorate-store` are
+/// covered by their own suites.
 #[test]
 fn the_short_help_of_every_command_fits_one_screen() {
-    let own = commands().into_iter().filter(|name| !TEST.has(name) && !STORE.has(name));
+    let own =
+        commands().into_iter().filter(|name| !TEST.has_command(name) && !STORE.has_command(name));
     own.for_each(|command| check_help(&command));
     check_help("up paxos");
 }
@@ -17,27 +19,27 @@ fn the_short_help_of_every_command_fits_one_screen() {
 #[test]
 fn every_option_of_a_question_is_in_a_group() {
     for command in ["run", "check", "sweep"] {
-        let said = quorate(&format!("{command} --help")).out;
+        let output = quorate(&format!("{command} --help")).out;
         for group in ["Question:", "Faults:", "Network:", "Search:", "Output:"] {
-            assert_eq!(said.matches(&format!("\n{group}\n")).count(), 1, "{group}: {said}");
+            assert_eq!(output.matches(&format!("\n{group}\n")).count(), 1, "{group}: {output}");
         }
-        let rest = said.split("\nOptions:\n").nth(1).and_then(|rest| rest.split("\n\n\n").next());
+        let rest = output.split("\nOptions:\n").nth(1).and_then(|rest| rest.split("\n\n\n").next());
         let loose = rest.unwrap_or_default().matches("\n      --").count();
-        assert!(loose == 0 || said.find("Options:") < said.find("Question:"), "{said}");
+        assert!(loose == 0 || output.find("Options:") < output.find("Question:"), "{output}");
     }
 }
 
-/// Every example that asks something, in the order in which the help has them: one may read what
-/// the one before it wrote.
+/// Every example in the help of the listed commands exits with success or with a violation. The
+/// examples run in order, because one may read a file that an earlier one wrote.
 #[test]
 fn the_examples_work() {
-    let at = folder("help-examples");
+    let at = temp_folder("help-examples");
     let mut tried = 0;
     for command in [
         "list", "advise", "explain", "run", "check", "sweep", "errata", "harden", "prove", "replay",
     ] {
-        let said = quorate(&format!("{command} -h")).out;
-        let examples = said.split("Examples:\n").nth(1).unwrap_or_else(|| panic!("{said}"));
+        let output = quorate(&format!("{command} -h")).out;
+        let examples = output.split("Examples:\n").nth(1).unwrap_or_else(|| panic!("{output}"));
         for line in examples.lines().filter_map(|line| line.trim().strip_prefix("quorate ")) {
             let run = Command::new(env!("CARGO_BIN_EXE_quorate"))
                 .args(split(line))
@@ -56,18 +58,18 @@ fn the_examples_work() {
 
 #[test]
 fn a_shell_completes_the_names_of_protocols_and_kinds_of_faults() {
-    let said = quorate("completions bash").out;
-    for word in ["phase-king", "raft-figure-8", "byzantine", "asynchronous", "lossy", "quorum"] {
-        assert!(said.contains(word), "{word} is not completed");
+    let output = quorate("completions bash").out;
+    for name in ["phase-king", "raft-figure-8", "byzantine", "asynchronous", "lossy", "quorum"] {
+        assert!(output.contains(name), "{name} is not completed");
     }
 }
 
 #[test]
-fn explain_alone_lists_the_words() {
-    let said = quorate("explain");
-    assert_eq!(said.code, 0);
-    for word in ["raft", "consensus", "agreement", "quorum", "common-knowledge", "raft-figure-8"] {
-        assert!(said.out.contains(word), "{word} is not listed");
+fn explain_without_an_argument_lists_its_topics() {
+    let output = quorate("explain");
+    assert_eq!(output.code, 0);
+    for name in ["raft", "consensus", "agreement", "quorum", "common-knowledge", "raft-figure-8"] {
+        assert!(output.out.contains(name), "{name} is not listed");
     }
-    assert!(quorate("explain paxos").out.contains("Two majorities share a process"));
+    assert!(quorate("explain paxos").out.contains("Two majorities intersect"));
 }

@@ -1,4 +1,4 @@
-//! The verdict as JSON: what scripts rely on.
+//! Tests the schema of the JSON verdict, on which scripts rely.
 
 use serde_json::Value as Json;
 
@@ -11,8 +11,8 @@ fn keys(json: &Json) -> Vec<&str> {
     keys
 }
 
-/// All these keys, and of others only those that explain more.
-fn has(json: &Json, must: &[&str], may: &[&str], what: &str) {
+/// Asserts that an object has all keys in `must` and no others except those in `may`.
+fn assert_keys(json: &Json, must: &[&str], may: &[&str], what: &str) {
     let found = keys(json);
     for key in must {
         assert!(found.contains(key), "{what}: {key} is missing in {json:#}");
@@ -22,7 +22,7 @@ fn has(json: &Json, must: &[&str], may: &[&str], what: &str) {
     }
 }
 
-const TOP: &[&str] = &[
+const TOP_LEVEL_KEYS: &[&str] = &[
     "schema",
     "version",
     "command",
@@ -39,23 +39,28 @@ const TOP: &[&str] = &[
     "reproduce",
 ];
 
-fn shape(json: &Json, what: &str) {
-    has(json, TOP, &["rules", "notes", "bounds", "run", "title", "slowest", "showing"], what);
+fn assert_verdict_shape(json: &Json, what: &str) {
+    assert_keys(
+        json,
+        TOP_LEVEL_KEYS,
+        &["rules", "notes", "bounds", "run", "title", "slowest", "showing"],
+        what,
+    );
     assert_eq!(json["schema"], "quorate/verdict", "{what}");
     assert_eq!(json["version"], 1, "{what}");
-    has(&json["model"], &["timing", "faults", "signed"], &[], what);
+    assert_keys(&json["model"], &["timing", "faults", "signed"], &[], what);
     assert!(json["model"]["timing"] == "synchronous" && json["model"]["signed"].is_boolean());
-    has(&json["work"], &["runs", "states", "transitions", "depth", "seconds"], &[], what);
+    assert_keys(&json["work"], &["runs", "states", "transitions", "depth", "seconds"], &[], what);
     for key in ["runs", "states", "transitions", "depth", "seconds"] {
         assert!(json["work"][key].is_number(), "{what}: {key}");
     }
-    has(&json["cost"], &["rounds", "messages", "bits"], &["items"], what);
+    assert_keys(&json["cost"], &["rounds", "messages", "bits"], &["items"], what);
     for key in ["rounds", "messages", "bits"] {
         assert!(json["cost"][key].is_u64(), "{what}: {key}");
     }
     assert!(json["seed"].is_u64() && json["reproduce"].is_string(), "{what}");
     for requirement in json["requirements"].as_array().expect("requirements are a list") {
-        has(requirement, &["name", "promised", "verdict", "witness"], &[], what);
+        assert_keys(requirement, &["name", "promised", "verdict", "witness"], &[], what);
         assert!(requirement["promised"].is_boolean(), "{what}: {requirement}");
         let violated = requirement["verdict"] == "violated";
         assert_eq!(violated, !requirement["witness"].is_null(), "{what}: {requirement}");
@@ -63,7 +68,7 @@ fn shape(json: &Json, what: &str) {
     let processes = json["processes"].as_array().expect("processes are a list");
     assert_eq!(Some(processes.len() as u64), json["n"].as_u64(), "{what}");
     for (at, process) in processes.iter().enumerate() {
-        has(process, &["id", "faulty", "fault", "input", "output", "at"], &[], what);
+        assert_keys(process, &["id", "faulty", "fault", "input", "output", "at"], &[], what);
         assert_eq!(process["id"], format!("p{at}"), "{what}");
         assert!(process["faulty"].is_boolean(), "{what}");
         assert_eq!(process["output"].is_null(), process["at"].is_null(), "{what}: {process}");
@@ -87,9 +92,9 @@ fn every_verdict_has_the_same_shape() {
         "run phase-king -n 100 -f 3",
         "run turpin-coan --values 3 --inputs 2,2,2,2",
     ] {
-        let said = quorate(&format!("{line} --format json"));
-        shape(&said.json(), line);
-        assert_eq!(said.err, "", "{line}");
+        let result = quorate(&format!("{line} --format json"));
+        assert_verdict_shape(&result.json(), line);
+        assert_eq!(result.err, "", "{line}");
     }
 }
 

@@ -1,20 +1,21 @@
-//! Runs `crate::PROGRAM`, and looks at what it said. The suites of all three programs share this.
+//! Helpers that run `crate::PROGRAM` and inspect its output, shared by the suites of all three
+//! programs.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::Value as Json;
 
-/// What the program said, and how it ended.
+/// The exit code, standard output and standard error of one invocation.
 #[derive(Debug)]
-pub(crate) struct Said {
+pub(crate) struct ProgramOutput {
     pub(crate) code: i32,
     pub(crate) out: String,
     pub(crate) err: String,
 }
 
-impl Said {
-    /// The verdict that it printed as JSON; nothing else may stand on standard output.
+impl ProgramOutput {
+    /// Parses standard output, which must consist of one JSON value.
     pub(crate) fn json(&self) -> Json {
         match serde_json::from_str(&self.out) {
             Ok(json) => json,
@@ -22,42 +23,44 @@ impl Said {
         }
     }
 
-    /// The rest of the first line that begins like this.
-    pub(crate) fn line(&self, begin: &str) -> Option<&str> {
-        self.out.lines().find_map(|line| line.strip_prefix(begin)).map(str::trim)
+    /// Returns the rest of the first output line that starts with `prefix`.
+    pub(crate) fn line(&self, prefix: &str) -> Option<&str> {
+        self.out.lines().find_map(|line| line.strip_prefix(prefix)).map(str::trim)
     }
 }
 
-/// The name of the program.
+/// Returns the file name, without extension, of the executable under test.
 fn name() -> &'static str {
     Path::new(crate::PROGRAM).file_stem().and_then(|name| name.to_str()).expect("it has a name")
 }
 
-/// Runs the program with these words.
-pub(crate) fn words<S: AsRef<str>>(words: &[S]) -> Said {
+/// Runs the executable under test with these arguments and captures its exit code and output.
+pub(crate) fn run_args<S: AsRef<str>>(run_args: &[S]) -> ProgramOutput {
     let out = Command::new(crate::PROGRAM)
-        .args(words.iter().map(S::as_ref))
+        .args(run_args.iter().map(S::as_ref))
         .stdin(Stdio::null())
         .output()
         .expect("the program starts");
     let text = |bytes| String::from_utf8(bytes).expect("the program prints UTF-8");
     let code = out.status.code().expect("the program ends by itself");
-    Said { code, out: text(out.stdout), err: text(out.stderr) }
+    ProgramOutput { code, out: text(out.stdout), err: text(out.stderr) }
 }
 
-/// Runs a command line, without the name of the program.
-pub(crate) fn quorate(line: &str) -> Said {
-    words(&split(line))
+/// Runs the executable under test with the arguments in `line`, split as a shell would, and
+/// captures its output.
+pub(crate) fn quorate(line: &str) -> ProgramOutput {
+    run_args(&split(line))
 }
 
-/// Runs a command line that the program printed, with the name of the program.
-pub(crate) fn pasted(line: &str) -> Said {
+/// Runs a command line that the executable under test printed, such as a `reproduce:` line. It must
+/// start with the executable's name.
+pub(crate) fn run_printed(line: &str) -> ProgramOutput {
     let parts = split(line);
     assert_eq!(parts.first().map(String::as_str), Some(name()), "{line}");
-    words(&parts[1..])
+    run_args(&parts[1..])
 }
 
-/// Splits a command line as a shell would: blanks, single quotes, backslashes.
+/// Splits a command line as a shell would, honouring single quotes and backslashes.
 pub(crate) fn split(line: &str) -> Vec<String> {
     let mut parts = Vec::new();
     let mut part: Option<String> = None;
@@ -81,63 +84,66 @@ pub(crate) fn split(line: &str) -> Vec<String> {
     parts
 }
 
-/// An empty folder of this name.
-pub(crate) fn folder(name: &str) -> PathBuf {
+/// Creates an empty temporary folder with this name, replacing any earlier one, and returns its
+/// path.
+pub(crate) fn temp_folder(name: &str) -> PathBuf {
     let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     let _ = std::fs::remove_dir_all(&path);
     std::fs::create_dir_all(&path).expect("a folder can be made");
     path
 }
 
-/// A file with this content.
-pub(crate) fn file(folder: &Path, name: &str, content: impl AsRef<[u8]>) -> String {
-    let path = folder.join(name);
+/// Writes a file and returns its path.
+pub(crate) fn write_file(dir: &Path, name: &str, content: impl AsRef<[u8]>) -> String {
+    let path = dir.join(name);
     std::fs::write(&path, content).expect("a file can be written");
     path.to_str().expect("paths here are UTF-8").to_string()
 }
 
-/// The names of a folder's files.
-pub(crate) fn names(folder: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir(folder).expect("the folder is there");
-    let names = entries.map(|e| e.expect("it can be listed").file_name());
-    let mut names: Vec<String> = names.map(|n| n.to_string_lossy().into_owned()).collect();
-    names.sort();
-    names
+/// Returns the sorted names of the files in a folder.
+pub(crate) fn file_names(dir: &Path) -> Vec<String> {
+    let entries = std::fs::read_dir(dir).expect("the folder is there");
+    let entry_names = entries.map(|e| e.expect("it can be listed").file_name());
+    let mut entry_names: Vec<String> =
+        entry_names.map(|n| n.to_string_lossy().into_owned()).collect();
+    entry_names.sort();
+    entry_names
 }
 
-/// Nothing on standard output, one message on standard error, and this code.
-pub(crate) fn refused(said: &Said, code: i32, what: &str) {
-    assert_eq!(said.code, code, "{what}: {said:#?}");
-    assert_eq!(said.out, "", "{what}");
-    let err = &said.err;
+/// Asserts a clean failure: this exit code, no standard output, and an error message without a
+/// panic.
+pub(crate) fn assert_rejected(output: &ProgramOutput, code: i32, what: &str) {
+    assert_eq!(output.code, code, "{what}: {output:#?}");
+    assert_eq!(output.out, "", "{what}");
+    let err = &output.err;
     assert!(
         err.starts_with(&format!("{}: ", name())) || err.starts_with("error: "),
         "{what}: {err}"
     );
     assert!(err.ends_with('\n') && err.len() > 20, "{what}: {err}");
-    for word in ["panicked", "defect", "RUST_BACKTRACE", "unwrap"] {
-        assert!(!err.contains(word), "{what}: {err}");
+    for text in ["panicked", "defect", "RUST_BACKTRACE", "unwrap"] {
+        assert!(!err.contains(text), "{what}: {err}");
     }
 }
 
-/// The most lines that `-h` may have: a large terminal shows them at once.
-const SCREEN: usize = 45;
+/// The maximum number of lines of `-h`, so that it fits a large terminal.
+const HELP_LINES_MAX: usize = 45;
 
-/// The commands, as the program lists them.
+/// Returns the subcommands that `--help` lists, except `help`.
 pub(crate) fn commands() -> Vec<String> {
-    let said = quorate("--help").out;
-    let list = said.split("Commands:").nth(1).and_then(|rest| rest.split("\n\n").next());
+    let output = quorate("--help").out;
+    let list = output.split("Commands:").nth(1).and_then(|rest| rest.split("\n\n").next());
     let lines = list.expect("it lists its commands").lines();
-    let names = lines.filter(|line| line.starts_with("  ") && !line.starts_with("   "));
-    names
+    let entries = lines.filter(|line| line.starts_with("  ") && !line.starts_with("   "));
+    entries
         .filter_map(|line| line.split_whitespace().next())
         .filter(|name| *name != "help")
         .map(String::from)
         .collect()
 }
 
-/// The text that the program prints on a terminal of 80 columns.
-fn narrow(line: &str) -> String {
+/// Returns the output of a command line on a terminal of 80 columns.
+fn help_at_80_columns(line: &str) -> String {
     let run = Command::new(crate::PROGRAM)
         .args(split(line))
         .env("COLUMNS", "80")
@@ -146,11 +152,12 @@ fn narrow(line: &str) -> String {
     String::from_utf8(run.stdout).expect("it prints UTF-8")
 }
 
-/// Asserts that `-h` of a command fits one screen and has examples, and `--help` the exit codes.
+/// Asserts that a command's `-h` fits one screen and has examples, and, except for `prove`, that
+/// its `--help` lists the exit codes.
 pub(crate) fn check_help(command: &str) {
-    let said = narrow(&format!("{command} -h"));
-    assert!(said.lines().count() <= SCREEN, "{said}");
-    assert!(said.contains("Examples:"), "{said}");
+    let output = help_at_80_columns(&format!("{command} -h"));
+    assert!(output.lines().count() <= HELP_LINES_MAX, "{output}");
+    assert!(output.contains("Examples:"), "{output}");
     let long = quorate(&format!("{command} --help")).out;
     assert!(long.contains("Exit codes:") || command == "prove", "{long}");
 }

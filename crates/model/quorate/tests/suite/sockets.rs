@@ -1,8 +1,8 @@
-//! Protocols that decide once, as real processes.
+//! Tests `quorate up` with one-shot protocols on real processes and sockets.
 
-use crate::program::{quorate, refused};
+use crate::program::{assert_rejected, quorate};
 
-/// Real processes agree, with a liar among them, and the protocol's own code allows what they did.
+/// Real processes agree despite a Byzantine one, and their traces conform to the protocol's code.
 #[test]
 fn real_processes_agree_despite_a_liar() {
     for (line, requirement) in [
@@ -12,8 +12,8 @@ fn real_processes_agree_despite_a_liar() {
         ("up paxos --nodes 3", "agreement"),
         ("up causal --nodes 3", "causal"),
     ] {
-        let said = quorate(&format!("{line} --format json"));
-        let json = said.json();
+        let result = quorate(&format!("{line} --format json"));
+        let json = result.json();
         let verdict = |name: &str| {
             let all = json["requirements"].as_array().expect("a list");
             let one = all.iter().find(|one| one["name"] == name);
@@ -25,15 +25,15 @@ fn real_processes_agree_despite_a_liar() {
 }
 
 #[test]
-fn what_does_not_fit_is_said_before_anything_starts() {
-    for (line, told) in [
+fn invalid_cluster_options_are_rejected_before_startup() {
+    for (line, hint) in [
         ("up phase-kng", "did you mean phase-king"),
         ("up paxos --nodes 0", "between 1 and 64"),
         ("up phase-king --nodes 5 --traitor p9", "p9"),
         ("up two-generals --nodes 3", "two"),
     ] {
-        let said = quorate(line);
-        refused(&said, 2, line);
-        assert!(said.err.contains(told), "{line}: {}", said.err);
+        let result = quorate(line);
+        assert_rejected(&result, 2, line);
+        assert!(result.err.contains(hint), "{line}: {}", result.err);
     }
 }

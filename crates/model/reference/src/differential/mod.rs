@@ -1,36 +1,38 @@
-//! Differential tests: the reference checker against the search and the simulator.
+//! Differential tests that compare the model checker and the simulator with the reference checker.
 
-mod engines;
-mod expected;
-mod network;
-mod probes;
-mod replay;
-mod rounds;
+mod comparison_stats;
+mod counterexample_replay;
+mod engines_under_test;
+mod network_comparison;
+mod probe_requirements;
 #[cfg(test)]
-mod stories;
-mod tally;
+mod regressions;
+mod rounds_comparison;
+mod verdict_comparison;
 
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use quorate_problems::Consensus;
 
-use self::tally::Log;
-pub use self::tally::{Count, Tally};
-use crate::generator::{Case, Observed, ProblemKind, Random, Service};
+use self::comparison_stats::CaseComparisonLog;
+pub use self::comparison_stats::{ComparisonCounter, ComparisonStats};
+use crate::generator::{GeneratedCase, GeneratedProblem, LockServiceProblem, ProblemKind, Random};
 
-/// Compares the cases of some seeds. The result does not depend on the number of threads.
-pub fn compare(seeds: Range<u64>, threads: usize) -> Tally {
-    let share = |first: usize| {
-        let mut tally = Tally::default();
+/// Compares the model checker and the simulator with the reference checker on the random protocol
+/// generated from each seed. The statistics do not depend on the number of threads.
+pub fn compare(seeds: Range<u64>, threads: usize) -> ComparisonStats {
+    let run_share = |first: usize| {
+        let mut tally = ComparisonStats::default();
         for seed in seeds.clone().skip(first).step_by(threads) {
-            tally.merge(compare_one(seed, Case::of(seed), None).tally);
+            tally.merge(compare_one(seed, GeneratedCase::of(seed), None).stats);
         }
         tally
     };
     std::thread::scope(|scope| {
-        let workers: Vec<_> = (0..threads).map(|first| scope.spawn(move || share(first))).collect();
-        let mut tally = Tally::default();
+        let workers: Vec<_> =
+            (0..threads).map(|first| scope.spawn(move || run_share(first))).collect();
+        let mut tally = ComparisonStats::default();
         for worker in workers {
             tally.merge(worker.join().expect("panics are caught case by case"));
         }
@@ -38,22 +40,25 @@ pub fn compare(seeds: Range<u64>, threads: usize) -> Tally {
     })
 }
 
-/// Compares the case of one seed. Returns the protocol, the question and all answers in words.
-pub fn show(seed: u64) -> (String, Tally) {
-    let Log { text, tally, .. } = compare_one(seed, Case::of(seed), Some(String::new()));
+/// Runs the differential test for one seed, and also returns a text report of the generated
+/// protocol, its system model and bounds, and all verdicts.
+pub fn show(seed: u64) -> (String, ComparisonStats) {
+    let CaseComparisonLog { text, stats: tally, .. } =
+        compare_one(seed, GeneratedCase::of(seed), Some(String::new()));
     (text.unwrap_or_default(), tally)
 }
 
-/// Compares a case. The seed decides its probes, its searches and its random runs.
-fn compare_one(seed: u64, case: Case, text: Option<String>) -> Log {
-    let mut log = Log { seed, tally: Tally::default(), text };
-    log.tally.add(Count::Cases, 1);
-    let (Case::Network(problem, _) | Case::Rounds(problem, _)) = case;
+/// Runs the differential test on one generated protocol. The seed determines the extra probe
+/// requirements, the search options and the random runs.
+fn compare_one(seed: u64, case: GeneratedCase, text: Option<String>) -> CaseComparisonLog {
+    let mut log = CaseComparisonLog { seed, stats: ComparisonStats::default(), text };
+    log.stats.add(ComparisonCounter::Cases, 1);
+    let (GeneratedCase::Network(problem, _) | GeneratedCase::Rounds(problem, _)) = case;
     log.note(|| format!("seed {seed}, problem {problem:?}"));
     let compare = AssertUnwindSafe(|| match problem {
         ProblemKind::Consensus => compare_as::<Consensus>(case, &mut log),
-        ProblemKind::Service => compare_as::<Service<false>>(case, &mut log),
-        ProblemKind::WatchedService => compare_as::<Service<true>>(case, &mut log),
+        ProblemKind::Service => compare_as::<LockServiceProblem<false>>(case, &mut log),
+        ProblemKind::CrashAwareService => compare_as::<LockServiceProblem<true>>(case, &mut log),
     });
     if catch_unwind(compare).is_err() {
         log.disagree("the comparison panicked".into());
@@ -61,10 +66,10 @@ fn compare_one(seed: u64, case: Case, text: Option<String>) -> Log {
     log
 }
 
-fn compare_as<P: Observed>(case: Case, log: &mut Log) {
+fn compare_as<P: GeneratedProblem>(case: GeneratedCase, log: &mut CaseComparisonLog) {
     let random = &mut Random::new(!log.seed);
     match case {
-        Case::Network(_, case) => network::compare::<P>(case, random, log),
-        Case::Rounds(_, case) => rounds::compare::<P>(case, random, log),
+        GeneratedCase::Network(_, case) => network_comparison::compare::<P>(case, random, log),
+        GeneratedCase::Rounds(_, case) => rounds_comparison::compare::<P>(case, random, log),
     }
 }

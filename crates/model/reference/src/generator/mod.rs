@@ -1,50 +1,60 @@
-//! A generator of small random protocols, each with a question. A case is a function of its seed.
+//! Generates test cases that compare the engines: small random protocols, each with a system model
+//! and bounds to check it under. A case is a function of its seed.
 
-mod machine;
-mod network;
-mod problem;
+mod network_case;
 mod random;
-mod rounds;
-mod rules;
-pub(crate) mod table;
+mod rounds_case;
+mod rule_generator;
+mod rule_interpreter;
+pub(crate) mod rule_table;
+mod test_problems;
 
-pub use machine::Machine;
-pub use network::NetworkCase;
-pub use problem::{Detail, Notes, Observed, Service, Signal};
+pub use network_case::MessagePassingTestCase;
 pub use random::Random;
-pub use rounds::{RoundMachine, RoundTable, RoundsCase};
-pub use table::Table;
+pub use rounds_case::{RoundRuleInterpreter, RoundRuleTable, SynchronousTestCase};
+pub use rule_interpreter::RuleInterpreter;
+pub use rule_table::RuleTable;
+pub use test_problems::{
+    GeneratedProblem, LockServiceHistory, LockServiceOutput, LockServiceProblem,
+    RecordedTimingDetail,
+};
 
-/// The problem that a generated protocol is held to.
+/// The problem whose requirements a generated protocol is checked against.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ProblemKind {
-    /// The catalogue's consensus.
+    /// The generated protocol is checked against the requirements of consensus.
     Consensus,
-    /// [`Service`], with a ledger that sees no crashes.
+    /// The generated protocol is checked against the variant of [`LockServiceProblem`] whose
+    /// requirements cannot see crashes.
     Service,
-    /// [`Service`], with a ledger that sees crashes and restarts.
-    WatchedService,
+    /// The generated protocol is checked against the variant of [`LockServiceProblem`] whose
+    /// requirements can see crashes and restarts.
+    CrashAwareService,
 }
 
-/// A protocol with a question.
+/// A test case: a randomly generated protocol, with the problem, system model and bounds to check
+/// it under.
 #[derive(Clone, Debug)]
-pub enum Case {
-    /// On a network.
-    Network(ProblemKind, NetworkCase),
-    /// In rounds.
-    Rounds(ProblemKind, RoundsCase),
+pub enum GeneratedCase {
+    /// A test case with a random message-passing protocol, and the problem that it is checked
+    /// against.
+    Network(ProblemKind, MessagePassingTestCase),
+    /// A test case with a random protocol in synchronous rounds, and the problem that it is checked
+    /// against.
+    Rounds(ProblemKind, SynchronousTestCase),
 }
 
-impl Case {
-    /// The case of a seed. One in five is in rounds.
+impl GeneratedCase {
+    /// Generates a random protocol and system model from a seed. One in five uses synchronous
+    /// rounds.
     pub fn of(seed: u64) -> Self {
-        use ProblemKind::{Consensus, Service, WatchedService};
+        use ProblemKind::{Consensus, CrashAwareService, Service};
         let random = &mut Random::new(seed);
         if random.percent(20) {
-            let problem = random.pick(&[Consensus, Consensus, Service, WatchedService]);
-            return Self::Rounds(problem, RoundsCase::draw(random, problem == Consensus));
+            let problem = random.pick(&[Consensus, Consensus, Service, CrashAwareService]);
+            return Self::Rounds(problem, SynchronousTestCase::draw(random, problem == Consensus));
         }
-        let problem = random.pick(&[Consensus, Service, Service, WatchedService]);
-        Self::Network(problem, NetworkCase::draw(random, problem == Consensus))
+        let problem = random.pick(&[Consensus, Service, Service, CrashAwareService]);
+        Self::Network(problem, MessagePassingTestCase::draw(random, problem == Consensus))
     }
 }

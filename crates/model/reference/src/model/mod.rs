@@ -1,18 +1,19 @@
-//! The reference checker: `docs/model.md`, written down as code.
+//! The reference checker: a naive, executable transcription of `docs/model.md`.
 //!
-//! It tries every schedule, fault and lie one by one, and keeps whole states in an exact set. It
-//! has no reduction. It uses the kernel to call handlers, and nothing of any engine.
+//! It enumerates every schedule, fault and lie, and stores whole states in an exact set, without
+//! any reduction. It uses the kernel to call handlers, and shares no code with the engines under
+//! test.
 
+mod check_parameters;
+mod global_state;
 mod liveness;
-mod network;
-mod question;
-mod rounds;
-mod state;
-mod step;
+mod network_search;
+mod process_step;
+mod rounds_search;
 mod verdict;
 
-pub use network::{NetworkRuns, network_runs};
-pub(crate) use question::product;
-pub use question::{Adversary, NetworkQuestion, RoundsQuestion};
-pub use rounds::{RoundRuns, round_runs};
-pub use verdict::{Infinite, Outcome, Outcomes, TooLarge, Verdict};
+pub(crate) use check_parameters::product;
+pub use check_parameters::{NetworkCheckParameters, ProcessFaultModel, RoundsCheckParameters};
+pub use network_search::{NetworkStateSpace, network_runs};
+pub use rounds_search::{SynchronousRunOutcomes, round_runs};
+pub use verdict::{LivenessVerdict, ReachableOutcomes, RunOutcome, StateLimitExceeded, Verdict};

@@ -1,15 +1,16 @@
-//! What the reference checker answers.
+//! The outcomes and verdicts of the reference checker.
 
 use std::collections::BTreeMap;
 
-use quorate_kernel::{End, Group, ProcessSet};
+use quorate_kernel::{Group, ProcessSet, RunEnd};
 
-/// All that a judge is told about a run.
+/// Everything about a run that a requirement can depend on: its recorded history, its faulty
+/// processes and whether it is complete.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Outcome<L> {
-    /// What the observer remembers.
-    pub ledger: L,
-    /// The faulty processes.
+pub struct RunOutcome<L> {
+    /// The recorded inputs, outputs and faults of the run.
+    pub observations: L,
+    /// The processes that are faulty in the run.
     pub faulty: ProcessSet,
     /// True for a complete run, false for a prefix.
     pub complete: bool,
@@ -19,23 +20,25 @@ pub struct Outcome<L> {
 ///
 /// On a network the length is the number of events after boot. In rounds it is the number of
 /// faults: crashes, omitted messages and lies.
-pub type Outcomes<L> = BTreeMap<Outcome<L>, usize>;
+pub type ReachableOutcomes<L> = BTreeMap<RunOutcome<L>, usize>;
 
-/// The verdict on one requirement.
+/// The reference checker's verdict on one requirement.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Verdict {
-    /// The length of the shortest prefix that violates it.
+    /// The length of the shortest run prefix that violates the requirement, if there is one. The
+    /// length counts events on a network, and faults in synchronous rounds.
     pub prefix: Option<usize>,
-    /// The length of the shortest complete run that violates it.
+    /// The length of the shortest complete run that violates the requirement, if there is one. The
+    /// length counts events on a network, and faults in synchronous rounds.
     pub complete: Option<usize>,
-    /// The verdict on fair infinite runs.
-    pub infinite: Infinite,
+    /// The reference checker's verdict on the requirement for fair infinite runs.
+    pub infinite: LivenessVerdict,
 }
 
 impl Verdict {
     /// True if some run violates the requirement.
     pub fn is_violated(&self) -> bool {
-        self.shortest().is_some() || self.infinite == Infinite::Violated
+        self.shortest().is_some() || self.infinite == LivenessVerdict::Violated
     }
 
     /// The length of the shortest finite run that violates the requirement.
@@ -43,41 +46,52 @@ impl Verdict {
         self.prefix.into_iter().chain(self.complete).min()
     }
 
-    /// The verdict on the finite runs with these outcomes.
-    pub(crate) fn of<L>(outcomes: &Outcomes<L>, objects: impl Fn(&Outcome<L>) -> bool) -> Self {
+    /// Computes the verdict on the finite runs with these outcomes.
+    pub(crate) fn of<L>(
+        outcomes: &ReachableOutcomes<L>,
+        violates: impl Fn(&RunOutcome<L>) -> bool,
+    ) -> Self {
         let shortest = |complete: bool| {
             let of_kind = outcomes.iter().filter(|(outcome, _)| outcome.complete == complete);
-            of_kind.filter(|(outcome, _)| objects(outcome)).map(|(_, length)| *length).min()
+            of_kind.filter(|(outcome, _)| violates(outcome)).map(|(_, length)| *length).min()
         };
-        Self { prefix: shortest(false), complete: shortest(true), infinite: Infinite::Holds }
+        Self { prefix: shortest(false), complete: shortest(true), infinite: LivenessVerdict::Holds }
     }
 }
 
-/// The verdict on the fair infinite runs, from best to worst.
+/// The verdict on one requirement over all fair infinite runs. The variants are ordered from best
+/// to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Infinite {
-    /// None violates the requirement.
+pub enum LivenessVerdict {
+    /// No fair infinite run violates the requirement.
     Holds,
-    /// The judge objects for ever in one, but its witnesses do not show that anybody starves.
+    /// The requirement stays unmet for ever in some fair run, but the waiting processes that it
+    /// names do not show that any one process starves.
     Inconclusive,
-    /// One violates the requirement.
+    /// Some fair infinite run violates the requirement.
     Violated,
 }
 
-/// The question has more states than the caller allowed.
+/// The error that the reference checker found more states than the caller's limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct TooLarge;
+pub struct StateLimitExceeded;
 
-/// The end of a run without a deadline.
-pub(crate) fn end(group: Group, faulty: &ProcessSet, byzantine: bool, settled: bool) -> End {
-    End {
+/// Builds the facts about a run that a requirement's check needs, such as the faulty processes,
+/// without a deadline.
+pub(crate) fn run_end(
+    group: Group,
+    faulty: &ProcessSet,
+    byzantine: bool,
+    complete: bool,
+) -> RunEnd {
+    RunEnd {
         group,
         faulty: faulty.clone(),
-        liars: if byzantine { faulty.clone() } else { ProcessSet::new() },
-        settled,
+        byzantine: if byzantine { faulty.clone() } else { ProcessSet::new() },
+        complete,
         deadline: u64::MAX,
-        calm_from: 0,
-        over_at: 0,
+        gst: 0,
+        end_time: 0,
         lost: None,
     }
 }

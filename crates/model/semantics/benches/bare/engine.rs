@@ -1,41 +1,43 @@
-//! The same runs in the world.
+//! Runs the benchmark protocols in the round engine or as baseline loops.
 
 use quorate_kernel::{Domain, Group, Process, ProcessSet, Setup, Value};
-use quorate_protocols::Catalogued;
+use quorate_protocols::CataloguedRoundProtocol;
 use quorate_protocols::consensus::flood_set::FloodSet;
 use quorate_protocols::consensus::phase_king::PhaseKing;
-use quorate_protocols::generals::om::Om;
-use quorate_semantics::{Arena, Cost, Model, Script, run};
+use quorate_protocols::generals::om::OralMessages;
+use quorate_semantics::{FaultModel, FaultScript, RoundSetup, SynchronousRunCost, run};
 
-/// What a run costs in which nobody fails.
+/// Runs `R` without faults and returns its cost.
 ///
 /// Even processes propose 0 and odd ones 1; a commander orders 1.
-fn undisturbed<R: Catalogued>(group: Group) -> Cost {
+fn failure_free_cost<R: CataloguedRoundProtocol>(group: Group) -> SynchronousRunCost {
     let setup = Setup::of(group, Domain::BINARY);
     let config = R::configure(&setup).expect("the group fits the protocol");
     let proposal = |p: Process| Some(Value(p.0 % 2));
     let order = |p: Process| (p.0 == 0).then_some(Value(1));
     let input = |p| if R::describe().one_input { order(p) } else { proposal(p) };
     let inputs: Vec<Option<Value>> = group.processes().map(input).collect();
-    let arena = Arena::<R>::new(group, &config);
-    let model = Model::of(group, R::describe().faults);
-    let finished = run(arena, &model, &inputs, ProcessSet::new(), &mut Script::default(), None);
+    let round_setup = RoundSetup::<R>::new(group, &config);
+    let model = FaultModel::of(group, R::describe().faults);
+    let finished =
+        run(round_setup, &model, &inputs, ProcessSet::new(), &mut FaultScript::default(), None);
     finished.expect("a run without faults is granted").cost
 }
 
-/// What a run of a protocol costs in which nobody fails.
-pub(crate) fn plain(protocol: &str, n: u16, f: u16) -> Cost {
+/// Runs the named protocol in the round engine without faults and returns its cost.
+pub(crate) fn run_engine(protocol: &str, n: u16, f: u16) -> SynchronousRunCost {
     let group = Group { n, f };
     match protocol {
-        "phase-king" => undisturbed::<PhaseKing>(group),
-        "flood-set" => undisturbed::<FloodSet>(group),
-        "om" => undisturbed::<Om>(group),
+        "phase-king" => failure_free_cost::<PhaseKing>(group),
+        "flood-set" => failure_free_cost::<FloodSet>(group),
+        "om" => failure_free_cost::<OralMessages>(group),
         other => panic!("there is no bare loop for {other}"),
     }
 }
 
-/// The same exchange as a bare loop.
-pub(crate) fn floor(protocol: &str, n: u16, f: u16) -> super::Told {
+/// Runs the hand-written loop that exchanges the same messages as the named protocol, as a baseline
+/// for benchmarks.
+pub(crate) fn run_baseline(protocol: &str, n: u16, f: u16) -> super::BaselineResult {
     let (n, f) = (usize::from(n), usize::from(f));
     let inputs: Vec<u16> = (0..n).map(|p| p as u16 % 2).collect();
     match protocol {

@@ -1,26 +1,26 @@
-//! The floor: the same exchanges of messages as bare loops over flat arrays.
+//! The benchmark baseline: the same message exchanges, written as bare loops over flat arrays.
 //!
-//! Each loop hands the same messages to the same processes in the same rounds as the protocol of
-//! its name does when nobody fails, counts them and their bits in the same way, and takes the
-//! same decisions. There are no traits, no faults, no rules, and no judges.
+//! Each loop delivers the same messages in the same rounds as the failure-free protocol of the same
+//! name, counts messages and bits in the same way, and reaches the same decisions. It has no
+//! traits, faults, rules or monitors.
 
 pub(crate) mod engine;
 
 use std::hint::black_box;
 
-/// What a bare loop counted, and what was decided.
+/// The message and bit counts and the decisions of a baseline loop.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Told {
-    /// Messages between different processes.
+pub(crate) struct BaselineResult {
+    /// The number of messages that the baseline loop sent between different processes.
     pub(crate) messages: u64,
-    /// Bits of these messages.
+    /// The total size in bits of the messages that the baseline loop sent.
     pub(crate) bits: u64,
-    /// What each process decided.
+    /// The decision of each process.
     pub(crate) decided: Vec<u16>,
 }
 
-impl Told {
-    /// Counts what goes from one process to all others.
+impl BaselineResult {
+    /// Counts a broadcast from one process to all others.
     fn broadcast(&mut self, n: usize, from: usize, messages: u64, bits: u64) {
         for to in 0..n {
             if to != from {
@@ -31,15 +31,16 @@ impl Told {
     }
 }
 
-/// Phase king for two values: every vote is counted by every process.
-pub(crate) fn phase_king(n: usize, f: usize, inputs: &[u16]) -> Told {
-    let mut told = Told::default();
+/// Runs the phase king protocol for two values without faults, as a baseline loop in which every
+/// process counts every vote.
+pub(crate) fn phase_king(n: usize, f: usize, inputs: &[u16]) -> BaselineResult {
+    let mut result = BaselineResult::default();
     let mut x = inputs.to_vec();
     let mut sure = vec![false; n];
     for phase in 0..=f {
         let votes = x.clone();
         for from in 0..n {
-            told.broadcast(n, from, 1, 1);
+            result.broadcast(n, from, 1, 1);
         }
         for to in 0..n {
             let mut counts = [0u32; 2];
@@ -51,27 +52,28 @@ pub(crate) fn phase_king(n: usize, f: usize, inputs: &[u16]) -> Told {
             sure[to] = 2 * counts[maj] as usize > n + 2 * f;
         }
         let king = phase % n;
-        told.broadcast(n, king, 1, 1);
-        let word = x[king];
+        result.broadcast(n, king, 1, 1);
+        let value = x[king];
         for to in 0..n {
             if !sure[to] && to != king {
-                x[to] = word;
+                x[to] = value;
             }
         }
     }
-    told.decided = x;
-    told
+    result.decided = x;
+    result
 }
 
-/// FloodSet for two values: a set is two bits of a word.
-pub(crate) fn flood_set(n: usize, f: usize, inputs: &[u16]) -> Told {
-    let mut told = Told::default();
+/// Runs FloodSet for two values without faults, as a baseline loop in which a set of values is two
+/// bits of a word.
+pub(crate) fn flood_set(n: usize, f: usize, inputs: &[u16]) -> BaselineResult {
+    let mut result = BaselineResult::default();
     let mut seen: Vec<u64> = inputs.iter().map(|input| 1 << input).collect();
     let mut sent = vec![0u64; n];
     for _ in 0..=f {
         let new: Vec<u64> = seen.iter().zip(&sent).map(|(seen, sent)| seen & !sent).collect();
         for (from, set) in new.iter().enumerate().filter(|(_, set)| **set != 0) {
-            told.broadcast(n, from, 1, u64::from(set.count_ones()));
+            result.broadcast(n, from, 1, u64::from(set.count_ones()));
         }
         sent.clone_from(&seen);
         for seen in &mut seen {
@@ -80,36 +82,39 @@ pub(crate) fn flood_set(n: usize, f: usize, inputs: &[u16]) -> Told {
             }
         }
     }
-    told.decided = seen.iter().map(|seen| seen.trailing_zeros() as u16).collect();
-    told
+    result.decided = seen.iter().map(|seen| seen.trailing_zeros() as u16).collect();
+    result
 }
 
-/// The paths of one length in OM, and what every general holds for each of them.
-struct Level {
-    /// Who stands on each path, as bits.
+/// One level of the OM(m) message tree: all paths of one length, with each general's value for each
+/// path.
+struct OmTreeLevel {
+    /// For each relay path of this level of the OM(m) tree, the bit set of the generals on it.
     masks: Vec<u32>,
-    /// What each general was told, by path and then by general.
+    /// The value that each general received along each relay path, indexed by path and then by
+    /// general.
     values: Vec<u16>,
 }
 
-/// OM(m) with p0 as the commander: every value goes along every path, and majorities go back.
-pub(crate) fn om(n: usize, m: usize, order: u16) -> Told {
-    let mut told = Told::default();
-    let mut levels = vec![Level { masks: vec![1], values: vec![order; n] }];
-    told.broadcast(n, 0, 1, 1);
+/// Runs the oral messages algorithm OM(m) without faults and with p0 as the commander, as a
+/// baseline loop: relays the order along every path, then takes majorities.
+pub(crate) fn om(n: usize, m: usize, order: u16) -> BaselineResult {
+    let mut result = BaselineResult::default();
+    let mut levels = vec![OmTreeLevel { masks: vec![1], values: vec![order; n] }];
+    result.broadcast(n, 0, 1, 1);
     for _ in 0..m {
         let last = &levels[levels.len() - 1];
-        let mut next = Level { masks: Vec::new(), values: Vec::new() };
+        let mut next = OmTreeLevel { masks: Vec::new(), values: Vec::new() };
         for (path, mask) in last.masks.iter().enumerate() {
             for from in (0..n).filter(|from| mask >> from & 1 == 0) {
-                let word = last.values[path * n + from];
+                let value = last.values[path * n + from];
                 let child = mask | 1 << from;
                 next.masks.push(child);
                 for to in 0..n {
                     let sent = child >> to & 1 == 0;
-                    next.values.push(if sent { word } else { 0 });
-                    told.messages += u64::from(sent);
-                    told.bits += u64::from(sent);
+                    next.values.push(if sent { value } else { 0 });
+                    result.messages += u64::from(sent);
+                    result.bits += u64::from(sent);
                 }
             }
         }
@@ -119,13 +124,14 @@ pub(crate) fn om(n: usize, m: usize, order: u16) -> Told {
     for level in levels.iter().rev() {
         below = majorities(n, level, &below);
     }
-    told.decided = below;
-    told.decided[0] = order;
-    told
+    result.decided = below;
+    result.decided[0] = order;
+    result
 }
 
-/// What each general makes of each path: the majority of what it was told of it and below it.
-fn majorities(n: usize, level: &Level, below: &[u16]) -> Vec<u16> {
+/// Returns each general's result for each path: the majority of its own value and the results of
+/// the child paths.
+fn majorities(n: usize, level: &OmTreeLevel, below: &[u16]) -> Vec<u16> {
     let mut out = Vec::with_capacity(level.values.len());
     let mut first = 0;
     for (path, mask) in level.masks.iter().enumerate() {

@@ -1,10 +1,11 @@
-//! What the world grants, and what it refuses.
+//! Tests of which faults the round engine allows and which it rejects.
 
 use quorate_kernel::{Domain, Faults, Group, Message, Process, ProcessSet, Setup, Value};
 use quorate_protocols::consensus::flood_set::{self, FloodSet};
-use quorate_protocols::{Catalogued, Visitor, visit};
+use quorate_protocols::{CataloguedRoundProtocol, RoundProtocolVisitor, visit};
 use quorate_semantics::{
-    Arena, Fault, Finished, Manner, Model, Names, Recorder, Script, Strategist, run,
+    ByzantineStrategy, FaultModel, FaultScript, FinishedSynchronousRun, RoundFault, RoundSetup,
+    RoundTraceRecorder, StrategyAdversary, ValueNames, run,
 };
 
 const P0: Process = Process(0);
@@ -15,44 +16,46 @@ fn set(members: &[Process]) -> ProcessSet {
     members.iter().copied().collect()
 }
 
-/// FloodSet with four processes, inputs 0 1 1 1, two of which may fail.
+/// Runs FloodSet with the given faults on four processes with inputs 0, 1, 1, 1, two of which may
+/// fail.
 fn flood(
-    model: &Model,
+    model: &FaultModel,
     faulty: &[Process],
-    faults: Vec<(u16, Fault<flood_set::Values>)>,
-) -> Result<Finished<FloodSet>, String> {
+    faults: Vec<(u16, RoundFault<flood_set::ValueSetMessage>)>,
+) -> Result<FinishedSynchronousRun<FloodSet>, String> {
     let config = flood_set::Config { domain: Domain::BINARY, send_all: false };
-    let arena = Arena::new(Group { n: 4, f: 2 }, &config);
+    let round_setup = RoundSetup::new(Group { n: 4, f: 2 }, &config);
     let inputs = [0, 1, 1, 1].map(|v| Some(Value(v)));
-    let recorder = Recorder::new(4, Names::default(), &[]);
-    run(arena, model, &inputs, set(faulty), &mut Script { faults }, Some(recorder))
+    let recorder = RoundTraceRecorder::new(4, ValueNames::default(), &[]);
+    run(round_setup, model, &inputs, set(faulty), &mut FaultScript { faults }, Some(recorder))
 }
 
-fn model(faults: Faults) -> Model {
-    Model::of(Group { n: 4, f: 2 }, faults)
+fn model(faults: Faults) -> FaultModel {
+    FaultModel::of(Group { n: 4, f: 2 }, faults)
 }
 
-fn refusal(done: Result<Finished<FloodSet>, String>) -> String {
+fn refusal(done: Result<FinishedSynchronousRun<FloodSet>, String>) -> String {
     done.err().unwrap_or_else(|| "granted".into())
 }
 
-fn decisions(done: &Finished<FloodSet>) -> Vec<Option<u16>> {
-    done.ledger.decisions.iter().map(|d| d.map(|(value, _)| value.0)).collect()
+fn decisions(done: &FinishedSynchronousRun<FloodSet>) -> Vec<Option<u16>> {
+    done.observations.decisions.iter().map(|d| d.map(|(value, _)| value.0)).collect()
 }
 
-fn crash(process: Process, reached: &[Process]) -> Fault<flood_set::Values> {
-    Fault::Crash { process, reached: set(reached) }
+fn crash(process: Process, reached: &[Process]) -> RoundFault<flood_set::ValueSetMessage> {
+    RoundFault::Crash { process, reached: set(reached) }
 }
 
-fn lie(from: Process, to: Process) -> Fault<flood_set::Values> {
-    Fault::Lie { from, to, said: None, word: None }
+fn lie(from: Process, to: Process) -> RoundFault<flood_set::ValueSetMessage> {
+    RoundFault::Lie { from, to, message: None, lie_index: None }
 }
 
 #[test]
 fn a_crashing_process_reaches_any_subset_and_does_not_decide() {
     let done = flood(&model(Faults::Crash), &[], vec![(1, crash(P0, &[P2]))]).expect("granted");
     assert_eq!(decisions(&done), [None, Some(0), Some(0), Some(0)]);
-    // Round 1: p0 reaches one, the others three each; round 2: who learned 0 or 1 passes it on.
+    // In round 1, p0 reaches one process and the others reach three each. In round 2, new values
+    // are relayed.
     let silent = flood(&model(Faults::Crash), &[], vec![(1, crash(P0, &[]))]).expect("granted");
     assert_eq!(decisions(&silent), [None, Some(1), Some(1), Some(1)]);
     assert_eq!(silent.cost.messages, 9);
@@ -73,9 +76,9 @@ fn more_faults_than_the_model_has_are_refused() {
 fn the_adversary_cannot_touch_a_correct_process() {
     for (kind, fault) in [
         (Faults::Byzantine, lie(P0, P1)),
-        (Faults::Omission, Fault::Omit { from: P0, to: P1 }),
-        (Faults::GeneralOmission, Fault::Miss { from: P1, to: P0 }),
-        (Faults::Omission, Fault::Miss { from: P1, to: P2 }),
+        (Faults::Omission, RoundFault::SendOmission { from: P0, to: P1 }),
+        (Faults::GeneralOmission, RoundFault::ReceiveOmission { from: P1, to: P0 }),
+        (Faults::Omission, RoundFault::ReceiveOmission { from: P1, to: P2 }),
         (Faults::Crash, lie(P2, P1)),
         (Faults::None, crash(P0, &[])),
     ] {
@@ -86,8 +89,8 @@ fn the_adversary_cannot_touch_a_correct_process() {
 }
 
 #[test]
-fn bits_flip_as_often_as_the_model_says_and_nobody_is_faulty_for_it() {
-    let flip = |bit| (1, Fault::FlipState { process: P1, bit });
+fn bit_flips_respect_the_budget_and_make_no_process_faulty() {
+    let flip = |bit| (1, RoundFault::FlipState { process: P1, bit });
     let mut one = model(Faults::None);
     one.flips_max = 1;
     let done = flood(&one, &[], vec![flip(0)]).expect("one flip is granted");
@@ -108,29 +111,33 @@ fn two_faults_on_one_message_and_unknown_processes_are_refused() {
     assert!(refusal(flood(&model(Faults::Byzantine), &[P2], astray)).contains("there is no p7"));
 }
 
-/// Every traitor of a signed protocol, whatever its manner, says only what traitors can sign.
+/// A traitor in a signed protocol sends only chains that the traitors can sign.
 #[test]
-fn nobody_says_what_only_another_could_have_signed() {
+fn traitors_cannot_forge_signatures() {
     struct Signed;
-    impl Visitor for Signed {
+    impl RoundProtocolVisitor for Signed {
         type Out = Vec<String>;
 
-        fn visit<R: Catalogued>(self) -> Vec<String> {
+        fn visit<R: CataloguedRoundProtocol>(self) -> Vec<String> {
             let group = Group { n: 4, f: 1 };
             let setup = Setup::of(group, Domain::BINARY);
             let config = R::configure(&setup).expect("a plain setup");
             let mut lies = Vec::new();
             for seed in 0..200 {
-                let mut strategist = Strategist::<R::Message>::new(seed);
-                strategist.manners.push((Process(3), Manner::Random));
+                let mut adversary = StrategyAdversary::<R::Message>::new(seed);
+                adversary.strategies.push((Process(3), ByzantineStrategy::Random));
                 let inputs = [Some(Value(1)), None, None, None];
-                let recorder = Recorder::new(4, Names::default(), &R::describe().rules);
-                let faulty = strategist.traitors();
-                let arena = Arena::<R>::new(group, &config);
-                let model = Model::of(group, Faults::Byzantine);
-                let done = run(arena, &model, &inputs, faulty, &mut strategist, Some(recorder));
+                let recorder =
+                    RoundTraceRecorder::new(4, ValueNames::default(), &R::describe().rules);
+                let faulty = adversary.traitors();
+                let round_setup = RoundSetup::<R>::new(group, &config);
+                let model = FaultModel::of(group, Faults::Byzantine);
+                let done =
+                    run(round_setup, &model, &inputs, faulty, &mut adversary, Some(recorder));
                 for event in done.expect("granted").events {
-                    if let quorate_trace::What::Send { message, should: Some(_), .. } = event.what {
+                    if let quorate_trace::EventKind::Send { message, honest: Some(_), .. } =
+                        event.kind
+                    {
                         lies.push(message);
                     }
                 }
@@ -142,13 +149,13 @@ fn nobody_says_what_only_another_could_have_signed() {
         let lies = visit(protocol, Signed).expect("it is in the catalogue");
         assert!(!lies.is_empty(), "{protocol}: a traitor that never lies shows nothing");
         // The loyal commander p0 signed 1 and nothing else, so no chain says that it signed 0.
-        let forged: Vec<&String> = lies.iter().filter(|said| said.contains("0:p0")).collect();
+        let forged: Vec<&String> = lies.iter().filter(|lie| lie.contains("0:p0")).collect();
         assert!(forged.is_empty(), "{protocol}: {forged:?}");
     }
 }
 
 #[test]
 fn a_label_names_its_values() {
-    let values = flood_set::Values([Value(0), Value(1)].into_iter().collect());
+    let values = flood_set::ValueSetMessage([Value(0), Value(1)].into_iter().collect());
     assert_eq!(values.label(&|v| if v.0 == 0 { "no".into() } else { "yes".into() }), "no,yes");
 }

@@ -1,79 +1,82 @@
-//! The draws of a run: each is a function of the seed and of what is drawn for, so that leaving
-//! out one fault changes no other draw.
+//! Random message delays and faults. Each random number is a hash of the seed, a purpose and a key,
+//! so removing one fault changes no other.
 
 use quorate_kernel::{Links, Timing};
-use quorate_semantics::Conditions;
+use quorate_semantics::SystemModel;
 
-/// A chance, in parts of 65,536.
+/// A probability, in units of 1/65,536.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Rate(pub u16);
+pub struct Probability(pub u16);
 
-impl Rate {
-    /// Never.
+impl Probability {
+    /// Probability zero.
     pub const NEVER: Self = Self(0);
 
-    /// So many in a thousand.
+    /// Returns the probability `thousandths` / 1000, capped just below 1.
     pub const fn permille(thousandths: u32) -> Self {
         let parts = thousandths * 65_536 / 1_000;
         Self(if parts > 65_535 { 65_535 } else { parts as u16 })
     }
 
-    /// True if it happens, by the lowest bits of a draw.
+    /// Returns true with this probability, using the low 16 bits of `draw`.
     fn hits(self, draw: u64) -> bool {
         (draw & 0xffff) < u64::from(self.0)
     }
 }
 
-/// How messages fare where nothing else is said.
+/// The random delays and the loss and duplication rates of messages whose fate is not scripted
+/// individually.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct LinkModel {
-    /// The shortest and the longest delay, in ticks, both included.
+pub struct RandomLinkModel {
+    /// The shortest and the longest delay of a message that is not slow, in ticks, both included.
     pub delay_ticks: (u64, u64),
-    /// How often a message takes longer than the bound, where none holds.
-    pub slow: Rate,
-    /// The number of times that longer such a message takes at most.
+    /// The probability that a message's delay is multiplied by up to `slow_factor`, while no delay
+    /// bound holds.
+    pub slow: Probability,
+    /// The maximum factor by which a slow message's delay is multiplied.
     pub slow_factor: u32,
-    /// How often a message is lost, where links may lose it.
-    pub loss: Rate,
-    /// How often a message arrives once more, where links may do that.
-    pub again: Rate,
-    /// How often a message of a crashed sender is lost on its way, where links may do that.
-    pub orphaned: Rate,
+    /// The probability that a lossy link loses a message before GST.
+    pub loss: Probability,
+    /// The probability that a lossy link duplicates a message before GST.
+    pub duplication: Probability,
+    /// The probability that a message in transit is lost if its sender crashes. It does not apply
+    /// to strong links, which deliver even if the sender crashes.
+    pub orphaned: Probability,
 }
 
-impl LinkModel {
-    /// Every message takes exactly so long, and nothing is lost.
-    pub const fn steady(delay_ticks: u64) -> Self {
+impl RandomLinkModel {
+    /// Returns the model in which every message takes exactly `delay_ticks` and none is lost.
+    pub const fn constant(delay_ticks: u64) -> Self {
         Self {
             delay_ticks: (delay_ticks, delay_ticks),
-            slow: Rate::NEVER,
+            slow: Probability::NEVER,
             slow_factor: 1,
-            loss: Rate::NEVER,
-            again: Rate::NEVER,
-            orphaned: Rate::NEVER,
+            loss: Probability::NEVER,
+            duplication: Probability::NEVER,
+            orphaned: Probability::NEVER,
         }
     }
 }
 
-/// What becomes of a message that was put on the wire.
+/// The outcome of one message: delivered, duplicated, lost or omitted.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Fate {
-    /// It arrives after so many ticks.
+pub enum MessageOutcome {
+    /// The message is delivered after this delay in ticks.
     Arrives(u64),
-    /// It arrives, and once more.
-    Twice(u64, u64),
-    /// It is lost.
+    /// The message is delivered twice, after these two delays in ticks.
+    Duplicated(u64, u64),
+    /// The link loses the message.
     Lost,
-    /// It never leaves: its sender omits to send it.
+    /// The sender omits to send the message.
     Omitted,
-    /// It arrives after so many ticks, and its receiver omits to receive it.
+    /// The message arrives after this delay in ticks, and the receiver omits to receive it.
     Missed(u64),
 }
 
-/// What a draw is for.
+/// The use of a random number, which separates the random streams of one seed.
 #[derive(Clone, Copy)]
-pub(crate) enum Purpose {
-    Fate = 1,
+pub(crate) enum RandomPurpose {
+    MessageOutcome = 1,
     Orphan = 2,
     Choice = 3,
     Coin = 4,
@@ -82,30 +85,30 @@ pub(crate) enum Purpose {
     Swarm = 7,
 }
 
-/// A draw of 64 bits: a function of the seed, the purpose and the occasion.
-pub(crate) fn draw(seed: u64, purpose: Purpose, occasion: u64) -> u64 {
-    Draws::of(seed, purpose).on(occasion)
+/// Returns 64 random bits as a pure function of the seed, the purpose and the key.
+pub(crate) fn draw(seed: u64, purpose: RandomPurpose, key: u64) -> u64 {
+    RandomStream::of(seed, purpose).on(key)
 }
 
-/// All draws of a seed for one purpose.
+/// The counter-based random stream of one seed and one purpose.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Draws(u64);
+pub(crate) struct RandomStream(u64);
 
-impl Draws {
-    pub(crate) fn of(seed: u64, purpose: Purpose) -> Self {
+impl RandomStream {
+    pub(crate) fn of(seed: u64, purpose: RandomPurpose) -> Self {
         Self(mix(seed ^ (purpose as u64) << 56))
     }
 
-    /// The draw on an occasion.
+    /// Returns the random number for `key`.
     #[inline]
-    pub(crate) fn on(self, occasion: u64) -> u64 {
-        mix(self.0 ^ occasion)
+    pub(crate) fn on(self, key: u64) -> u64 {
+        mix(self.0 ^ key)
     }
 }
 
-/// The step and the finish of SplitMix64 (Steele, Lea, Flood 2014): one to one, and every bit of
-/// the result depends on every bit. Draws for different occasions, and of neighbouring seeds, must
-/// not hang together: lots of processes that fall in step can keep a protocol from ever deciding.
+/// The SplitMix64 step and finaliser (Steele, Lea, Flood 2014): a bijection with full avalanche.
+/// Different keys and adjacent seeds must be uncorrelated, because correlated coins can keep a
+/// randomised protocol from ever deciding.
 #[inline]
 fn mix(number: u64) -> u64 {
     let mut z = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
@@ -114,65 +117,69 @@ fn mix(number: u64) -> u64 {
     z ^ z >> 31
 }
 
-/// The two halves of a 128-bit product, folded.
+/// Returns the XOR of the two halves of a 128-bit product.
 #[inline]
 fn fold(a: u64, b: u64) -> u64 {
     let wide = u128::from(a) * u128::from(b | 1);
     (wide as u64) ^ (wide >> 64) as u64
 }
 
-/// A number below `bound`, by the high bits of a draw.
+/// Maps a random `draw` to `0..bound`, using its high bits.
 #[inline]
 pub(crate) fn below(draw: u64, bound: u64) -> u64 {
     ((u128::from(draw) * u128::from(bound)) >> 64) as u64
 }
 
-impl LinkModel {
-    /// The fate of a message sent `now`, by a draw.
+impl RandomLinkModel {
+    /// Returns the outcome of a message sent at time `now`, as determined by the random number
+    /// `draw`.
     #[inline]
-    pub(crate) fn fate(
+    pub(crate) fn outcome(
         &self,
-        conditions: &Conditions,
+        model: &SystemModel,
         now: u64,
-        calm_from: u64,
+        gst: u64,
         draw: u64,
-    ) -> Fate {
-        let (least, most) = self.delay_ticks;
-        let mut delay = least + below(draw, most - least + 1);
-        let calm = now >= calm_from;
-        if calm && conditions.timing != Timing::Asynchronous {
-            return Fate::Arrives(delay.min(conditions.delay_ticks));
+    ) -> MessageOutcome {
+        let (min, max) = self.delay_ticks;
+        let mut delay = min + below(draw, max - min + 1);
+        let after_gst = now >= gst;
+        if after_gst && model.timing != Timing::Asynchronous {
+            return MessageOutcome::Arrives(delay.min(model.delay_ticks));
         }
-        let bounded = match conditions.timing {
+        let bounded = match model.timing {
             Timing::Synchronous => true,
-            Timing::Partial => calm,
+            Timing::Partial => after_gst,
             Timing::Asynchronous => false,
         };
         let more = fold(draw, 0x8ebc_6af0_9c88_c6e3);
-        if self.slow != Rate::NEVER && !bounded && self.slow.hits(more >> 16) {
+        if self.slow != Probability::NEVER && !bounded && self.slow.hits(more >> 16) {
             delay = delay.saturating_mul(1 + below(more.rotate_left(40), self.slow_factor.into()));
         }
-        match conditions.timing {
-            Timing::Synchronous => delay = delay.min(conditions.delay_ticks),
+        match model.timing {
+            Timing::Synchronous => delay = delay.min(model.delay_ticks),
             Timing::Partial => {
-                let latest = now.max(calm_from) + conditions.delay_ticks;
+                let latest = now.max(gst) + model.delay_ticks;
                 delay = delay.min(latest - now);
             }
             Timing::Asynchronous => {}
         }
-        if calm || conditions.links != Links::Lossy {
-            return Fate::Arrives(delay);
+        if after_gst || model.links != Links::Lossy {
+            return MessageOutcome::Arrives(delay);
         }
         if self.loss.hits(more) {
-            return Fate::Lost;
+            return MessageOutcome::Lost;
         }
-        if self.again.hits(more >> 32) {
-            return Fate::Twice(delay, delay + below(more.rotate_left(20), 4 * most + 1));
+        if self.duplication.hits(more >> 32) {
+            return MessageOutcome::Duplicated(
+                delay,
+                delay + below(more.rotate_left(20), 4 * max + 1),
+            );
         }
-        Fate::Arrives(delay)
+        MessageOutcome::Arrives(delay)
     }
 
-    /// True if a message of a sender that crashed after sending it is lost.
+    /// Returns true if a message is lost because its sender crashed after sending it.
     pub(crate) fn orphaned(&self, draw: u64) -> bool {
         self.orphaned.hits(draw)
     }

@@ -1,54 +1,61 @@
-//! The links of a group: how many messages each carried, and which are cut.
+//! The state of the simulated links: message counters, FIFO order and cuts.
 
 use quorate_kernel::{Process, ProcessSet};
-use quorate_semantics::Conditions;
+use quorate_semantics::SystemModel;
 
-use crate::plan::Letter;
+use crate::plan::MessageId;
 
 #[derive(Debug)]
 pub(crate) struct Network {
     n: usize,
-    carried: Vec<u32>,
-    /// The latest arrival so far on each link, where links keep the order of sending.
+    sent_counts: Vec<u32>,
+    /// The latest delivery time so far on each link; empty unless links are FIFO.
     latest: Vec<u64>,
     /// The FIFO links that have lost a message of a crashed sender.
-    broken_off: Vec<(Process, Process)>,
-    /// The number of cuts that each link is under, and when the last one began; empty before the
-    /// first.
+    truncated_links: Vec<(Process, Process)>,
+    /// For each link, the number of active cuts and the start of the latest one. Empty until the
+    /// first cut.
     cuts: Vec<(u16, u64)>,
 }
 
 impl Network {
-    /// The links between so many processes.
-    pub(crate) fn new(size: usize, conditions: &Conditions) -> Self {
+    /// Creates the links between `size` nodes.
+    pub(crate) fn new(size: usize, model: &SystemModel) -> Self {
         let links = size * size;
-        let latest = if conditions.fifo { vec![0; links] } else { Vec::new() };
-        Self { n: size, carried: vec![0; links], latest, broken_off: Vec::new(), cuts: Vec::new() }
+        let latest = if model.fifo { vec![0; links] } else { Vec::new() };
+        Self {
+            n: size,
+            sent_counts: vec![0; links],
+            latest,
+            truncated_links: Vec::new(),
+            cuts: Vec::new(),
+        }
     }
 
     #[inline]
-    fn place(&self, from: Process, to: Process) -> usize {
+    fn link_index(&self, from: Process, to: Process) -> usize {
         from.index() * self.n + to.index()
     }
 
-    /// The number of the next message on a link.
+    /// Allocates the sequence number of the next message on a link.
     #[inline]
-    pub(crate) fn number(&mut self, from: Process, to: Process) -> u32 {
-        let place = self.place(from, to);
-        let number = self.carried[place];
-        self.carried[place] = number.wrapping_add(1);
-        number
+    pub(crate) fn next_number(&mut self, from: Process, to: Process) -> u32 {
+        let link_index = self.link_index(from, to);
+        let next_number = self.sent_counts[link_index];
+        self.sent_counts[link_index] = next_number.wrapping_add(1);
+        next_number
     }
 
-    /// The time at which a message arrives that would arrive at `at`.
+    /// Returns the delivery time of a message due at `at`, postponed if necessary to keep FIFO
+    /// order.
     #[inline]
-    pub(crate) fn arrival(&mut self, letter: Letter, at: u64) -> u64 {
+    pub(crate) fn arrival(&mut self, id: MessageId, at: u64) -> u64 {
         if self.latest.is_empty() {
             return at;
         }
-        let place = self.place(letter.from, letter.to);
-        self.latest[place] = self.latest[place].max(at);
-        self.latest[place]
+        let link_index = self.link_index(id.from, id.to);
+        self.latest[link_index] = self.latest[link_index].max(at);
+        self.latest[link_index]
     }
 
     pub(crate) fn any_cut(&self) -> bool {
@@ -56,26 +63,27 @@ impl Network {
     }
 
     /// Notes that a link has lost a message of a crashed sender.
-    pub(crate) fn break_off(&mut self, from: Process, to: Process) {
-        if !self.latest.is_empty() && !self.broken_off.contains(&(from, to)) {
-            self.broken_off.push((from, to));
+    pub(crate) fn truncate_link(&mut self, from: Process, to: Process) {
+        if !self.latest.is_empty() && !self.truncated_links.contains(&(from, to)) {
+            self.truncated_links.push((from, to));
         }
     }
 
-    /// True if the link of a message is FIFO, and has lost an earlier one of a crashed sender.
-    pub(crate) fn is_broken_off(&self, letter: Letter) -> bool {
-        self.broken_off.contains(&(letter.from, letter.to))
+    /// Returns true if the message's link is FIFO and has lost an earlier message of a crashed
+    /// sender.
+    pub(crate) fn is_truncated(&self, id: MessageId) -> bool {
+        self.truncated_links.contains(&(id.from, id.to))
     }
 
-    /// True if a link is cut, or was at any time since then.
+    /// Returns true if a link is cut now, or a cut of it began after time `since`.
     pub(crate) fn cut_since(&self, from: Process, to: Process, since: u64) -> bool {
-        let (cuts, last) = self.cuts[self.place(from, to)];
+        let (cuts, last) = self.cuts[self.link_index(from, to)];
         cuts > 0 || last > since
     }
 
     /// True if a link is cut now.
     pub(crate) fn is_cut(&self, from: Process, to: Process) -> bool {
-        self.any_cut() && self.cuts[self.place(from, to)].0 > 0
+        self.any_cut() && self.cuts[self.link_index(from, to)].0 > 0
     }
 
     pub(crate) fn cut(&mut self, from: &ProcessSet, to: &ProcessSet, now: u64) {
@@ -83,8 +91,8 @@ impl Network {
             self.cuts = vec![(0, 0); self.n * self.n];
         }
         for (from, to) in pairs(from, to, self.n) {
-            let place = self.place(from, to);
-            self.cuts[place] = (self.cuts[place].0 + 1, now);
+            let link_index = self.link_index(from, to);
+            self.cuts[link_index] = (self.cuts[link_index].0 + 1, now);
         }
     }
 
@@ -93,8 +101,8 @@ impl Network {
             return;
         }
         for (from, to) in pairs(from, to, self.n) {
-            let place = self.place(from, to);
-            self.cuts[place].0 = self.cuts[place].0.saturating_sub(1);
+            let link_index = self.link_index(from, to);
+            self.cuts[link_index].0 = self.cuts[link_index].0.saturating_sub(1);
         }
     }
 }

@@ -1,159 +1,197 @@
-//! What the ledger and the monitors see of a run.
+//! Records the inputs, outputs and faults of a simulated run, and checks requirements on them as
+//! the run proceeds.
 
 use quorate_kernel::any::NO_PANIC;
 use quorate_kernel::engine::Step;
-use quorate_kernel::{Class, End, Ledger, LedgerOf, Process, ProcessSet, Protocol, Timing};
-use quorate_semantics::{Manner, Occurrence};
+use quorate_kernel::{
+    Observations, ObservationsOf, Process, ProcessSet, Protocol, RequirementClass, RunEnd, Timing,
+};
+use quorate_semantics::{ByzantineStrategy, HandlerEvent};
 
-use crate::arena::Arena;
-use crate::monitor::{Monitor, Suffix};
-use crate::plan::Plan;
+use crate::liveness_monitor::{InfiniteSuffix, LivenessMonitor};
+use crate::plan::RunPlan;
+use crate::run_setup::RunSetup;
 use crate::simulation::Simulation;
 
-/// The most steps in a row that silent traitors take.
+/// The maximum number of consecutive steps by silent Byzantine processes, after which their steps
+/// are skipped so that the run can end.
 const SILENT_STEPS_MAX: u32 = 64;
 
-/// A monitor for each requirement that the end of a run does not decide.
-pub(super) fn monitors<P: Protocol>(arena: &Arena<'_, P>, plan: &Plan) -> Vec<Monitor> {
-    let all = arena.requirements.iter().enumerate();
-    let loops = |class| class == Class::Persistence && plan.circle.is_some();
+/// Returns a monitor for each requirement that cannot be decided from the end of the run alone.
+pub(super) fn monitors<P: Protocol>(
+    setup: &RunSetup<'_, P>,
+    plan: &RunPlan,
+) -> Vec<LivenessMonitor> {
+    let all = setup.requirements.iter().enumerate();
+    let loops = |class| class == RequirementClass::Persistence && plan.cycle_start.is_some();
     let watched = all.filter(|(_, one)| !one.is_standard() || loops(one.class));
-    watched.map(|(place, _)| Monitor::new(place, arena.group.size())).collect()
+    watched.map(|(index, _)| LivenessMonitor::new(index, setup.group.size())).collect()
 }
 
-/// True if a run may end soon after the ledger says that it is complete.
+/// Returns true if a run may end soon after its recorded outputs meet all of the problem's liveness
+/// obligations.
 ///
-/// The ledger knows its problem's requirements, and nothing of others. A user's protocol is also
-/// held to `no-panic`, and a timer that it leaves running may yet panic or decide again.
-pub(super) fn may_end_early<P: Protocol>(arena: &Arena<'_, P>, plan: &Plan) -> bool {
-    monitors(arena, plan).is_empty() && arena.requirements.iter().all(|one| one.name != NO_PANIC)
+/// That test covers only the problem's own requirements. A user's protocol must also satisfy
+/// `no-panic`, and a timer that it leaves running may still panic or decide again.
+pub(super) fn may_end_early<P: Protocol>(setup: &RunSetup<'_, P>, plan: &RunPlan) -> bool {
+    monitors(setup, plan).is_empty() && setup.requirements.iter().all(|one| one.name != NO_PANIC)
 }
 
 impl<P: Protocol> Simulation<'_, P> {
-    /// True if the ledger sees the requests of a process. A traitor's handlers can pass requests
-    /// on, so standard requirements count them. So do timed rounds, where a traitor has an input.
-    pub(crate) fn shows_inputs(&self, who: Process) -> bool {
-        let is_standard = || self.arena.requirements.iter().all(|one| one.is_standard());
-        let in_rounds = self.plan.conditions.timing == Timing::Synchronous;
-        !self.is_copy(who) && (!self.traitors.contains(who) || in_rounds || is_standard())
+    /// Returns true if client requests to `who` are recorded in the history that requirements
+    /// check. Those to a twinned process never are. Those to another Byzantine process are recorded
+    /// if all requirements are built in, since its handlers can forward them, and in timed rounds,
+    /// where it has an input.
+    pub(crate) fn observes_inputs(&self, who: Process) -> bool {
+        let is_standard = || self.setup.requirements.iter().all(|one| one.is_standard());
+        let in_rounds = self.plan.model.timing == Timing::Synchronous;
+        !self.is_twinned(who) && (!self.traitors.contains(who) || in_rounds || is_standard())
     }
 
-    /// Counts a step. True if it is left out, since only silent traitors have moved for long. Their
-    /// handlers affect nobody, and must not keep a complete run from ending.
+    /// Counts a step, and returns true if it should be skipped because only silent traitors have
+    /// stepped for a long time. Their handlers affect nobody and must not keep a complete run from
+    /// ending.
     pub(super) fn is_idle_traitor(&mut self, who: Process) -> bool {
-        let is_silent =
-            self.plan.lies.is_empty() && self.plan.traitors.contains(&(who, Manner::Silent));
+        let is_silent = self.plan.lies.is_empty()
+            && self.plan.traitors.contains(&(who, ByzantineStrategy::Silent));
         self.silent_steps = if is_silent { self.silent_steps.saturating_add(1) } else { 0 };
         self.silent_steps > SILENT_STEPS_MAX && self.nodes[who.index()].has_booted
     }
 
-    /// Enters an event of a process into the ledger.
+    /// Records an input, output or fault of process `who` in the run's history, and updates the
+    /// liveness monitors.
     #[inline]
-    pub(crate) fn observe(&mut self, who: Process, event: impl FnOnce(&mut LedgerOf<P>, u64)) {
-        let before = (!self.monitors.is_empty()).then(|| self.ledger.clone());
-        event(&mut self.ledger, self.now);
+    pub(crate) fn observe(
+        &mut self,
+        who: Process,
+        event: impl FnOnce(&mut ObservationsOf<P>, u64),
+    ) {
+        let before = (!self.monitors.is_empty()).then(|| self.observations.clone());
+        event(&mut self.observations, self.now);
         if let Some(before) = before {
-            self.is_unjudged = true;
-            self.judge_moment((before != self.ledger).then_some(who));
+            self.needs_check = true;
+            self.check_moment((before != self.observations).then_some(who));
         }
     }
 
-    /// Begins to note what a step changes. Of a traitor, only its first boot is seen.
+    /// Starts collecting a step's state and messages for invariants over global states. Of a
+    /// Byzantine process, only the first boot is reported.
     #[cold]
-    pub(super) fn begin_step(&mut self, who: Process, occurrence: &Occurrence<P>) {
-        if self.is_copy(who) || self.traitors.contains(who) {
-            if who.0 < self.arena.group.n && !self.nodes[who.index()].has_booted {
-                self.observe(who, |ledger, _| ledger.stepped(who, &Step::<P>::hidden()));
+    pub(super) fn begin_step(&mut self, who: Process, event: &HandlerEvent<P>) {
+        if self.is_twinned(who) || self.traitors.contains(who) {
+            if who.0 < self.setup.group.n && !self.nodes[who.index()].has_booted {
+                self.observe(who, |observations, _| {
+                    observations.stepped(who, &Step::<P>::hidden())
+                });
             }
             return;
         }
-        let received = match occurrence {
-            Occurrence::Message(from, message) => Some((*from, message.clone())),
+        let received = match event {
+            HandlerEvent::Message(from, message) => Some((*from, message.clone())),
             _ => None,
         };
         self.step = Some(Box::new(Step { received, ..Step::hidden() }));
     }
 
-    /// Shows the ledger the state of a process after a step, or after a crash between two steps.
+    /// Records a process's state for invariants over global states, after a step or after a crash
+    /// between steps.
     #[cold]
     pub(super) fn end_step(&mut self, who: Process) {
         let (step, host) = (self.step.take(), &self.nodes[who.index()].host);
         let (state, stable) = (host.state().cloned(), Some(host.stable().clone()));
         let step = Step { state, stable, ..step.map_or_else(Step::hidden, |step| *step) };
-        self.observe(who, |ledger, _| ledger.stepped(who, &step));
+        self.observe(who, |observations, _| observations.stepped(who, &step));
     }
 
     #[cold]
-    pub(crate) fn judge_moment(&mut self, who: Option<Process>) {
+    pub(crate) fn check_moment(&mut self, who: Option<Process>) {
         if self.monitors.is_empty() {
             return;
         }
         let end = self.end(true);
         for monitor in &mut self.monitors {
-            monitor.moment(&self.arena.requirements[monitor.place], (&self.ledger, &end), who);
+            monitor.check_moment(
+                &self.setup.requirements[monitor.index],
+                (&self.observations, &end),
+                who,
+            );
         }
     }
 
-    /// Judges the run so far, if the ledger has seen anything since the last time. The first prefix
-    /// ends with the boot of the last process.
+    /// Checks the monitored requirements on the run so far, if its recorded inputs or outputs have
+    /// changed. The first check waits until all processes have booted.
     #[inline]
-    pub(crate) fn judge_prefix(&mut self) {
-        if self.is_unjudged && self.nodes.iter().all(|node| node.has_booted) {
-            self.is_unjudged = false;
+    pub(crate) fn check_prefix(&mut self) {
+        if self.needs_check && self.nodes.iter().all(|node| node.has_booted) {
+            self.needs_check = false;
             let end = self.end(false);
             for monitor in &mut self.monitors {
-                monitor.step(&self.arena.requirements[monitor.place], &self.ledger, &end);
+                monitor.check_prefix(
+                    &self.setup.requirements[monitor.index],
+                    &self.observations,
+                    &end,
+                );
             }
         }
     }
 
-    /// True if a process is correct, as far as one can say now.
-    fn owed(&self, who: Process) -> bool {
+    /// Returns true if the process would count as correct if the run ended now.
+    fn is_correct_so_far(&self, who: Process) -> bool {
         let node = &self.nodes[who.index()];
-        let back = node.life == 0 || self.plan.conditions.restarts;
+        let back = node.incarnation == 0 || self.plan.model.restarts;
         let omits = self.plan.omitting.iter().any(|one| one.process == who)
             || self.plan.faulty.contains(&who);
         let is_up = node.host.is_up() || !node.has_booted;
         is_up && back && !omits && !self.traitors.contains(who)
     }
 
-    pub(crate) fn look_whether_complete(&mut self) {
-        let complete = self.may_end_early && self.ledger.complete(&|who| self.owed(who));
+    pub(crate) fn update_completion(&mut self) {
+        let complete =
+            self.may_end_early && self.observations.complete(&|who| self.is_correct_so_far(who));
         self.complete_at = complete.then_some(self.now);
     }
 
-    /// The end of the run, if it ended now.
-    fn end(&self, settled: bool) -> End {
-        let group = self.arena.group;
-        let is_correct = |who: Process| who.index() < group.size() && self.owed(who);
+    /// Returns the facts that requirement checks need, such as the faulty processes and the time,
+    /// as if the run ended now.
+    fn end(&self, complete: bool) -> RunEnd {
+        let group = self.setup.group;
+        let is_correct = |who: Process| who.index() < group.size() && self.is_correct_so_far(who);
         let has_lost =
             |from| is_correct(from) && self.nodes[from.index()].lost_to.iter().any(is_correct);
-        End {
+        RunEnd {
             group,
-            faulty: group.processes().filter(|who| !self.owed(*who)).collect::<ProcessSet>(),
-            liars: self.traitors.clone(),
-            settled,
-            deadline: self.arena.deadline_ticks.unwrap_or(u64::MAX),
-            calm_from: self.plan.calm_from,
-            over_at: self.now,
+            faulty: group
+                .processes()
+                .filter(|who| !self.is_correct_so_far(*who))
+                .collect::<ProcessSet>(),
+            byzantine: self.traitors.clone(),
+            complete,
+            deadline: self.setup.deadline_ticks.unwrap_or(u64::MAX),
+            gst: self.plan.gst,
+            end_time: self.now,
             lost: Some(group.processes().any(has_lost)),
         }
     }
 
-    /// Ends the run. It is `quiet` if nothing was left to happen, and `cut` if it met a limit.
-    pub(crate) fn finish(&mut self, quiet: bool, cut: bool) {
+    /// Completes the run's summary at its end. `quiescent` is true if no event was left or the run
+    /// ended early with all liveness obligations met. `truncated` is true if the run hit a limit.
+    pub(crate) fn finish(&mut self, quiescent: bool, truncated: bool) {
         let plan = self.plan;
-        let timed_out = !cut && self.now >= plan.owed_by(self.arena.calm_ticks);
-        let returned = self.image.as_ref().is_some_and(|image| *image == self.image_now());
-        self.suffix = match plan.circle {
-            Some(from) if returned => Some(Suffix::Loop(from)),
-            _ if quiet || !timed_out => None,
-            _ => Some(Suffix::Since(plan.calm_from.midpoint(self.now))),
+        let timed_out = !truncated && self.now >= plan.liveness_due_at(self.setup.recovery_ticks);
+        let returned = self
+            .cycle_snapshot
+            .as_ref()
+            .is_some_and(|snapshot| *snapshot == self.snapshot_processes());
+        self.suffix = match plan.cycle_start {
+            Some(from) if returned => Some(InfiniteSuffix::Loop(from)),
+            _ if quiescent || !timed_out => None,
+            _ => Some(InfiniteSuffix::Since(plan.gst.midpoint(self.now))),
         };
-        self.judge_moment(None);
-        let end = self.end(quiet || timed_out || returned);
+        self.check_moment(None);
+        let end = self.end(quiescent || timed_out || returned);
         self.outcome.conclude(|who| end.correct(who));
-        (self.outcome.end, self.outcome.quiet, self.outcome.cut) = (end, quiet, cut);
-        self.outcome.digest = self.digest.take().map(super::digest::Digest::finish);
+        (self.outcome.end, self.outcome.quiescent, self.outcome.truncated) =
+            (end, quiescent, truncated);
+        self.outcome.digest = self.digest.take().map(super::run_digest::RunDigest::finish);
     }
 }

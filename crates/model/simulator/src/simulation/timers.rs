@@ -1,58 +1,60 @@
-//! Timers by clocks that may drift.
+//! Simulated timers, with clock drift.
 
-use quorate_kernel::{Process, Protocol, TimerAsk};
+use quorate_kernel::{Process, Protocol, TimerCommand};
 
-use super::queue::Queue;
-use crate::plan::Plan;
-use crate::simulation::{Due, Node, Simulation};
+use super::calendar_queue::CalendarQueue;
+use crate::plan::RunPlan;
+use crate::simulation::{QueuedEvent, SimulatedProcess, Simulation};
 
-/// A timer that was set: its number in the run and among those of its process, and when.
-pub(crate) type Setting = (u64, u32, u64);
+/// One setting of a timer, as (generation in the run, index among its process's settings, time
+/// set).
+pub(crate) type TimerSetting = (u64, u32, u64);
 
 impl<P: Protocol> Simulation<'_, P> {
-    /// True if a process is paused: what comes to it waits.
-    pub(crate) fn waits(&self, who: Process) -> bool {
+    /// Returns true if the process is paused, so that its events are held.
+    pub(crate) fn is_paused(&self, who: Process) -> bool {
         self.nodes[who.index()].paused_until > self.now
     }
 
     /// Sets or cancels a timer of a process.
-    pub(crate) fn ask_timer(&mut self, who: Process, ask: TimerAsk<P::Timer>) {
+    pub(crate) fn apply_timer_command(&mut self, who: Process, command: TimerCommand<P::Timer>) {
         let node = &mut self.nodes[who.index()];
-        let before = node.settings;
-        let clock = (who, self.now, &mut self.settings);
-        set_timer(&mut self.queue, node, clock, self.plan, ask);
-        if let Some(all) = self.timers_set.as_mut().filter(|_| node.settings > before) {
-            all.push((self.settings, before, self.now));
+        let before = node.timers_set_count;
+        let clock = (who, self.now, &mut self.timers_set_count);
+        set_timer(&mut self.queue, node, clock, self.plan, command);
+        if let Some(all) = self.timers_set.as_mut().filter(|_| node.timers_set_count > before) {
+            all.push((self.timers_set_count, before, self.now));
         }
     }
 }
 
 fn set_timer<P: Protocol>(
-    queue: &mut Queue<Due<P>>,
-    node: &mut Node<P>,
-    (who, now, settings): (Process, u64, &mut u64),
-    plan: &Plan,
-    ask: TimerAsk<P::Timer>,
+    queue: &mut CalendarQueue<QueuedEvent<P>>,
+    node: &mut SimulatedProcess<P>,
+    (who, now, generation): (Process, u64, &mut u64),
+    plan: &RunPlan,
+    command: TimerCommand<P::Timer>,
 ) {
-    let (TimerAsk::Set(timer, _) | TimerAsk::Cancel(timer)) = &ask;
-    if let Some(place) = node.timers.iter().position(|(running, ..)| running == timer) {
-        node.timers.swap_remove(place);
+    let (TimerCommand::Set(timer, _) | TimerCommand::Cancel(timer)) = &command;
+    if let Some(index) = node.timers.iter().position(|(running, ..)| running == timer) {
+        node.timers.swap_remove(index);
     }
-    if let TimerAsk::Set(timer, ticks) = ask {
-        *settings += 1;
+    if let TimerCommand::Set(timer, ticks) = command {
+        *generation += 1;
         let planned = match plan.timers.is_empty() {
             true => None,
-            false => plan.timers.get(&(who, node.settings)),
+            false => plan.timers.get(&(who, node.timers_set_count)),
         };
-        node.settings += 1;
+        node.timers_set_count += 1;
         let ticks = planned.copied().unwrap_or_else(|| real_ticks(ticks, node.drift_ppm));
         let due = now.saturating_add(ticks);
-        node.timers.push((timer.clone(), due, *settings));
-        queue.push(due, Due::Timer { who, timer, setting: *settings });
+        node.timers.push((timer.clone(), due, *generation));
+        queue.push(due, QueuedEvent::Timer { who, timer, generation: *generation });
     }
 }
 
-/// How long so many ticks of a clock take that runs fast by so many parts in a million.
+/// Converts a duration on a clock that runs fast by `drift_ppm` parts per million to simulated
+/// time.
 fn real_ticks(ticks: u64, drift_ppm: i32) -> u64 {
     if drift_ppm == 0 {
         return ticks;

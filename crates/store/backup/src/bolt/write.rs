@@ -1,61 +1,63 @@
-//! Writes a file, in bounded memory.
+//! Writes a bbolt file sequentially, in bounded memory.
 
 use std::io::{self, Seek, SeekFrom, Write};
 
-use super::page::{Content, Element, FREE_LIST, HEAD, Meta, PAGE, page};
+use super::page::{
+    FREE_LIST, MetaPage, PAGE_BYTES, PAGE_HEADER_BYTES, PageElement, PageElementContent, page,
+};
 
-/// The first page of a bucket: before it are two meta pages, and the free list.
-const FIRST: u64 = 3;
+/// The number of the first bbolt page for bucket data, after the two meta pages and the free list.
+const FIRST_DATA_PAGE: u64 = 3;
 const FREE_LIST_PAGE: u64 = 2;
-/// The largest page that stands in the root bucket, and has no number of its own.
-const INLINE: usize = PAGE / 4;
+/// The size up to which a bucket's only page is stored inline in the root bucket.
+const INLINE_BYTES_MAX: usize = PAGE_BYTES / 4;
 
-/// Writes a file.
-pub(crate) struct Writer<W> {
+/// Writes a bbolt file, one bucket after another.
+pub(crate) struct BoltWriter<W> {
     to: W,
-    /// The number of the next page.
+    /// The number of the next page to be written to the bbolt file.
     next: u64,
-    buckets: Vec<Element>,
+    buckets: Vec<PageElement>,
 }
 
-impl<W: Write + Seek> Writer<W> {
-    /// A file without a bucket. It can be read only after [`Writer::end`].
+impl<W: Write + Seek> BoltWriter<W> {
+    /// Starts writing a bbolt file with no buckets. It is valid only after [`BoltWriter::finish`].
     pub(crate) fn new(mut to: W) -> io::Result<Self> {
-        to.seek(SeekFrom::Start(FIRST * PAGE as u64))?;
-        Ok(Self { to, next: FIRST, buckets: Vec::new() })
+        to.seek(SeekFrom::Start(FIRST_DATA_PAGE * PAGE_BYTES as u64))?;
+        Ok(Self { to, next: FIRST_DATA_PAGE, buckets: Vec::new() })
     }
 
-    /// Begins a bucket.
-    pub(crate) fn bucket(&mut self) -> Tree<'_, W> {
-        Tree { file: self, levels: vec![Vec::new()] }
+    /// Starts a new bucket in the bbolt file, and returns the writer for its entries.
+    pub(crate) fn bucket(&mut self) -> BucketWriter<'_, W> {
+        BucketWriter { file: self, levels: vec![Vec::new()] }
     }
 
-    fn write(&mut self, elements: &[Element]) -> io::Result<u64> {
+    fn write(&mut self, elements: &[PageElement]) -> io::Result<u64> {
         let number = self.next;
         let bytes = page(number, elements);
-        self.next += bytes.len().div_ceil(PAGE) as u64;
+        self.next += bytes.len().div_ceil(PAGE_BYTES) as u64;
         self.put(bytes)?;
         Ok(number)
     }
 
-    /// Fills up a page with zeros.
+    /// Writes a page, padded with zeros to a multiple of the page size.
     fn put(&mut self, mut page: Vec<u8>) -> io::Result<()> {
-        page.resize(page.len().next_multiple_of(PAGE), 0);
+        page.resize(page.len().next_multiple_of(PAGE_BYTES), 0);
         self.to.write_all(&page)
     }
 
-    /// Ends the file.
-    pub(crate) fn end(mut self) -> io::Result<()> {
+    /// Writes the root bucket, the meta pages and the free list.
+    pub(crate) fn finish(mut self) -> io::Result<()> {
         let mut buckets = std::mem::take(&mut self.buckets);
         buckets.sort_by(|a, b| a.key.cmp(&b.key));
         let mut all = self.bucket();
         buckets.into_iter().try_for_each(|one| all.push(0, one))?;
         let root = all.close()?;
         let root = self.write(&root)?;
-        let (page_size, free_list, pages) = (PAGE as u32, FREE_LIST_PAGE, self.next);
+        let (page_size, free_list, pages) = (PAGE_BYTES as u32, FREE_LIST_PAGE, self.next);
         self.to.seek(SeekFrom::Start(0))?;
         for transaction in [0, 1] {
-            let meta = Meta { page_size, root, free_list, pages, transaction };
+            let meta = MetaPage { page_size, root, free_list, pages, transaction };
             self.put(meta.page(transaction))?;
         }
         let mut free = page(FREE_LIST_PAGE, &[]);
@@ -65,45 +67,50 @@ impl<W: Write + Seek> Writer<W> {
     }
 }
 
-/// A bucket that is being written.
-pub(crate) struct Tree<'w, W> {
-    file: &'w mut Writer<W>,
-    /// The page that is not full yet, of each level from the leaves up.
-    levels: Vec<Vec<Element>>,
+/// Builds the B+ tree of one bucket bottom-up from sorted keys.
+pub(crate) struct BucketWriter<'w, W> {
+    file: &'w mut BoltWriter<W>,
+    /// The partially filled page of each level of the bucket's B+ tree, from the leaves up.
+    levels: Vec<Vec<PageElement>>,
 }
 
-impl<W: Write + Seek> Tree<'_, W> {
-    /// Puts a key, which is after all that were put.
+impl<W: Write + Seek> BucketWriter<'_, W> {
+    /// Appends a key-value pair to the bbolt bucket. The key must be greater than all previous
+    /// ones.
     pub(crate) fn put(&mut self, key: Vec<u8>, value: Vec<u8>) -> io::Result<()> {
-        self.push(0, Element { key, content: Content::Value(value) })
+        self.push(0, PageElement { key, content: PageElementContent::Value(value) })
     }
 
-    fn push(&mut self, level: usize, element: Element) -> io::Result<()> {
+    fn push(&mut self, level: usize, element: PageElement) -> io::Result<()> {
         if level == self.levels.len() {
             self.levels.push(Vec::new());
         }
         let page = &mut self.levels[level];
         page.push(element);
-        let size = HEAD + page.iter().map(Element::size).sum::<usize>();
+        let size = PAGE_HEADER_BYTES + page.iter().map(PageElement::size).sum::<usize>();
         // bbolt panics if it changes a branch with one child.
-        let least = if level == 0 { 1 } else { 2 };
-        if size <= PAGE || page.len() < 2 * least {
+        let min_elements = if level == 0 { 1 } else { 2 };
+        if size <= PAGE_BYTES || page.len() < 2 * min_elements {
             return Ok(());
         }
-        let rest = page.split_off(page.len() - least);
+        let rest = page.split_off(page.len() - min_elements);
         let full = std::mem::replace(page, rest);
         self.write(level, full)
     }
 
-    /// Writes a page, of which the level above is told.
-    fn write(&mut self, level: usize, page: Vec<Element>) -> io::Result<()> {
+    /// Writes a page of the bucket's B+ tree and adds a reference to it to the level above.
+    fn write(&mut self, level: usize, page: Vec<PageElement>) -> io::Result<()> {
         let number = self.file.write(&page)?;
         let Some(first) = page.into_iter().next() else { return Ok(()) };
-        self.push(level + 1, Element { key: first.key, content: Content::Child(number) })
+        self.push(
+            level + 1,
+            PageElement { key: first.key, content: PageElementContent::Child(number) },
+        )
     }
 
-    /// Writes all pages but the root, which is returned.
-    fn close(mut self) -> io::Result<Vec<Element>> {
+    /// Writes the remaining pages of the bucket's B+ tree except the root, whose elements it
+    /// returns.
+    fn close(mut self) -> io::Result<Vec<PageElement>> {
         let mut level = 0;
         while level + 1 < self.levels.len() {
             let page = std::mem::take(&mut self.levels[level]);
@@ -113,19 +120,20 @@ impl<W: Write + Seek> Tree<'_, W> {
         Ok(self.levels.pop().unwrap_or_default())
     }
 
-    /// Ends the bucket, and gives it a name that no other one has.
-    pub(crate) fn end(self, name: &str) -> io::Result<()> {
+    /// Finishes the bucket and registers it under `name`, which must be unique.
+    pub(crate) fn finish(self, name: &str) -> io::Result<()> {
         let Self { file, levels } = self;
-        let root = Tree { file: &mut *file, levels }.close()?;
+        let root = BucketWriter { file: &mut *file, levels }.close()?;
         let inline = page(0, &root);
-        let small = inline.len() <= INLINE
-            && root.iter().all(|one| matches!(one.content, Content::Value(_)));
-        let number = if small { 0 } else { file.write(&root)? };
+        let is_inline = inline.len() <= INLINE_BYTES_MAX
+            && root.iter().all(|one| matches!(one.content, PageElementContent::Value(_)));
+        let number = if is_inline { 0 } else { file.write(&root)? };
         let mut head = [number, 0].map(u64::to_le_bytes).as_flattened().to_vec();
-        if small {
+        if is_inline {
             head.extend(inline);
         }
-        file.buckets.push(Element { key: name.into(), content: Content::Bucket(head) });
+        file.buckets
+            .push(PageElement { key: name.into(), content: PageElementContent::Bucket(head) });
         Ok(())
     }
 }

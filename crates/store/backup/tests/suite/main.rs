@@ -1,6 +1,6 @@
-//! The suite of this crate. What etcd makes of these files is in the suite of `quorate-etcd-api`.
+//! Tests of the backup format. Compatibility with a real etcd is tested in `quorate-etcd-api`.
 
-#[path = "../../../mvcc/tests/suite/draw.rs"]
+#[path = "../../../mvcc/tests/suite/request_generator.rs"]
 #[expect(dead_code, reason = "the suite of the store uses the rest")]
-mod draw;
-mod files;
+mod request_generator;
+mod round_trip;

@@ -3,7 +3,7 @@
 pub struct LockRequest {
     #[prost(bytes = "vec", tag = "1")]
     pub name: ::prost::alloc::vec::Vec<u8>,
-    /// The lease that the lock lives by; the server grants one if it is 0.
+    /// The lease attached to the lock. If it is 0, the server grants one.
     #[prost(int64, tag = "2")]
     pub lease: i64,
 }
@@ -11,7 +11,7 @@ pub struct LockRequest {
 pub struct LockResponse {
     #[prost(message, optional, tag = "1")]
     pub header: ::core::option::Option<super::etcdserverpb::ResponseHeader>,
-    /// What holds the lock: it is held as long as this key is there.
+    /// The key that owns the lock. The lock is held as long as this key exists.
     #[prost(bytes = "vec", tag = "2")]
     pub key: ::prost::alloc::vec::Vec<u8>,
 }

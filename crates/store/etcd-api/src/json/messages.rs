@@ -1,4 +1,4 @@
-//! Bodies in parts: objects that come one after the other, and messages of gRPC.
+//! Splits HTTP bodies into consecutive JSON objects or gRPC messages.
 
 use axum::body::{Body, BodyDataStream};
 use bytes::{Buf, Bytes, BytesMut};
@@ -7,39 +7,40 @@ use serde::de::IgnoredAny;
 use tokio_stream::StreamExt;
 use tonic::{Code, Status};
 
-use crate::json::calls::HEAD_BYTES;
-use crate::refused;
+use crate::grpc_errors;
+use crate::json::routes::GRPC_PREFIX_BYTES;
 
-/// The objects of a body, as they come.
-pub(super) struct Objects {
+/// Reads consecutive JSON objects from a streaming body.
+pub(super) struct JsonObjectReader {
     body: BodyDataStream,
-    held: BytesMut,
-    /// True if an object may end in what is held.
+    buffered: BytesMut,
+    /// True if the buffered bytes may contain the end of a JSON object, so that parsing is worth
+    /// trying.
     may_end: bool,
-    /// The number of bytes that an object may have: what a request may have, with keys and values
-    /// as letters, which take a third more.
+    /// The size limit of one JSON object in bytes: twice the request limit, because base64 makes
+    /// keys and values a third larger.
     bytes_max: usize,
 }
 
-impl Objects {
+impl JsonObjectReader {
     pub(super) fn new(body: Body, request_bytes: usize) -> Self {
         let bytes_max = request_bytes.saturating_mul(2);
-        Self { body: body.into_data_stream(), held: BytesMut::new(), may_end: false, bytes_max }
+        Self { body: body.into_data_stream(), buffered: BytesMut::new(), may_end: false, bytes_max }
     }
 
-    /// The next object; `None` at the end.
+    /// Returns the next JSON object of the HTTP body, or `None` at its end.
     ///
     /// # Errors
-    /// If what comes is no object, or too long for one.
+    /// Fails if the input is not valid JSON or the object is too large.
     pub(super) async fn next(&mut self) -> Result<Option<Bytes>, Status> {
         loop {
             if self.may_end {
-                let objects = serde_json::Deserializer::from_slice(&self.held);
+                let objects = serde_json::Deserializer::from_slice(&self.buffered);
                 let mut objects = objects.into_iter::<IgnoredAny>();
                 match objects.next() {
                     Some(Ok(_)) => {
                         let end = objects.byte_offset();
-                        return Ok(Some(self.held.split_to(end).freeze()));
+                        return Ok(Some(self.buffered.split_to(end).freeze()));
                     }
                     Some(Err(error)) if !error.is_eof() => {
                         return Err(Status::invalid_argument(error.to_string()));
@@ -47,47 +48,47 @@ impl Objects {
                     _ => self.may_end = false,
                 }
             }
-            if self.held.len() > self.bytes_max {
-                return Err(refused::too_large());
+            if self.buffered.len() > self.bytes_max {
+                return Err(grpc_errors::too_large());
             }
             match self.body.next().await {
                 Some(Ok(more)) => {
                     self.may_end = more.contains(&b'}');
-                    self.held.extend_from_slice(&more);
+                    self.buffered.extend_from_slice(&more);
                 }
                 Some(Err(error)) => return Err(Status::cancelled(error.to_string())),
-                None if self.held.trim_ascii().is_empty() => return Ok(None),
+                None if self.buffered.trim_ascii().is_empty() => return Ok(None),
                 None => return Err(Status::invalid_argument("unexpected EOF")),
             }
         }
     }
 }
 
-/// The messages of an answer, and how it ended.
-pub(super) struct Frames {
+/// Reads the messages and the final status from a gRPC response body.
+pub(super) struct GrpcMessageReader {
     body: Body,
-    held: BytesMut,
+    buffered: BytesMut,
     status: Option<Status>,
 }
 
-impl Frames {
+impl GrpcMessageReader {
     pub(super) fn new(body: Body) -> Self {
-        Self { body, held: BytesMut::new(), status: None }
+        Self { body, buffered: BytesMut::new(), status: None }
     }
 
-    /// The next message; `None` at the end.
+    /// Returns the next gRPC message of the response body, or `None` at its end.
     pub(super) async fn next(&mut self) -> Option<Result<Bytes, Status>> {
         loop {
-            if let Some(head) = self.held.first_chunk::<HEAD_BYTES>() {
+            if let Some(head) = self.buffered.first_chunk::<GRPC_PREFIX_BYTES>() {
                 let length = u32::from_be_bytes([head[1], head[2], head[3], head[4]]) as usize;
-                if self.held.len() >= HEAD_BYTES + length {
-                    self.held.advance(HEAD_BYTES);
-                    return Some(Ok(self.held.split_to(length).freeze()));
+                if self.buffered.len() >= GRPC_PREFIX_BYTES + length {
+                    self.buffered.advance(GRPC_PREFIX_BYTES);
+                    return Some(Ok(self.buffered.split_to(length).freeze()));
                 }
             }
             match self.body.frame().await? {
                 Ok(frame) => match frame.into_data() {
-                    Ok(more) => self.held.extend_from_slice(&more),
+                    Ok(more) => self.buffered.extend_from_slice(&more),
                     Err(frame) => {
                         let trailers = frame.into_trailers().ok();
                         self.status = trailers.and_then(|all| Status::from_header_map(&all));
@@ -98,10 +99,10 @@ impl Frames {
         }
     }
 
-    /// How the call ended: asked after its last message.
+    /// Returns the gRPC call's final status from its trailers. Call it after the last message.
     ///
     /// # Errors
-    /// If it failed.
+    /// Returns the status if the call failed.
     pub(super) fn status(&mut self) -> Result<(), Status> {
         match self.status.take() {
             Some(status) if status.code() != Code::Ok => Err(status),

@@ -1,72 +1,74 @@
-//! Tokens: what a client shows instead of its password, and how long that is good.
+//! Auth tokens, which clients present instead of a password, and their expiry.
 //!
-//! A token is a secret and the number of a session. The log and the store have a hash of the
-//! secret, so nobody who reads them can use it. The time of sessions is counted as that of leases:
-//! whoever is shown a token tells the leader now and then that it is in use.
+//! A token consists of a secret and a session number. The log and the store hold only a hash of the
+//! secret, so reading them yields no usable token. Sessions expire like leases: a member that sees
+//! a token in use periodically renews its session with the leader.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use quorate_mvcc::{Caller, SESSION_TTL, Secret};
+use quorate_mvcc::{Caller, SESSION_TTL, SecretHash};
 
 use crate::replica::Replica;
 
-/// How often the leader is told that a session is in use. A token is good for 300 s after its last
-/// use, as in etcd: that and this are [`SESSION_TTL`].
-const TOLD: Duration = Duration::from_secs(30);
+/// The interval between renewals of a session in use. As in etcd, a token stays valid for 300 s
+/// after its last use; [`SESSION_TTL`] is the sum of the two.
+const RENEW_INTERVAL: Duration = Duration::from_secs(30);
 
-/// The number of random bytes in a token.
+/// The number of random bytes in the secret of an auth token.
 const SECRET_BYTES: usize = 16;
 
-/// When the leader was told last that a session is in use, by the number of the session.
+/// The time at which this member last renewed each auth session, by session number.
 #[derive(Debug, Default)]
-pub(crate) struct Sessions(Mutex<HashMap<i64, Instant>>);
+pub(crate) struct SessionRenewals(Mutex<HashMap<i64, Instant>>);
 
-/// A secret that is drawn for a token, in hexadecimal digits.
-pub(crate) fn drawn() -> Result<String, getrandom::Error> {
+/// Generates the random secret of an auth token, in hexadecimal.
+pub(crate) fn random_secret() -> Result<String, getrandom::Error> {
     let mut bytes = [0; SECRET_BYTES];
     getrandom::fill(&mut bytes)?;
     Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
 }
 
-/// What is kept of a secret.
-pub(crate) fn hash(secret: &[u8]) -> Secret {
-    Secret(ring::digest::digest(&ring::digest::SHA256, secret).as_ref().into())
+/// Returns the SHA-256 of a token's secret, which is all that the store keeps of it.
+pub(crate) fn hash(secret: &[u8]) -> SecretHash {
+    SecretHash(ring::digest::digest(&ring::digest::SHA256, secret).as_ref().into())
 }
 
-/// The secret and the number of a token.
-fn parts(token: &[u8]) -> Option<(&[u8], i64)> {
-    let dot = token.iter().rposition(|letter| *letter == b'.')?;
+/// Splits an auth token of the form `SECRET.NUMBER` into its secret and its session number.
+fn parse_token(token: &[u8]) -> Option<(&[u8], i64)> {
+    let dot = token.iter().rposition(|byte| *byte == b'.')?;
     let number = std::str::from_utf8(&token[dot + 1..]).ok()?.parse().ok()?;
     Some((&token[..dot], number))
 }
 
-impl Sessions {
-    /// Whoever has a token, as far as is known here. It is in use.
+impl SessionRenewals {
+    /// Returns the caller that `token` identifies in the local state, and renews its session if
+    /// that is due.
     pub(crate) fn caller<R: Replica>(&self, replica: &Arc<R>, token: &[u8]) -> Caller {
-        let caller = parts(token).and_then(|(secret, number)| {
+        let caller = parse_token(token).and_then(|(secret, number)| {
             let hash = hash(secret);
             let caller = replica.read(|store| store.users().caller(number, &hash.0))?;
-            if self.is_due(number) {
+            if self.start_renewal(number) {
                 let replica = Arc::clone(replica);
                 tokio::spawn(async move { replica.lease(-number, true).await });
             }
             Some(caller)
         });
-        caller.unwrap_or(Caller::Stranger)
+        caller.unwrap_or(Caller::InvalidToken)
     }
 
-    /// True if the leader is to be told that a session is in use; then it is told.
-    pub(crate) fn is_due(&self, number: i64) -> bool {
-        let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if told.get(&number).is_some_and(|at| at.elapsed() < TOLD) {
+    /// Returns whether the auth session `number` is due for renewal, and if so records it as
+    /// renewed now.
+    pub(crate) fn start_renewal(&self, number: i64) -> bool {
+        let mut renewed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if renewed.get(&number).is_some_and(|at| at.elapsed() < RENEW_INTERVAL) {
             return false;
         }
-        if told.insert(number, Instant::now()).is_none() {
-            // Those that nobody has used for so long have ended.
+        if renewed.insert(number, Instant::now()).is_none() {
+            // Forget the sessions that have been idle long enough to expire.
             let ttl = Duration::from_secs(SESSION_TTL.unsigned_abs());
-            told.retain(|_, at| at.elapsed() < ttl);
+            renewed.retain(|_, at| at.elapsed() < ttl);
         }
         true
     }
@@ -88,14 +90,17 @@ mod tests {
             (b"abc.99999999999999999999", None),
             (b"\xff.\xff", None),
         ] {
-            assert_eq!(parts(token), expected, "{token:?}");
+            assert_eq!(parse_token(token), expected, "{token:?}");
         }
     }
 
-    /// The leader hears of a session once, until that is long ago.
+    /// An auth session is renewed at most once per renewal interval.
     #[test]
-    fn a_session_in_use_is_told_now_and_then() {
-        let sessions = Sessions::default();
-        assert_eq!([1, 1, 2, 1].map(|number| sessions.is_due(number)), [true, false, true, false]);
+    fn session_renewals_are_rate_limited() {
+        let sessions = SessionRenewals::default();
+        assert_eq!(
+            [1, 1, 2, 1].map(|number| sessions.start_renewal(number)),
+            [true, false, true, false]
+        );
     }
 }

@@ -1,9 +1,9 @@
-//! The watches of one stream.
+//! The watchers of one gRPC watch stream.
 //!
-//! Each watch knows the next revision that it has to tell. Whenever the index says that its keys
-//! have changed, the events from there on are read and told. So one that begins in the past, one
-//! that reads slowly and one that has told everything are the same. Nothing is read before the
-//! client can take it.
+//! Each watcher tracks the next revision that it must send. When the watch index reports that its
+//! keys have changed, the events from that revision on are read from the store. Unlike in etcd,
+//! synced, unsynced and slow watchers therefore share one code path. No events are read until the
+//! client can receive them.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
@@ -11,28 +11,33 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use prost::Message;
-use quorate_mvcc::{Caller, Error, Events, Store, Wanted, Watched};
+use quorate_mvcc::{Caller, Error, KeyRange, Store, WatchEventBatch, WatchFilter};
 use tokio::time::Instant;
 use tokio_stream::Stream;
 use tonic::{Status, Streaming};
 
-use crate::gate::Gate;
+use crate::api_server::ApiServer;
 use crate::proto::etcdserverpb as pb;
 use crate::proto::etcdserverpb::watch_create_request::FilterType;
 use crate::proto::etcdserverpb::watch_request::RequestUnion;
 use crate::proto::mvccpb;
 use crate::replica::{Replica, Unavailable};
-use crate::watch_index::{Changed, Subscription};
-use crate::{answers, refused};
+use crate::watch_index::{PendingWatchChanges, WatchSubscription};
+use crate::{grpc_errors, response_conversion};
 
-/// The time without a leader after which a stream that wants one ends.
-const LEADERLESS: Duration = Duration::from_secs(3);
+/// The time without a leader after which a watch stream is closed, if its client required a leader
+/// with the `hasleader` metadata.
+const LEADERLESS_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The number of what is about no watch, or about one that was refused.
+/// The watch ID of a response that concerns no single watcher, or a rejected one.
 const NO_WATCH: i64 = -1;
 
-/// What does not fit into so many bytes with the first events, if there is a bound; those stay.
-fn rest(events: &mut Vec<mvccpb::Event>, bytes_max: Option<usize>) -> Option<Vec<mvccpb::Event>> {
+/// Keeps in `events` the prefix that fits into `bytes_max` (at least one event), and returns the
+/// remainder. Returns `None` if there is no limit or no remainder.
+fn split_fragment(
+    events: &mut Vec<mvccpb::Event>,
+    bytes_max: Option<usize>,
+) -> Option<Vec<mvccpb::Event>> {
     let (mut bytes, bytes_max) = (0, bytes_max?);
     let fits = events.iter().position(|event| {
         bytes += event.encoded_len();
@@ -42,31 +47,33 @@ fn rest(events: &mut Vec<mvccpb::Event>, bytes_max: Option<usize>) -> Option<Vec
     (!rest.is_empty()).then_some(rest)
 }
 
-/// The reason for which a watch is refused, as clients compare it.
-fn denied(error: Error) -> String {
-    let status = refused::error(error);
+/// Formats an error as the `cancel_reason` that etcd clients compare against.
+fn cancel_reason_for(error: Error) -> String {
+    let status = grpc_errors::store_error(error);
     format!("rpc error: code = {:?} desc = {}", status.code(), status.message())
 }
 
-/// A watch.
-struct Watch {
-    watched: Watched,
-    /// The first revision that is not told.
+/// The filter and delivery position of one watcher.
+struct Watcher {
+    filter: WatchFilter,
+    /// The first revision whose events have not been sent to this watcher.
     next: i64,
-    /// The revision after which the index notes its changes.
+    /// The revision after which the watch index tracks this watcher's changes.
     indexed: i64,
-    /// True if it waits in [`Watches::due`].
+    /// True if the watcher is in the queue of those that may have unsent events,
+    /// [`WatcherStream::due`].
     is_due: bool,
     fragment: bool,
     progress: bool,
-    /// When something was told last.
-    told: Instant,
+    /// The time at which the last response was sent to this watcher.
+    last_sent: Instant,
 }
 
-impl Watch {
-    /// Passes over the revisions in which its keys did not change, so that it does not matter if
-    /// those are compacted. That is known only if it has told all that was before the index knew.
-    fn skip_unchanged(&mut self, id: i64, changed: &Changed) {
+impl Watcher {
+    /// Advances past the revisions in which the watched keys did not change, so that compacting
+    /// them does not cancel the watcher. This applies only once it has caught up to where the index
+    /// began to track it.
+    fn skip_unchanged(&mut self, id: i64, changed: &PendingWatchChanges) {
         if self.next > self.indexed {
             let first = changed.first.get(&id).copied().unwrap_or(changed.through + 1);
             self.next = self.next.max(first);
@@ -74,44 +81,49 @@ impl Watch {
         self.indexed = changed.through;
     }
 
-    /// True if it starts after the next revision. It is told no progress: a client that resumes
-    /// from there would get events from before its start (etcd#20221).
+    /// Returns whether the watcher starts beyond the next revision. Such a watcher gets no progress
+    /// notifications, because a client that resumed from one would receive events from before its
+    /// start (etcd#20221).
     fn is_in_future(&self, revision: i64) -> bool {
         self.next > revision + 1
     }
 
-    /// True if it has nothing to tell of a store as it is.
-    fn is_current(&self, store: &Store) -> bool {
-        let is_nothing = |read: Events| read.events.is_empty() && read.next > store.revision();
-        self.next > store.revision() || store.events(&self.watched, self.next).is_ok_and(is_nothing)
+    /// Returns whether the watcher has no unsent events in `store`.
+    fn is_synced(&self, store: &Store) -> bool {
+        let is_empty =
+            |read: WatchEventBatch| read.events.is_empty() && read.next > store.revision();
+        self.next > store.revision() || store.events(&self.filter, self.next).is_ok_and(is_empty)
     }
 }
 
-/// All watches of a stream, as the stream of their answers.
-pub(crate) struct Watches<R> {
-    gate: Gate<R>,
+/// The watchers of one gRPC stream, polled as a stream of watch responses.
+pub(crate) struct WatcherStream<R> {
+    api: ApiServer<R>,
     caller: Caller,
-    /// `None` once the client has asked for everything; it still reads.
+    /// The incoming requests of the watch stream; `None` once the client has closed its side, while
+    /// it may still receive.
     requests: Option<Streaming<pb::WatchRequest>>,
-    answers: VecDeque<pb::WatchResponse>,
-    all: BTreeMap<i64, Watch>,
-    subscription: Subscription,
-    /// The watches that may have something to tell, in turn.
+    responses: VecDeque<pb::WatchResponse>,
+    watchers: BTreeMap<i64, Watcher>,
+    subscription: WatchSubscription,
+    /// The IDs of the watchers that may have unsent events, in round-robin order.
     due: VecDeque<i64>,
-    /// The next number that is given to a watch.
-    number: i64,
-    /// How often it was asked how far everything is told, and not answered.
-    asked: usize,
-    /// The last tick of the index that was seen.
+    /// The next automatically assigned watch ID.
+    next_id: i64,
+    /// The number of the client's progress requests on this watch stream that are still unanswered.
+    progress_requests: usize,
+    /// The value of the watch index's once-a-second tick counter when this stream was last polled.
     ticks: u64,
-    /// Since when there is no leader, if somebody wants one.
-    wants_leader: bool,
-    leaderless: Option<Instant>,
-    /// True once it has given the reason for its end.
+    /// True if the client set the `hasleader` metadata, so that the watch stream must end when the
+    /// cluster has no leader.
+    requires_leader: bool,
+    /// The time since which no leader has been known, if the client requires one.
+    leaderless_since: Option<Instant>,
+    /// True once the watch stream has yielded its final error.
     has_ended: bool,
 }
 
-impl<R: Replica> Stream for Watches<R> {
+impl<R: Replica> Stream for WatcherStream<R> {
     type Item = Result<pb::WatchResponse, Status>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
@@ -119,138 +131,146 @@ impl<R: Replica> Stream for Watches<R> {
         if this.has_ended {
             return Poll::Ready(None);
         }
-        while this.answers.is_empty()
+        while this.responses.is_empty()
             && let Some(requests) = &mut this.requests
             && let Poll::Ready(request) = Pin::new(requests).poll_next(cx)
         {
             match request {
-                Some(Ok(request)) => this.take(request),
+                Some(Ok(request)) => this.handle_request(request),
                 Some(Err(_)) => return Poll::Ready(None),
                 None => this.requests = None,
             }
         }
-        if this.answers.is_empty() {
+        if this.responses.is_empty() {
             let changed = this.subscription.take(cx.waker());
-            if let Err(why) = this.note(&changed) {
+            if let Err(reason) = this.mark_due(&changed) {
                 this.has_ended = true;
-                return Poll::Ready(Some(Err(refused::unavailable(why))));
+                return Poll::Ready(Some(Err(grpc_errors::unavailable(reason))));
             }
             this.advance();
         }
-        let Some(answer) = this.answers.pop_front() else {
+        let Some(response) = this.responses.pop_front() else {
             if !this.due.is_empty() {
-                // A watch reads much of the past that is not for it: others have a turn.
+                // A watcher is scanning history without finding events: yield to other tasks.
                 cx.waker().wake_by_ref();
             }
             return Poll::Pending;
         };
-        Poll::Ready(Some(Ok(answer)))
+        Poll::Ready(Some(Ok(response)))
     }
 }
 
-impl<R: Replica> Watches<R> {
+impl<R: Replica> WatcherStream<R> {
     pub(super) fn new(
-        gate: Gate<R>,
+        api: ApiServer<R>,
         requests: Streaming<pb::WatchRequest>,
-        (caller, wants_leader): (Caller, bool),
+        (caller, requires_leader): (Caller, bool),
     ) -> Self {
         Self {
-            subscription: gate.watches.subscribe(&gate.replica, &gate.stopped),
-            gate,
+            subscription: api.watches.subscribe(&api.replica, &api.stopped),
+            api,
             caller,
             requests: Some(requests),
-            answers: VecDeque::new(),
-            all: BTreeMap::new(),
+            responses: VecDeque::new(),
+            watchers: BTreeMap::new(),
             due: VecDeque::new(),
-            number: 0,
-            asked: 0,
+            next_id: 0,
+            progress_requests: 0,
             ticks: 0,
-            wants_leader,
-            leaderless: None,
+            requires_leader,
+            leaderless_since: None,
             has_ended: false,
         }
     }
 
-    fn take(&mut self, request: pb::WatchRequest) {
+    fn handle_request(&mut self, request: pb::WatchRequest) {
         match request.request_union {
             Some(RequestUnion::CreateRequest(request)) => self.create(request),
             Some(RequestUnion::CancelRequest(request)) => {
                 self.cancel(request.watch_id, self.header(), pb::WatchResponse::default());
             }
-            Some(RequestUnion::ProgressRequest(_)) => self.asked += 1,
+            Some(RequestUnion::ProgressRequest(_)) => self.progress_requests += 1,
             None => {}
         }
     }
 
-    fn create(&mut self, asked: pb::WatchCreateRequest) {
-        // A key alone that is empty stands for the first that there can be.
-        let key = if asked.key.is_empty() { vec![0] } else { asked.key };
-        let wanted = Wanted { key, end: asked.range_end };
-        let taken = asked.watch_id != 0 && self.all.contains_key(&asked.watch_id);
-        let may = self.gate.replica.read(|store| store.users().allow_read(&self.caller, &wanted));
-        let why = match may {
-            _ if asked.start_revision < 0 => Error::Compacted.to_string(),
-            Err(error) => denied(error.into()),
-            Ok(()) if wanted.is_empty() => "mvcc: watcher range is empty".into(),
+    fn create(&mut self, request: pb::WatchCreateRequest) {
+        // An empty key means the smallest possible key.
+        let key = if request.key.is_empty() { vec![0] } else { request.key };
+        let key_range = KeyRange { key, end: request.range_end };
+        let taken = request.watch_id != 0 && self.watchers.contains_key(&request.watch_id);
+        let authorised =
+            self.api.replica.read(|store| store.users().check_read(&self.caller, &key_range));
+        let reason = match authorised {
+            _ if request.start_revision < 0 => Error::Compacted.to_string(),
+            Err(error) => cancel_reason_for(error.into()),
+            Ok(()) if key_range.is_empty() => "mvcc: watcher range is empty".into(),
             Ok(()) if taken => "mvcc: duplicate watch ID provided on the WatchStream".into(),
             Ok(()) => String::new(),
         };
         let header = self.header();
-        let refused = !why.is_empty();
-        let watch_id = match asked.watch_id {
+        let refused = !reason.is_empty();
+        let watch_id = match request.watch_id {
             _ if refused => NO_WATCH,
-            0 => self.free_number(),
+            0 => self.allocate_id(),
             chosen => chosen,
         };
         if !refused {
-            let has = |filter: FilterType| asked.filters.contains(&filter.into());
+            let has = |filter: FilterType| request.filters.contains(&filter.into());
             let (no_puts, no_deletes) = (has(FilterType::Noput), has(FilterType::Nodelete));
             let now = header.as_ref().map_or(0, |header| header.revision);
-            let watch = Watch {
-                indexed: self.subscription.add(watch_id, &wanted),
-                watched: Watched { wanted, no_puts, no_deletes, previous: asked.prev_kv },
-                next: if asked.start_revision == 0 { now + 1 } else { asked.start_revision },
-                fragment: asked.fragment,
-                progress: asked.progress_notify,
-                told: Instant::now(),
+            let watch = Watcher {
+                indexed: self.subscription.add(watch_id, &key_range),
+                filter: WatchFilter { key_range, no_puts, no_deletes, previous: request.prev_kv },
+                next: if request.start_revision == 0 { now + 1 } else { request.start_revision },
+                fragment: request.fragment,
+                progress: request.progress_notify,
+                last_sent: Instant::now(),
                 is_due: true,
             };
-            self.all.insert(watch_id, watch);
+            self.watchers.insert(watch_id, watch);
             self.due.push_back(watch_id);
         }
-        self.answers.push_back(pb::WatchResponse {
+        self.responses.push_back(pb::WatchResponse {
             header,
             watch_id,
             created: true,
             canceled: refused,
-            cancel_reason: why,
+            cancel_reason: reason,
             ..pb::WatchResponse::default()
         });
     }
 
-    /// Ends a watch, with the reason that an answer has. One that there is not is not answered.
-    fn cancel(&mut self, id: i64, header: Option<pb::ResponseHeader>, why: pb::WatchResponse) {
-        let Some(watch) = self.all.remove(&id) else { return };
+    /// Cancels a watcher and queues a response with the fields of `reason`. An unknown ID gets no
+    /// response.
+    fn cancel(&mut self, id: i64, header: Option<pb::ResponseHeader>, reason: pb::WatchResponse) {
+        let Some(watch) = self.watchers.remove(&id) else { return };
         self.subscription.remove(id);
         if watch.is_due {
             self.due.retain(|due| *due != id);
         }
-        self.answers.push_back(pb::WatchResponse { header, watch_id: id, canceled: true, ..why });
+        self.responses.push_back(pb::WatchResponse {
+            header,
+            watch_id: id,
+            canceled: true,
+            ..reason
+        });
     }
 
-    fn free_number(&mut self) -> i64 {
-        while self.all.contains_key(&self.number) {
-            self.number += 1;
+    fn allocate_id(&mut self) -> i64 {
+        while self.watchers.contains_key(&self.next_id) {
+            self.next_id += 1;
         }
-        self.number += 1;
-        self.number - 1
+        self.next_id += 1;
+        self.next_id - 1
     }
 
-    /// Notes the watches that are due: those whose keys have changed, and once a second all.
+    /// Queues for delivery the watchers whose keys have changed. Queues all watchers once a second,
+    /// and also when a progress request is pending and the queue is empty.
     ///
     /// # Errors
-    /// If the stream is to end.
-    fn note(&mut self, changed: &Changed) -> Result<(), Unavailable> {
+    /// Fails if the stream must end: at shutdown, or when a required leader is missing.
+    fn mark_due(&mut self, changed: &PendingWatchChanges) -> Result<(), Unavailable> {
         if changed.is_stopped {
             return Err(Unavailable::Stopped);
         }
@@ -258,102 +278,112 @@ impl<R: Replica> Watches<R> {
         if is_tick && self.lacks_leader() {
             return Err(Unavailable::NoLeader);
         }
-        let looks_at_all = is_tick || self.asked > 0 && self.due.is_empty();
+        let checks_all = is_tick || self.progress_requests > 0 && self.due.is_empty();
         let due = &mut self.due;
-        let mut note = |id: i64, watch: &mut Watch| {
+        let mut mark = |id: i64, watch: &mut Watcher| {
             watch.skip_unchanged(id, changed);
             due.extend((!std::mem::replace(&mut watch.is_due, true)).then_some(id));
         };
-        if looks_at_all {
-            self.all.iter_mut().for_each(|(id, watch)| note(*id, watch));
+        if checks_all {
+            self.watchers.iter_mut().for_each(|(id, watch)| mark(*id, watch));
             return Ok(());
         }
         for id in changed.first.keys() {
-            self.all.get_mut(id).into_iter().for_each(|watch| note(*id, watch));
+            self.watchers.get_mut(id).into_iter().for_each(|watch| mark(*id, watch));
         }
         Ok(())
     }
 
-    /// Lets the watches that are due have a turn, until one has something to tell.
+    /// Serves the queued watchers in turn, until one produces a response.
     fn advance(&mut self) {
         for _ in 0..self.due.len() {
-            self.due.pop_front().into_iter().for_each(|id| self.tell(id));
-            if !self.answers.is_empty() {
+            self.due.pop_front().into_iter().for_each(|id| self.send_events(id));
+            if !self.responses.is_empty() {
                 break;
             }
         }
-        if self.due.is_empty() && self.asked > 0 {
-            self.say_progress();
+        if self.due.is_empty() && self.progress_requests > 0 {
+            self.send_progress();
         }
     }
 
-    /// Tells some of what a watch has not told.
-    fn tell(&mut self, id: i64) {
-        let Some(watch) = self.all.get_mut(&id) else { return };
-        let (events, revision, compacted) = self.gate.replica.read(|store| {
-            let may = store.users().allow_read(&self.caller, &watch.watched.wanted);
-            let events =
-                may.map_err(Error::from).and_then(|()| store.events(&watch.watched, watch.next));
+    /// Reads the next batch of a watcher's unsent events and queues it as a response. Cancels the
+    /// watcher if the events are compacted or it has lost its read permission.
+    fn send_events(&mut self, id: i64) {
+        let Some(watch) = self.watchers.get_mut(&id) else { return };
+        let (events, revision, compacted) = self.api.replica.read(|store| {
+            let authorised = store.users().check_read(&self.caller, &watch.filter.key_range);
+            let events = authorised
+                .map_err(Error::from)
+                .and_then(|()| store.events(&watch.filter, watch.next));
             (events, store.revision(), store.compacted().unwrap_or(-1))
         });
         let none = pb::WatchResponse::default();
         watch.is_due = false;
-        let Events { events, next } = match events {
+        let WatchEventBatch { events, next } = match events {
             Ok(events) => events,
             Err(Error::Compacted) => {
-                let why = pb::WatchResponse { compact_revision: compacted, ..none };
-                return self.cancel(id, self.gate.header(0), why);
+                let reason = pb::WatchResponse { compact_revision: compacted, ..none };
+                return self.cancel(id, self.api.header(0), reason);
             }
-            // It may not be told any more.
+            // The caller has lost its read permission.
             Err(error) => {
-                let why = pb::WatchResponse { cancel_reason: denied(error), ..none };
-                return self.cancel(id, self.gate.header(revision), why);
+                let reason = pb::WatchResponse { cancel_reason: cancel_reason_for(error), ..none };
+                return self.cancel(id, self.api.header(revision), reason);
             }
         };
         (watch.next, watch.is_due) = (next, next <= revision);
         self.due.extend(watch.is_due.then_some(id));
-        let interval = self.gate.options.watch_progress_interval;
-        let is_silent =
-            || watch.progress && !watch.is_in_future(revision) && watch.told.elapsed() >= interval;
-        if events.is_empty() && (watch.is_due || !is_silent()) {
+        let interval = self.api.options.watch_progress_interval;
+        let is_idle = || {
+            watch.progress && !watch.is_in_future(revision) && watch.last_sent.elapsed() >= interval
+        };
+        if events.is_empty() && (watch.is_due || !is_idle()) {
             return;
         }
-        // Without events it says how far everything is told.
-        watch.told = Instant::now();
-        let answer = pb::WatchResponse { header: self.gate.header(revision), watch_id: id, ..none };
-        let mut events = events.into_iter().map(answers::event).collect();
-        let bytes_max = watch.fragment.then_some(self.gate.options.max_request_bytes);
-        while let Some(rest) = rest(&mut events, bytes_max) {
+        // A response without events is a progress notification.
+        watch.last_sent = Instant::now();
+        let response =
+            pb::WatchResponse { header: self.api.header(revision), watch_id: id, ..none };
+        let mut events = events.into_iter().map(response_conversion::event).collect();
+        let bytes_max = watch.fragment.then_some(self.api.options.max_request_bytes);
+        while let Some(rest) = split_fragment(&mut events, bytes_max) {
             let events = std::mem::replace(&mut events, rest);
-            self.answers.push_back(pb::WatchResponse { events, fragment: true, ..answer.clone() });
+            self.responses.push_back(pb::WatchResponse {
+                events,
+                fragment: true,
+                ..response.clone()
+            });
         }
-        self.answers.push_back(pb::WatchResponse { events, ..answer });
+        self.responses.push_back(pb::WatchResponse { events, ..response });
     }
 
-    /// Says that everything through the store's revision is told, if it is. If not, the index wakes
-    /// the stream, and it is tried again. While a watch is in the future, requests are dropped.
-    fn say_progress(&mut self) {
-        let through = self.gate.replica.read(|store| {
-            if self.all.values().any(|watch| watch.is_in_future(store.revision())) {
-                self.asked = 0;
+    /// Answers a progress request if all watchers are synced. Otherwise the index wakes the stream
+    /// later for another attempt. While a watcher starts in the future, progress requests are
+    /// dropped.
+    fn send_progress(&mut self) {
+        let through = self.api.replica.read(|store| {
+            if self.watchers.values().any(|watch| watch.is_in_future(store.revision())) {
+                self.progress_requests = 0;
                 return None;
             }
-            self.all.values().all(|watch| watch.is_current(store)).then(|| store.revision())
+            self.watchers.values().all(|watch| watch.is_synced(store)).then(|| store.revision())
         });
         if let Some(through) = through {
-            let (header, watch_id) = (self.gate.header(through), NO_WATCH);
-            self.answers.push_back(pb::WatchResponse { header, watch_id, ..Default::default() });
-            self.asked -= 1;
+            let (header, watch_id) = (self.api.header(through), NO_WATCH);
+            self.responses.push_back(pb::WatchResponse { header, watch_id, ..Default::default() });
+            self.progress_requests -= 1;
         }
     }
 
     fn lacks_leader(&mut self) -> bool {
-        let leads = !self.wants_leader || self.gate.replica.status().leader != 0;
-        self.leaderless = (!leads).then(|| self.leaderless.unwrap_or_else(Instant::now));
-        self.leaderless.is_some_and(|since| since.elapsed() >= LEADERLESS)
+        let has_leader = !self.requires_leader || self.api.replica.status().leader != 0;
+        self.leaderless_since =
+            (!has_leader).then(|| self.leaderless_since.unwrap_or_else(Instant::now));
+        self.leaderless_since.is_some_and(|since| since.elapsed() >= LEADERLESS_TIMEOUT)
     }
 
     fn header(&self) -> Option<pb::ResponseHeader> {
-        self.gate.header(self.gate.replica.read(|store| store.revision()))
+        self.api.header(self.api.replica.read(|store| store.revision()))
     }
 }

@@ -1,4 +1,4 @@
-//! A process of etcd, alone, on free ports of this machine and in a folder of its own.
+//! Runs a single-member etcd process on free local ports, in a temporary directory.
 
 use std::io::ErrorKind;
 use std::net::TcpListener;
@@ -10,40 +10,40 @@ use quorate_etcd_api::proto::etcdserverpb::RangeRequest;
 use quorate_etcd_api::proto::etcdserverpb::kv_client::KvClient;
 use tempfile::TempDir;
 
-pub(crate) struct Etcd {
+pub(crate) struct EtcdProcess {
     process: Child,
     pub(crate) url: String,
-    // Removed with everything in it, after the process.
+    // Dropped, and thereby deleted, after the process has been killed.
     pub(crate) folder: TempDir,
 }
 
-/// Two places where nobody listens; somebody else may be quicker.
-fn free() -> [String; 2] {
+/// Returns two URLs with currently free ports. Another process may take them first.
+fn free_urls() -> [String; 2] {
     let bound = [(); 2].map(|()| TcpListener::bind(("127.0.0.1", 0)).expect("a port is free"));
     bound.map(|bound| format!("http://{}", bound.local_addr().expect("it is bound")))
 }
 
-impl Etcd {
-    /// Starts one that answers; `None` if etcd is not installed here.
+impl EtcdProcess {
+    /// Starts etcd and waits until it serves. Returns `None` if etcd is not installed.
     pub(crate) async fn start() -> Option<Self> {
         Self::start_with(|_| {}).await
     }
 
-    /// The same, with what somebody has put into its folder.
+    /// Starts etcd after `fill` has populated its data directory.
     pub(crate) async fn start_with(fill: impl Fn(&Path)) -> Option<Self> {
         for _ in 0..5 {
             let folder = tempfile::tempdir().expect("a folder");
             fill(&folder.path().join("data"));
-            let mut etcd = Self::begin(folder)?;
-            if etcd.comes().await {
+            let mut etcd = Self::spawn(folder)?;
+            if etcd.wait_until_ready().await {
                 return Some(etcd);
             }
         }
         panic!("etcd ends, or does not answer");
     }
 
-    fn begin(folder: TempDir) -> Option<Self> {
-        let [url, peer] = free();
+    fn spawn(folder: TempDir) -> Option<Self> {
+        let [url, peer] = free_urls();
         let started = Command::new("etcd")
             .arg("--data-dir")
             .arg(folder.path().join("data"))
@@ -63,10 +63,11 @@ impl Etcd {
         }
     }
 
-    /// Waits until it answers. It ends at once where somebody else listens, who may answer.
-    async fn comes(&mut self) -> bool {
+    /// Waits until etcd serves. Returns false after about 20 s, or if etcd exits. It exits when
+    /// another process has the port, and that process may respond instead.
+    async fn wait_until_ready(&mut self) -> bool {
         for _ in 0..200 {
-            let answers = self.answers().await;
+            let answers = self.is_serving().await;
             if self.process.try_wait().expect("it is a child").is_some() {
                 return false;
             }
@@ -78,21 +79,21 @@ impl Etcd {
         false
     }
 
-    async fn answers(&self) -> bool {
+    async fn is_serving(&self) -> bool {
         let Ok(mut client) = KvClient::connect(self.url.clone()).await else { return false };
         let range = RangeRequest { key: b"x".into(), ..RangeRequest::default() };
         client.range(range).await.is_ok()
     }
 
-    /// Ends it with SIGKILL. Its folder stays.
+    /// Kills etcd with SIGKILL and keeps its directory.
     pub(crate) fn kill(&mut self) {
-        // Whoever has ended already cannot be ended.
+        // Killing fails harmlessly if the process has already exited.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
 }
 
-impl Drop for Etcd {
+impl Drop for EtcdProcess {
     fn drop(&mut self) {
         self.kill();
     }

@@ -1,4 +1,4 @@
-//! The server as etcdctl sees it.
+//! Tests the server through the real etcdctl.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -6,28 +6,28 @@ use std::process::{Command, Stdio};
 use quorate_etcd_api::Unavailable;
 use serde_json::{Value as Json, json};
 
-use crate::etcd::Etcd;
-use crate::local::{CLUSTER, MEMBER, Running, Trouble};
+use crate::etcd::EtcdProcess;
+use crate::local::{CLUSTER, InjectedReplicaFaults, MEMBER, TestServer};
 
-/// What etcdctl prints, and what it complains of.
+/// The standard output and standard error of an etcdctl run.
 #[derive(PartialEq, Debug)]
-pub(crate) struct Said {
+pub(crate) struct EtcdctlOutput {
     pub(crate) out: String,
-    pub(crate) complaint: String,
+    pub(crate) stderr: String,
 }
 
-/// Where a server listens, without the scheme.
-pub(crate) fn place(url: &str) -> &str {
+/// Returns the host and port of a URL, without the scheme.
+pub(crate) fn host_port(url: &str) -> &str {
     url.strip_prefix("http://").expect("it is a URL")
 }
 
 /// Runs etcdctl, which must be installed.
-pub(crate) fn etcdctl(url: &str, words: &str, input: &str) -> Said {
+pub(crate) fn etcdctl(url: &str, args: &str, input: &str) -> EtcdctlOutput {
     let mut running = Command::new("etcdctl")
         .env_clear()
         .envs(std::env::vars_os().filter(|(name, _)| name == "PATH"))
         .envs([("ETCDCTL_API", "3"), ("ETCDCTL_ENDPOINTS", url)])
-        .args(words.split(' ').map(|word| if word == "''" { "" } else { word }))
+        .args(args.split(' ').map(|arg| if arg == "''" { "" } else { arg }))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
@@ -38,13 +38,13 @@ pub(crate) fn etcdctl(url: &str, words: &str, input: &str) -> Said {
     drop(stdin);
     let done = running.wait_with_output().expect("it ends");
     let text = |bytes| String::from_utf8(bytes).expect("it is text");
-    // What it logs has a time and a name drawn at random.
-    let complaint = text(done.stderr);
-    let complaints = complaint.lines().filter(|line| !line.starts_with('{'));
-    Said { out: text(done.stdout), complaint: complaints.collect::<Vec<_>>().join("\n") }
+    // Its JSON log lines contain a timestamp and a random name.
+    let stderr = text(done.stderr);
+    let stderr_lines = stderr.lines().filter(|line| !line.starts_with('{'));
+    EtcdctlOutput { out: text(done.stdout), stderr: stderr_lines.collect::<Vec<_>>().join("\n") }
 }
 
-/// The words, what is typed, what is printed, and what is complained of.
+/// The arguments, standard input, expected output and expected error of each etcdctl run.
 const SESSION: &[(&str, &str, &str, &str)] = &[
     ("put a 1", "", "OK\n", ""),
     ("put b", "2", "OK\n", ""),
@@ -71,7 +71,7 @@ const SESSION: &[(&str, &str, &str, &str)] = &[
     ("alarm list", "", "", ""),
 ];
 
-/// Words about leases, watches and locks. `ID` is the lease that was granted last.
+/// etcdctl commands on leases, watches and locks. `ID` stands for the most recently granted lease.
 const LEASES: &[(&str, &str)] = &[
     ("lease grant 100", ""),
     ("lease list", ""),
@@ -96,7 +96,7 @@ const LEASES: &[(&str, &str)] = &[
     ("get l --prefix", ""),
 ];
 
-/// Every command about users.
+/// etcdctl commands that cover the whole auth API.
 const USERS: &[(&str, &str)] = &[
     ("user add root:pw", ""),
     ("user add ann:pw", ""),
@@ -160,102 +160,105 @@ SUCCESS\n\nOK\n\nb\n2\n";
 const COMPACTED: &str = "Error: etcdserver: mvcc: required revision has been compacted";
 
 fn session(url: &str) {
-    for (words, input, out, complaint) in SESSION {
-        let expected = Said { out: (*out).into(), complaint: (*complaint).into() };
-        assert_eq!(etcdctl(url, words, input), expected, "etcdctl {words}");
+    for (args, input, out, stderr) in SESSION {
+        let expected = EtcdctlOutput { out: (*out).into(), stderr: (*stderr).into() };
+        assert_eq!(etcdctl(url, args, input), expected, "etcdctl {args}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs etcdctl"]
 async fn etcdctl_reads_and_writes() {
-    let running = Running::start(Trouble::default()).await;
-    session(place(&running.url));
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
+    session(host_port(&running.url));
     running.stop().await;
 }
 
-/// So what is expected above is what etcd does.
+/// Runs the scripted etcdctl commands of `SESSION` against a real etcd, to confirm that their
+/// expected outputs are etcd's behaviour.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs etcd, etcdctl"]
-async fn etcd_itself_is_read_and_written_so() {
-    let etcd = Etcd::start().await.expect("etcd is installed");
-    session(place(&etcd.url));
+async fn expected_session_matches_real_etcd() {
+    let etcd = EtcdProcess::start().await.expect("etcd is installed");
+    session(host_port(&etcd.url));
 }
 
-/// What each says, without what is drawn at random or counted by a clock.
-fn leases(url: &str) -> Vec<Said> {
+/// Runs the etcdctl commands of `LEASES` and returns their outputs, with random IDs and remaining
+/// TTLs normalised.
+fn lease_transcript(url: &str) -> Vec<EtcdctlOutput> {
     let (mut id, mut all) = (String::new(), Vec::new());
-    for (words, input) in LEASES {
-        let mut said = etcdctl(url, &words.replace("ID", &id), input);
-        if words.starts_with("lease grant") {
-            id = said.out.split(' ').nth(1).expect("it names the lease").into();
+    for (args, input) in LEASES {
+        let mut output = etcdctl(url, &args.replace("ID", &id), input);
+        if args.starts_with("lease grant") {
+            id = output.out.split(' ').nth(1).expect("it names the lease").into();
         }
         let decimal = i64::from_str_radix(&id, 16).expect("it is a number").to_string();
         for (found, name) in [(&id, "ID"), (&decimal, "ID"), (&"(99s)".into(), "(100s)")] {
-            said.out = said.out.replace(&**found, name);
-            said.complaint = said.complaint.replace(&**found, name);
+            output.out = output.out.replace(&**found, name);
+            output.stderr = output.stderr.replace(&**found, name);
         }
         let who = ["ClusterID", "MemberID", "RaftTerm"].map(|who| format!("\"{who}\""));
-        let told = said.out.lines().filter(|line| !who.iter().any(|who| line.starts_with(who)));
-        said.out = told.collect::<Vec<_>>().join("\n");
-        all.push(said);
+        let lines = output.out.lines().filter(|line| !who.iter().any(|who| line.starts_with(who)));
+        output.out = lines.collect::<Vec<_>>().join("\n");
+        all.push(output);
     }
     all
 }
 
-/// Has a session with etcd and with a server here, and compares what is said.
-async fn look_alike(words: &[(&str, &str)], session: impl Fn(&str) -> Vec<Said>) {
-    let etcd = Etcd::start().await.expect("etcd is installed");
-    let running = Running::start(Trouble::default()).await;
-    let (ours, theirs) = (session(place(&running.url)), session(place(&etcd.url)));
-    for (((words, _), ours), theirs) in words.iter().zip(ours).zip(theirs) {
-        assert_eq!(ours, theirs, "etcdctl {words}");
+/// Runs a sequence of etcdctl commands against etcd and against this server, and asserts equal
+/// outputs.
+async fn assert_same_as_etcd(args: &[(&str, &str)], session: impl Fn(&str) -> Vec<EtcdctlOutput>) {
+    let etcd = EtcdProcess::start().await.expect("etcd is installed");
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
+    let (ours, theirs) = (session(host_port(&running.url)), session(host_port(&etcd.url)));
+    for (((args, _), ours), theirs) in args.iter().zip(ours).zip(theirs) {
+        assert_eq!(ours, theirs, "etcdctl {args}");
     }
     running.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs etcd, etcdctl"]
-async fn leases_watches_and_locks_look_as_those_of_etcd() {
-    look_alike(LEASES, leases).await;
+async fn lease_watch_and_lock_output_matches_etcd() {
+    assert_same_as_etcd(LEASES, lease_transcript).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs etcd, etcdctl"]
-async fn users_look_as_those_of_etcd() {
+async fn auth_output_matches_etcd() {
     let session = |url: &str| {
-        let each = USERS.iter().map(|(words, input)| etcdctl(url, words, input));
+        let each = USERS.iter().map(|(args, input)| etcdctl(url, args, input));
         each.collect()
     };
-    look_alike(USERS, session).await;
+    assert_same_as_etcd(USERS, session).await;
 }
 
-fn json_of(said: &Said) -> Json {
-    serde_json::from_str(&said.out).unwrap_or_else(|_| panic!("it is JSON: {said:?}"))
+fn json_of(output: &EtcdctlOutput) -> Json {
+    serde_json::from_str(&output.out).unwrap_or_else(|_| panic!("it is JSON: {output:?}"))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs etcdctl"]
-async fn etcdctl_sees_the_members_and_that_they_are_well() {
-    let running = Running::start(Trouble::default()).await;
-    let url = place(&running.url);
-    let said = etcdctl(url, "endpoint status -w json", "");
-    let ask = |words| etcdctl(url, words, "");
+async fn etcdctl_reports_status_health_and_members() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
+    let url = host_port(&running.url);
+    let output = etcdctl(url, "endpoint status -w json", "");
+    let ask = |args| etcdctl(url, args, "");
     let header =
         json!({ "cluster_id": CLUSTER, "member_id": MEMBER, "revision": 1, "raft_term": 2 });
     let status = json!({
         "header": header, "version": "3.5.30", "dbSize": 4096, "leader": MEMBER, "raftTerm": 2,
         "dbSizeInUse": 512,
     });
-    assert_eq!(json_of(&said), json!([{ "Endpoint": url, "Status": status }]));
+    assert_eq!(json_of(&output), json!([{ "Endpoint": url, "Status": status }]));
     let table = ask("endpoint status -w table").out.replace('│', "|");
     assert!(table.contains(" 3.5.30 |  4.1 kB |      true |      false |"), "{table}");
     let hash = json!({ "header": header, "hash": 1_084_519_789, "compact_revision": -1 });
-    let said = json_of(&ask("endpoint hashkv -w json"));
-    assert_eq!(said, json!([{ "Endpoint": url, "HashKV": hash }]));
-    // etcdctl 3.4 writes the sentence to standard error.
+    let output = json_of(&ask("endpoint hashkv -w json"));
+    assert_eq!(output, json!([{ "Endpoint": url, "HashKV": hash }]));
+    // etcdctl 3.4 writes this message to standard error.
     let health = ask("endpoint health --cluster");
-    let health = health.out + &health.complaint;
+    let health = health.out + &health.stderr;
     assert!(health.contains("is healthy: successfully committed proposal"), "{health}");
     let members = ask("member list").out;
     assert_eq!(
@@ -265,47 +268,51 @@ async fn etcdctl_sees_the_members_and_that_they_are_well() {
     running.stop().await;
 }
 
-/// It asks single members by their URLs, and names them by these.
+/// etcdctl can reach a member given as a full URL, although it then sends the whole URL as the
+/// HTTP/2 `:authority`. It prints that URL as the member's name.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs etcdctl"]
-async fn etcdctl_asks_members_by_their_urls() {
-    let running = Running::start(Trouble::default()).await;
-    for words in ["endpoint status", "endpoint hashkv", "endpoint status --cluster"] {
-        let said = etcdctl(&running.url, words, "");
-        assert!(said.out.starts_with(&running.url), "etcdctl {words}: {said:?}");
-        assert_eq!(said.complaint, "", "etcdctl {words}");
+async fn etcdctl_can_address_members_by_url() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
+    for args in ["endpoint status", "endpoint hashkv", "endpoint status --cluster"] {
+        let output = etcdctl(&running.url, args, "");
+        assert!(output.out.starts_with(&running.url), "etcdctl {args}: {output:?}");
+        assert_eq!(output.stderr, "", "etcdctl {args}");
     }
     session(&running.url);
     running.stop().await;
 }
 
-/// It does not try again a write that may be done.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs etcdctl"]
-async fn etcdctl_hears_that_a_write_may_be_done() {
-    for why in [Unavailable::TimedOut, Unavailable::LeaderFailed, Unavailable::Stopped] {
-        let refuses = Some(why);
-        let trouble = Trouble { refuses, leaderless: true, ..Trouble::default() };
-        let running = Running::start(trouble).await;
-        let status = etcdctl(place(&running.url), "endpoint status", "");
+async fn etcdctl_does_not_retry_an_indeterminate_write() {
+    for reason in [Unavailable::TimedOut, Unavailable::LeaderFailed, Unavailable::Stopped] {
+        let refuses = Some(reason);
+        let trouble = InjectedReplicaFaults {
+            propose_error: refuses,
+            leaderless: true,
+            ..InjectedReplicaFaults::default()
+        };
+        let running = TestServer::start(trouble).await;
+        let status = etcdctl(host_port(&running.url), "endpoint status", "");
         assert!(status.out.ends_with(", etcdserver: no leader\n"), "{status:?}");
-        let said = etcdctl(place(&running.url), "put a 1", "");
-        assert_eq!(said.complaint, format!("Error: {why}"));
-        assert_eq!(running.asked(), 1);
+        let output = etcdctl(host_port(&running.url), "put a 1", "");
+        assert_eq!(output.stderr, format!("Error: {reason}"));
+        assert_eq!(running.proposals(), 1);
         running.stop().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs etcdctl"]
-async fn etcdctl_hears_at_once_of_what_is_missing() {
-    let running = Running::start(Trouble::default()).await;
-    for (words, missing) in [
+async fn etcdctl_reports_unimplemented_calls() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
+    for (args, missing) in [
         ("member remove 1", "removing a member is not offered by this server"),
         ("member promote 1", "promoting a learner is not offered by this server"),
     ] {
-        let said = etcdctl(place(&running.url), words, "");
-        assert!(said.complaint.contains(missing), "etcdctl {words}: {said:?}");
+        let output = etcdctl(host_port(&running.url), args, "");
+        assert!(output.stderr.contains(missing), "etcdctl {args}: {output:?}");
     }
     running.stop().await;
 }

@@ -1,4 +1,4 @@
-//! What is asked without gRPC.
+//! Tests the plain HTTP endpoints: probes, metrics and version.
 
 use quorate_etcd_api::Unavailable;
 use quorate_etcd_api::proto::etcdserverpb::PutRequest;
@@ -10,11 +10,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tonic::Code;
 
-use crate::etcd::Etcd;
-use crate::local::{Running, Trouble};
+use crate::etcd::EtcdProcess;
+use crate::local::{InjectedReplicaFaults, TestServer};
 
-/// The first line of the answer, and what is in it.
-async fn get(running: &Running, path: &str) -> (String, String) {
+/// Sends a GET request and returns the status line and the body.
+async fn get(running: &TestServer, path: &str) -> (String, String) {
     get_at(&running.url, path).await
 }
 
@@ -23,9 +23,9 @@ pub(crate) async fn get_at(url: &str, path: &str) -> (String, String) {
     let mut stream = TcpStream::connect(address).await.expect("it listens");
     let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await.expect("it reads");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.expect("it answers");
-    let (head, body) = answer.split_once("\r\n\r\n").expect("a head and a body");
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.expect("it answers");
+    let (head, body) = response.split_once("\r\n\r\n").expect("a head and a body");
     let first = head.lines().next().expect("a line");
     (first.into(), body.into())
 }
@@ -36,7 +36,7 @@ fn with(code: &str, body: &str) -> (String, String) {
 
 #[tokio::test]
 async fn plain_http_is_answered_on_the_same_port() {
-    let running = Running::start(Trouble::default()).await;
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
     assert_eq!(get(&running, "/health").await, with("200 OK", r#"{"health":"true","reason":""}"#));
     let version = r#"{"etcdserver":"3.5.30","etcdcluster":"3.5.0","storage":"3.5.0"}"#;
     assert_eq!(get(&running, "/version").await, with("200 OK", version));
@@ -52,10 +52,11 @@ async fn plain_http_is_answered_on_the_same_port() {
     running.stop().await;
 }
 
-/// The dashboards of etcd ask for these lines.
+/// `/metrics` counts gRPC calls by method and status code, under the names that etcd's dashboards
+/// query.
 #[tokio::test]
-async fn calls_are_counted_by_how_they_ended() {
-    let running = Running::start(Trouble::default()).await;
+async fn calls_are_counted_by_status_code() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
     let mut client = KvClient::connect(running.url.clone()).await.expect("it listens");
     let put = PutRequest { key: b"a".into(), ..PutRequest::default() };
     client.put(put).await.expect("it is done");
@@ -71,22 +72,31 @@ async fn calls_are_counted_by_how_they_ended() {
     ] {
         assert!(metrics.lines().any(|one| one == line), "{line} is not in {metrics}");
     }
-    // The length of the key, before it the number of its field; and the head of a message, twice.
+    // One key byte with its length and field tag, plus two gRPC prefixes of 5 bytes.
     assert!(metrics.contains("etcd_network_client_grpc_received_bytes_total 13\n"), "{metrics}");
     running.stop().await;
 }
 
 #[tokio::test]
-async fn whoever_cannot_read_is_not_well() {
+async fn member_that_cannot_read_is_unhealthy() {
     let stale = Some(Unavailable::TimedOut);
-    for (trouble, reason) in [
-        (Trouble { leaderless: true, ..Trouble::default() }, "RAFT NO LEADER"),
-        (Trouble { stale, ..Trouble::default() }, "RANGE ERROR:etcdserver: request timed out"),
-        (Trouble { corrupt: true, ..Trouble::default() }, "ALARM CORRUPT"),
+    for (faults, reason) in [
+        (
+            InjectedReplicaFaults { leaderless: true, ..InjectedReplicaFaults::default() },
+            "RAFT NO LEADER",
+        ),
+        (
+            InjectedReplicaFaults { barrier_error: stale, ..InjectedReplicaFaults::default() },
+            "RANGE ERROR:etcdserver: request timed out",
+        ),
+        (
+            InjectedReplicaFaults { corrupt: true, ..InjectedReplicaFaults::default() },
+            "ALARM CORRUPT",
+        ),
     ] {
-        let running = Running::start(trouble).await;
-        let ill = format!("{{\"health\":\"false\",\"reason\":\"{reason}\"}}\n");
-        assert_eq!(get(&running, "/health").await, with("503 Service Unavailable", &ill));
+        let running = TestServer::start(faults).await;
+        let unhealthy = format!("{{\"health\":\"false\",\"reason\":\"{reason}\"}}\n");
+        assert_eq!(get(&running, "/health").await, with("503 Service Unavailable", &unhealthy));
         let (code, _) = get(&running, "/health?serializable=true&exclude=CORRUPT").await;
         assert_eq!(code, "HTTP/1.1 200 OK");
         running.stop().await;
@@ -94,14 +104,27 @@ async fn whoever_cannot_read_is_not_well() {
 }
 
 #[tokio::test]
-async fn a_member_that_is_not_ready_is_alive() {
+async fn unready_member_is_still_live() {
     let stale = Some(Unavailable::NoLeader);
-    for (trouble, check) in [
-        (Trouble { stale, waits: true, ..Trouble::default() }, "linearizable_read"),
-        (Trouble { corrupt: true, ..Trouble::default() }, "data_corruption"),
-        (Trouble { learner: true, ..Trouble::default() }, "non_learner"),
+    for (faults, check) in [
+        (
+            InjectedReplicaFaults {
+                barrier_error: stale,
+                awaits_leader: true,
+                ..InjectedReplicaFaults::default()
+            },
+            "linearizable_read",
+        ),
+        (
+            InjectedReplicaFaults { corrupt: true, ..InjectedReplicaFaults::default() },
+            "data_corruption",
+        ),
+        (
+            InjectedReplicaFaults { learner: true, ..InjectedReplicaFaults::default() },
+            "non_learner",
+        ),
     ] {
-        let running = Running::start(trouble).await;
+        let running = TestServer::start(faults).await;
         for path in ["/readyz".into(), format!("/readyz/{check}")] {
             let (code, lines) = get(&running, &path).await;
             assert_eq!(code, "HTTP/1.1 503 Service Unavailable");
@@ -117,9 +140,9 @@ async fn a_member_that_is_not_ready_is_alive() {
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn probes_are_answered_as_by_etcd() {
-    let etcd = Etcd::start().await.expect("etcd is installed");
-    let running = Running::start(Trouble::default()).await;
-    // etcd lists its checks in no order.
+    let etcd = EtcdProcess::start().await.expect("etcd is installed");
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
+    // etcd lists its checks in arbitrary order.
     let sorted = |(code, body): (String, String)| {
         (code, body.split('\n').map(String::from).collect::<std::collections::BTreeSet<_>>())
     };
@@ -146,15 +169,15 @@ async fn probes_are_answered_as_by_etcd() {
 
 #[tokio::test]
 async fn the_health_check_of_grpc_is_answered() {
-    let running = Running::start(Trouble::default()).await;
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
     let mut client = HealthClient::connect(running.url.clone()).await.expect("it listens");
     for service in ["", "etcdserverpb.KV"] {
-        let asked = HealthCheckRequest { service: service.into() };
-        let said = client.check(asked).await.expect("it is known").into_inner();
-        assert_eq!(said.status(), ServingStatus::Serving);
+        let request = HealthCheckRequest { service: service.into() };
+        let response = client.check(request).await.expect("it is known").into_inner();
+        assert_eq!(response.status(), ServingStatus::Serving);
     }
-    let asked = HealthCheckRequest { service: "etcdserverpb.Nothing".into() };
-    let refused = client.check(asked).await.expect_err("it is not offered");
+    let request = HealthCheckRequest { service: "etcdserverpb.Nothing".into() };
+    let refused = client.check(request).await.expect_err("it is not offered");
     assert_eq!(refused.code(), Code::NotFound);
     running.stop().await;
 }

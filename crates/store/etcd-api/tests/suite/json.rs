@@ -1,4 +1,4 @@
-//! The same requests in JSON to this server and to etcd.
+//! Compares the JSON gateway with etcd's.
 
 use std::time::Duration;
 
@@ -7,18 +7,18 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::etcd::Etcd;
-use crate::local::{Running, Trouble};
+use crate::etcd::EtcdProcess;
+use crate::local::{InjectedReplicaFaults, TestServer};
 
-/// An answer over HTTP.
+/// The status and JSON body of an HTTP response.
 #[derive(PartialEq, Debug)]
-struct Answer {
+struct HttpResponse {
     status: u16,
-    /// What is in it, without who answers.
+    /// The JSON body of the HTTP response, without the fields that identify the server.
     json: Json,
 }
 
-/// Sends a request, and gives the connection to read from.
+/// Sends a POST request and returns the connection, from which to read the response.
 async fn send(url: &str, path: &str, body: &str) -> BufReader<TcpStream> {
     let address = url.strip_prefix("http://").expect("it is a URL");
     let mut stream = TcpStream::connect(address).await.expect("it listens");
@@ -29,22 +29,23 @@ async fn send(url: &str, path: &str, body: &str) -> BufReader<TcpStream> {
     BufReader::new(stream)
 }
 
-/// Removes what differs from server to server.
-fn anonymous(json: &mut Json) {
+/// Removes the cluster ID, member ID and Raft term from a JSON response, recursively, since they
+/// differ from server to server.
+fn strip_server_identity(json: &mut Json) {
     match json {
         Json::Object(fields) => {
-            for who in ["cluster_id", "member_id", "raft_term"] {
-                fields.remove(who);
+            for field in ["cluster_id", "member_id", "raft_term"] {
+                fields.remove(field);
             }
-            fields.values_mut().for_each(anonymous);
+            fields.values_mut().for_each(strip_server_identity);
         }
-        Json::Array(all) => all.iter_mut().for_each(anonymous),
+        Json::Array(all) => all.iter_mut().for_each(strip_server_identity),
         _ => {}
     }
 }
 
-/// What is in the chunks of a body.
-fn whole(mut chunks: &str) -> String {
+/// Decodes a body in chunked transfer encoding.
+fn dechunk(mut chunks: &str) -> String {
     let mut whole = String::new();
     while let Some((length, rest)) = chunks.split_once("\r\n") {
         let length = usize::from_str_radix(length, 16).expect("a chunk has a length");
@@ -57,20 +58,20 @@ fn whole(mut chunks: &str) -> String {
     whole
 }
 
-async fn post(url: &str, path: &str, body: &str) -> Answer {
-    let mut answer = String::new();
+async fn post(url: &str, path: &str, body: &str) -> HttpResponse {
+    let mut response = String::new();
     let mut stream = send(url, path, body).await;
-    stream.read_to_string(&mut answer).await.expect("it answers");
-    let (head, body) = answer.split_once("\r\n\r\n").expect("a head and a body");
+    stream.read_to_string(&mut response).await.expect("it answers");
+    let (head, body) = response.split_once("\r\n\r\n").expect("a head and a body");
     let status = head.split(' ').nth(1).and_then(|code| code.parse().ok()).expect("a status");
     let chunked = head.to_lowercase().contains("transfer-encoding: chunked");
-    let body = if chunked { whole(body) } else { body.into() };
+    let body = if chunked { dechunk(body) } else { body.into() };
     let mut json = serde_json::from_str(&body).unwrap_or_else(|_| json!(body.trim_end()));
-    anonymous(&mut json);
-    Answer { status, json }
+    strip_server_identity(&mut json);
+    HttpResponse { status, json }
 }
 
-/// Requests, one after the other. `a` is YQ== and `b` is Yg==.
+/// The paths and bodies of the requests, sent in order. In base64, `a` is YQ== and `b` is Yg==.
 const REQUESTS: &[(&str, &str)] = &[
     ("/v3/kv/put", r#"{"key":"YQ==","value":"MQ=="}"#),
     ("/v3/kv/put", r#"{"key":"YQ==","value":"Mg==","prevKv":true}"#),
@@ -112,8 +113,8 @@ const REQUESTS: &[(&str, &str)] = &[
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn json_is_answered_as_etcd_answers_it() {
-    let etcd = Etcd::start().await.expect("etcd is installed");
-    let running = Running::start(Trouble::default()).await;
+    let etcd = EtcdProcess::start().await.expect("etcd is installed");
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
     for (path, body) in REQUESTS {
         let ours = post(&running.url, path, body).await;
         let mut theirs = post(&etcd.url, path, body).await;
@@ -124,7 +125,7 @@ async fn json_is_answered_as_etcd_answers_it() {
         }
         assert_eq!(ours, theirs, "{path} {body}");
     }
-    // What is wrong is said in other words.
+    // For malformed requests only the codes are compared, because the texts differ.
     for body in [r#"{"key":1}"#, r#"{"limit":"x"}"#, "[", "{"] {
         let (ours, theirs) = (
             post(&running.url, "/v3/kv/range", body).await,
@@ -136,7 +137,7 @@ async fn json_is_answered_as_etcd_answers_it() {
     running.stop().await;
 }
 
-/// The chunks of an answer, as they come.
+/// Reads the next chunk of a streaming response as JSON.
 async fn chunk(stream: &mut BufReader<TcpStream>) -> Json {
     let read = async {
         let mut line = String::new();
@@ -152,10 +153,11 @@ async fn chunk(stream: &mut BufReader<TcpStream>) -> Json {
     timeout(Duration::from_secs(20), read).await.expect("it does not take long")
 }
 
-/// Each message is a chunk, which some clients take for a document of its own.
+/// The JSON gateway sends each watch response in its own HTTP chunk, because some clients parse
+/// each chunk as a separate JSON document.
 #[tokio::test]
-async fn a_watch_tells_each_answer_in_a_chunk() {
-    let running = Running::start(Trouble::default()).await;
+async fn each_watch_response_is_its_own_chunk() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
     let watch = r#"{"create_request":{"key":"YQ==","start_revision":"2"}}"#;
     let mut stream = send(&running.url, "/v3/watch", watch).await;
     let mut line = String::new();
@@ -165,8 +167,8 @@ async fn a_watch_tells_each_answer_in_a_chunk() {
     assert_eq!(created["result"]["created"], true, "{created}");
     for revision in 2..5 {
         post(&running.url, "/v3/kv/put", r#"{"key":"YQ==","value":"MQ=="}"#).await;
-        let told = chunk(&mut stream).await;
-        let event = &told["result"]["events"][0];
+        let message = chunk(&mut stream).await;
+        let event = &message["result"]["events"][0];
         let kv = &event["kv"];
         assert_eq!((&kv["key"], &kv["value"]), (&json!("YQ=="), &json!("MQ==")));
         assert_eq!(kv["mod_revision"], revision.to_string());

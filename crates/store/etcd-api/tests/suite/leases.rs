@@ -1,4 +1,4 @@
-//! Leases, as a client sees them.
+//! Tests the lease service through a gRPC client.
 
 use quorate_etcd_api::proto::etcdserverpb::kv_client::KvClient;
 use quorate_etcd_api::proto::etcdserverpb::lease_client::LeaseClient;
@@ -7,12 +7,12 @@ use quorate_etcd_api::proto::etcdserverpb::{
 };
 use tonic::Code;
 
-use crate::local::{Running, Trouble};
+use crate::local::{InjectedReplicaFaults, TestServer};
 
-/// Two leases of a second. One is renewed, and its key stays; the other's goes.
+/// Of two one-second leases, one is renewed and keeps its key; the other expires and loses its key.
 #[tokio::test]
-async fn a_key_goes_when_nobody_renews_its_lease() {
-    let running = Running::start(Trouble::default()).await;
+async fn key_is_deleted_when_its_lease_expires() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
     let mut keys = KvClient::connect(running.url.clone()).await.expect("it listens");
     let mut leases = LeaseClient::connect(running.url.clone()).await.expect("it listens");
     for id in [7, 8] {
@@ -22,14 +22,14 @@ async fn a_key_goes_when_nobody_renews_its_lease() {
         let put = PutRequest { key: vec![id as u8], lease: id, ..PutRequest::default() };
         keys.put(put).await.expect("the lease is there");
     }
-    let mut there = true;
-    while there {
+    let mut exists = true;
+    while exists {
         let renewed = leases.lease_keep_alive(tokio_stream::once(LeaseKeepAliveRequest { id: 8 }));
         let mut renewed = renewed.await.expect("it is renewed").into_inner();
-        let answer = renewed.message().await.expect("it is answered").expect("there is one");
-        assert_eq!((answer.id, answer.ttl), (8, 1));
+        let response = renewed.message().await.expect("it is answered").expect("there is one");
+        assert_eq!((response.id, response.ttl), (8, 1));
         let range = RangeRequest { key: vec![7], ..RangeRequest::default() };
-        there = keys.range(range).await.expect("it is read").into_inner().count == 1;
+        exists = keys.range(range).await.expect("it is read").into_inner().count == 1;
     }
     let time = |id| LeaseTimeToLiveRequest { id, keys: true };
     let lives = leases.lease_time_to_live(time(8)).await.expect("it is told").into_inner();
@@ -39,10 +39,10 @@ async fn a_key_goes_when_nobody_renews_its_lease() {
     running.stop().await;
 }
 
-/// Many leases are renewed on one stream: each is answered, in order, those that are gone too.
+/// Every renewal on a stream gets a response, in order, even for a lease that does not exist.
 #[tokio::test]
-async fn answers_keep_the_order_of_a_stream() {
-    let running = Running::start(Trouble::default()).await;
+async fn keep_alive_responses_are_in_request_order() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
     let mut leases = LeaseClient::connect(running.url.clone()).await.expect("it listens");
     for id in (1..=500).step_by(2) {
         let grant = LeaseGrantRequest { ttl: 100, id };
@@ -52,16 +52,16 @@ async fn answers_keep_the_order_of_a_stream() {
     let renewed = leases.lease_keep_alive(tokio_stream::iter(all)).await;
     let mut renewed = renewed.expect("they are renewed").into_inner();
     for id in 1..=500 {
-        let answer = renewed.message().await.expect("it is answered").expect("there is one");
-        assert_eq!((answer.id, answer.ttl), (id, if id % 2 == 1 { 100 } else { 0 }));
+        let response = renewed.message().await.expect("it is answered").expect("there is one");
+        assert_eq!((response.id, response.ttl), (id, if id % 2 == 1 { 100 } else { 0 }));
     }
     assert!(renewed.message().await.expect("it ends well").is_none());
     running.stop().await;
 }
 
 #[tokio::test]
-async fn what_cannot_be_granted_is_refused_in_etcds_words() {
-    let running = Running::start(Trouble::default()).await;
+async fn invalid_grants_get_etcd_errors() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
     let mut leases = LeaseClient::connect(running.url.clone()).await.expect("it listens");
     leases.lease_grant(LeaseGrantRequest { ttl: 9, id: 3 }).await.expect("the number is free");
     for (ttl, code, text) in [

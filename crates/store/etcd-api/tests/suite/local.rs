@@ -1,4 +1,4 @@
-//! A group of one that forgets everything when it ends: it applies at once what it is asked.
+//! An in-memory, single-member `Replica` for tests, which applies each command immediately.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,9 +6,10 @@ use std::sync::{Arc, Mutex, MutexGuard, RwLock, Weak};
 use std::time::{Duration, Instant};
 
 use quorate_etcd_api::{
-    LeaseTime, Listener, Member, Options, Outcome, Replica, Status, Unavailable, VERSION, serve,
+    LeaseTtl, Listener, Member, Options, ProposalOutcome, Replica, ReplicaStatus, Unavailable,
+    VERSION, serve,
 };
-use quorate_mvcc::{Command, Done, Lessor, SESSION_TTL, Store};
+use quorate_mvcc::{Command, CommandResult, Lessor, SESSION_TTL, Store};
 use tokio::net::TcpListener;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
@@ -17,49 +18,49 @@ use tokio::time::sleep;
 pub(crate) const CLUSTER: u64 = 17;
 pub(crate) const MEMBER: u64 = 23;
 
-/// What goes wrong.
+/// The faults that the test replica simulates.
 #[derive(Clone, Copy, Default, Debug)]
-pub(crate) struct Trouble {
-    /// Nobody leads.
+pub(crate) struct InjectedReplicaFaults {
+    /// If true, the test replica reports that it knows no leader.
     pub(crate) leaderless: bool,
-    /// It has no vote.
+    /// If true, the test replica reports that it is a non-voting learner.
     pub(crate) learner: bool,
-    /// Its state differs from that of the others.
+    /// If true, the test replica reports that its state has diverged from the cluster's.
     pub(crate) corrupt: bool,
-    /// It has heard of no leader yet.
-    pub(crate) waits: bool,
-    /// It refuses what it is asked to replicate.
-    pub(crate) refuses: Option<Unavailable>,
-    /// It does not get to where a read would be up to date.
-    pub(crate) stale: Option<Unavailable>,
+    /// If true, the test replica reports that it has not yet heard from a leader.
+    pub(crate) awaits_leader: bool,
+    /// The error with which every proposal fails, if any.
+    pub(crate) propose_error: Option<Unavailable>,
+    /// The error with which every read barrier fails, if any.
+    pub(crate) barrier_error: Option<Unavailable>,
 }
 
-pub(crate) struct Local {
+pub(crate) struct InMemoryReplica {
     store: RwLock<Store>,
     revisions: watch::Sender<i64>,
     lessor: Mutex<Lessor>,
     began: Instant,
     applied: AtomicU64,
-    /// How often it was to replicate something.
-    asked: AtomicU64,
+    /// The number of commands that have been proposed to the test replica, including rejected ones.
+    proposals: AtomicU64,
     url: String,
-    trouble: Trouble,
+    faults: InjectedReplicaFaults,
     options: Options,
 }
 
-impl Local {
-    /// One that clients reach there.
-    pub(crate) fn new(url: String, trouble: Trouble) -> Self {
-        let (applied, asked) = (AtomicU64::default(), AtomicU64::default());
+impl InMemoryReplica {
+    /// Creates a replica that advertises `url` to clients.
+    pub(crate) fn new(url: String, faults: InjectedReplicaFaults) -> Self {
+        let (applied, proposals) = (AtomicU64::default(), AtomicU64::default());
         Self {
             store: RwLock::default(),
             revisions: watch::Sender::new(1),
             lessor: Mutex::default(),
             began: Instant::now(),
             applied,
-            asked,
+            proposals,
             url,
-            trouble,
+            faults,
             options: Options::default(),
         }
     }
@@ -68,30 +69,32 @@ impl Local {
         self.lessor.lock().expect("nobody panics")
     }
 
-    fn apply(&self, command: &Command) -> Outcome {
+    fn apply(&self, command: &Command) -> ProposalOutcome {
         self.applied.fetch_add(1, Ordering::Relaxed);
         let mut store = self.store.write().expect("nobody panics");
-        let answer = store.apply(command);
-        match (command.inner(), &answer) {
+        let result = store.apply(command);
+        match (command.inner(), &result) {
             (Command::Grant { id, ttl }, Ok(_)) => {
                 self.lessor().renew(*id, *ttl);
             }
-            (Command::Revoke(id), Ok(_)) => self.lessor().ended(*id),
-            (_, Ok(Done::Login(number))) => drop(self.lessor().renew(-number, SESSION_TTL)),
+            (Command::Revoke(id), Ok(_)) => self.lessor().remove(*id),
+            (_, Ok(CommandResult::Login(number))) => {
+                self.lessor().renew(-number, SESSION_TTL);
+            }
             _ => {}
         }
         let revision = store.revision();
         self.revisions.send_if_modified(|last| std::mem::replace(last, revision) != revision);
-        Outcome { answer, revision, term: 2 }
+        ProposalOutcome { result, revision, term: 2 }
     }
 
-    /// Ends leases whose time is over, for as long as somebody has this.
-    async fn count(local: Weak<Self>) {
+    /// Expires leases periodically until the replica is dropped.
+    async fn expire_leases(local: Weak<Self>) {
         while let Some(local) = local.upgrade() {
-            let over = local.lessor().tick(local.began.elapsed(), usize::MAX);
-            if !over.is_empty() {
-                let term = local.read(|store| store.lessor());
-                local.apply(&Command::Expire { ids: over, term });
+            let expired = local.lessor().tick(local.began.elapsed(), usize::MAX);
+            if !expired.is_empty() {
+                let term = local.read(|store| store.lessor_term());
+                local.apply(&Command::Expire { ids: expired, term });
             }
             drop(local);
             sleep(Duration::from_millis(50)).await;
@@ -99,15 +102,15 @@ impl Local {
     }
 }
 
-impl Replica for Local {
+impl Replica for InMemoryReplica {
     fn read<T>(&self, read: impl FnOnce(&Store) -> T) -> T {
         read(&self.store.read().expect("nobody panics"))
     }
 
-    async fn propose(&self, command: Vec<u8>) -> Result<Outcome, Unavailable> {
-        self.asked.fetch_add(1, Ordering::Relaxed);
-        if let Some(why) = self.trouble.refuses {
-            return Err(why);
+    async fn propose(&self, command: Vec<u8>) -> Result<ProposalOutcome, Unavailable> {
+        self.proposals.fetch_add(1, Ordering::Relaxed);
+        if let Some(reason) = self.faults.propose_error {
+            return Err(reason);
         }
         let command = Command::decode(&command).map_err(|_| Unavailable::Corrupt)?;
         Ok(self.apply(&command))
@@ -117,18 +120,18 @@ impl Replica for Local {
         self.revisions.subscribe()
     }
 
-    async fn lease(&self, id: i64, renew: bool) -> Result<Option<LeaseTime>, Unavailable> {
-        let granted = self.read(|store| store.granted(id));
+    async fn lease(&self, id: i64, renew: bool) -> Result<Option<LeaseTtl>, Unavailable> {
+        let granted = self.read(|store| store.granted_ttl(id));
         let Some(granted) = granted else { return Ok(None) };
         let mut lessor = self.lessor();
         if renew && !lessor.renew(id, granted) {
             return Ok(None);
         }
-        Ok(Some(LeaseTime { granted, left: lessor.left(id) }))
+        Ok(Some(LeaseTtl { granted, remaining: lessor.remaining(id) }))
     }
 
-    /// There is nobody else.
-    async fn hand_over(&self, _: u64) -> Result<(), Unavailable> {
+    /// Succeeds without transferring leadership, because the test replica is the only member.
+    async fn transfer_leadership(&self, _: u64) -> Result<(), Unavailable> {
         Ok(())
     }
 
@@ -137,29 +140,29 @@ impl Replica for Local {
     }
 
     async fn barrier(&self) -> Result<(), Unavailable> {
-        self.trouble.stale.map_or(Ok(()), Err)
+        self.faults.barrier_error.map_or(Ok(()), Err)
     }
 
-    fn status(&self) -> Status {
+    fn status(&self) -> ReplicaStatus {
         let applied = self.applied.load(Ordering::Relaxed);
-        Status {
+        ReplicaStatus {
             cluster: CLUSTER,
             member: MEMBER,
-            leader: if self.trouble.leaderless { 0 } else { MEMBER },
+            leader: if self.faults.leaderless { 0 } else { MEMBER },
             term: 2,
             committed: applied,
             applied,
             size: 4096,
             size_used: 512,
             version: VERSION,
-            learner: self.trouble.learner,
-            corrupt: self.trouble.corrupt,
-            waits: self.trouble.waits,
+            learner: self.faults.learner,
+            corrupt: self.faults.corrupt,
+            awaits_leader: self.faults.awaits_leader,
         }
     }
 
-    fn alarmed(&self) -> Vec<u64> {
-        if self.trouble.corrupt { vec![MEMBER] } else { Vec::new() }
+    fn corrupt_members(&self) -> Vec<u64> {
+        if self.faults.corrupt { vec![MEMBER] } else { Vec::new() }
     }
 
     fn members(&self) -> Vec<Member> {
@@ -168,7 +171,7 @@ impl Replica for Local {
             name: "local".into(),
             peer_urls: vec!["http://127.0.0.1:1".into()],
             client_urls: vec![self.url.clone()],
-            learner: self.trouble.learner,
+            learner: self.faults.learner,
         }]
     }
 
@@ -181,41 +184,51 @@ impl Replica for Local {
     }
 }
 
-/// A server with such a replica, on a free port of this machine.
-pub(crate) struct Running {
+/// An etcd API server for tests, backed by an in-memory single-member replica. By default it
+/// listens on a free local port.
+pub(crate) struct TestServer {
     pub(crate) url: String,
-    local: Arc<Local>,
+    local: Arc<InMemoryReplica>,
     stop: oneshot::Sender<()>,
     server: JoinHandle<()>,
 }
 
-impl Running {
-    pub(crate) async fn start(trouble: Trouble) -> Self {
+impl TestServer {
+    pub(crate) async fn start(faults: InjectedReplicaFaults) -> Self {
         let free = SocketAddr::from(([127, 0, 0, 1], 0));
-        Self::start_at(free, trouble).await.expect("a port is free")
+        Self::start_at(free, faults).await.expect("a port is free")
     }
 
-    pub(crate) async fn start_at(address: SocketAddr, trouble: Trouble) -> std::io::Result<Self> {
+    pub(crate) async fn start_at(
+        address: SocketAddr,
+        faults: InjectedReplicaFaults,
+    ) -> std::io::Result<Self> {
         let listener = TcpListener::bind(address).await?;
         let url = format!("http://{}", listener.local_addr().expect("it is bound"));
-        Ok(Self::start_on(Listener::plain(listener), url, trouble))
+        Ok(Self::start_on(Listener::plain(listener), url, faults))
     }
 
-    pub(crate) fn start_on(listener: Listener, url: String, trouble: Trouble) -> Self {
-        Self::serve(vec![listener], Local::new(url, trouble))
+    pub(crate) fn start_on(listener: Listener, url: String, faults: InjectedReplicaFaults) -> Self {
+        Self::serve(vec![listener], InMemoryReplica::new(url, faults))
     }
 
-    /// One with these settings, and with further listeners.
+    /// Starts a server with the given options and additional listeners.
     pub(crate) async fn start_with(options: Options, mut listeners: Vec<Listener>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
         let url = format!("http://{}", listener.local_addr().expect("it is bound"));
         listeners.push(Listener::plain(listener));
-        Self::serve(listeners, Local { options, ..Local::new(url, Trouble::default()) })
+        Self::serve(
+            listeners,
+            InMemoryReplica {
+                options,
+                ..InMemoryReplica::new(url, InjectedReplicaFaults::default())
+            },
+        )
     }
 
-    fn serve(listeners: Vec<Listener>, local: Local) -> Self {
+    fn serve(listeners: Vec<Listener>, local: InMemoryReplica) -> Self {
         let (url, local) = (local.url.clone(), Arc::new(local));
-        tokio::spawn(Local::count(Arc::downgrade(&local)));
+        tokio::spawn(InMemoryReplica::expire_leases(Arc::downgrade(&local)));
         let (stop, stopped) = oneshot::channel();
         let until = async move {
             let _ = stopped.await;
@@ -224,17 +237,18 @@ impl Running {
         Self { url, local, stop, server }
     }
 
-    /// The store as it is.
+    /// Returns a copy of the store.
     pub(crate) fn store(&self) -> Store {
         self.local.read(Store::clone)
     }
 
-    /// How often it was to replicate something.
-    pub(crate) fn asked(&self) -> u64 {
-        self.local.asked.load(Ordering::Relaxed)
+    /// Returns the number of commands that have been proposed to the test server's replica,
+    /// including rejected ones.
+    pub(crate) fn proposals(&self) -> u64 {
+        self.local.proposals.load(Ordering::Relaxed)
     }
 
-    /// Ends it, and sees that it ends well.
+    /// Shuts the server down and asserts that it did not panic.
     pub(crate) async fn stop(self) {
         self.stop.send(()).expect("it runs");
         self.server.await.expect("it does not panic");

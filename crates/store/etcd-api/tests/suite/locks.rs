@@ -1,4 +1,4 @@
-//! Locks and elections, as clients see them.
+//! Tests the lock and election services through gRPC clients.
 
 use std::time::Duration;
 
@@ -16,9 +16,9 @@ use tokio::time::{sleep, timeout};
 use tonic::Code;
 use tonic::transport::Channel;
 
-use crate::local::{Running, Trouble};
+use crate::local::{InjectedReplicaFaults, TestServer};
 
-async fn connect(running: &Running) -> Channel {
+async fn connect(running: &TestServer) -> Channel {
     let channel = Channel::from_shared(running.url.clone()).expect("it is a URL");
     channel.connect().await.expect("it listens")
 }
@@ -34,25 +34,26 @@ async fn revoke(channel: &Channel, id: i64) {
     LeaseClient::new(channel.clone()).lease_revoke(revoke).await.expect("it is there");
 }
 
-/// The number of keys that begin so.
-async fn places(channel: &Channel, name: &str) -> i64 {
+/// Returns the number of keys in the queue of the lock or election `name`: the holder and its
+/// waiters.
+async fn queue_length(channel: &Channel, name: &str) -> i64 {
     let (key, range_end) = (format!("{name}/").into(), format!("{name}0").into());
     let range = RangeRequest { key, range_end, count_only: true, ..RangeRequest::default() };
     KvClient::new(channel.clone()).range(range).await.expect("it is read").into_inner().count
 }
 
-/// Waits until so many want the same.
-async fn until_places(channel: &Channel, name: &str, many: i64) {
-    while places(channel, name).await != many {
+/// Waits until the queue of the lock or election `name` has `length` keys.
+async fn wait_for_queue_length(channel: &Channel, name: &str, length: i64) {
+    while queue_length(channel, name).await != length {
         sleep(Duration::from_millis(5)).await;
     }
 }
 
-/// 1 holds the lock; 2, 3 and 4 wait for it in this order. 2 gives up, and the lease of 3 ends: 3
-/// hears that, and the lock is 4's when 1 lets it go.
+/// Client 1 holds the lock, and 2, 3 and 4 queue in that order. 2 cancels, and 3 gets an error when
+/// its lease is revoked. When 1 unlocks, 4 acquires the lock.
 #[tokio::test]
-async fn a_lock_goes_to_the_first_who_still_waits() {
-    let running = Running::start(Trouble::default()).await;
+async fn lock_passes_to_the_first_remaining_waiter() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
     let channel = connect(&running).await;
     let lock = |lease| {
         let mut locks = LockClient::new(channel.clone());
@@ -63,10 +64,10 @@ async fn a_lock_goes_to_the_first_who_still_waits() {
     let mut waiting = Vec::new();
     for lease in [2, 3, 4] {
         waiting.push(tokio::spawn(lock(grant(&channel, lease).await)));
-        until_places(&channel, "l", lease).await;
+        wait_for_queue_length(&channel, "l", lease).await;
     }
     waiting.remove(0).abort();
-    until_places(&channel, "l", 3).await;
+    wait_for_queue_length(&channel, "l", 3).await;
     revoke(&channel, 3).await;
     let lost = waiting.remove(0).await.expect("it ends").expect_err("its lease has ended");
     assert_eq!((lost.code(), lost.message()), (Code::Unknown, "mutex: session is expired"));
@@ -80,12 +81,16 @@ async fn a_lock_goes_to_the_first_who_still_waits() {
     running.stop().await;
 }
 
-/// A member that was cut off sees that nobody is older under a name. It does not know what has
-/// happened since: so it does not say that somebody has the lock, or leads.
+/// A partitioned member sees no older key in the queue, but its state may be stale. It must not
+/// grant the lock or leadership.
 #[tokio::test]
-async fn a_member_that_is_behind_gives_no_lock() {
+async fn stale_member_grants_no_lock() {
     let stale = Some(Unavailable::TimedOut);
-    let running = Running::start(Trouble { stale, ..Trouble::default() }).await;
+    let running = TestServer::start(InjectedReplicaFaults {
+        barrier_error: stale,
+        ..InjectedReplicaFaults::default()
+    })
+    .await;
     let channel = connect(&running).await;
     let lease = grant(&channel, 1).await;
     let mut locks = LockClient::new(channel.clone());
@@ -96,31 +101,32 @@ async fn a_member_that_is_behind_gives_no_lock() {
     let led = ElectionClient::new(channel.clone()).campaign(campaign).await;
     assert_eq!(led.expect_err("it does not know").message(), "etcdserver: request timed out");
     while !running.store().is_empty() {
-        // Whoever was refused leaves no key behind.
+        // A rejected waiter's key must eventually be deleted.
         sleep(Duration::from_millis(5)).await;
     }
     running.stop().await;
 }
 
 #[tokio::test]
-async fn a_lock_needs_a_lease_that_is_there() {
-    let running = Running::start(Trouble::default()).await;
+async fn lock_requires_an_existing_lease() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
     let channel = connect(&running).await;
     let mut locks = LockClient::new(channel.clone());
     let refused = locks.lock(LockRequest { name: "l".into(), lease: 9 }).await;
     let refused = refused.expect_err("there is no such lease");
     let text = "etcdserver: requested lease not found";
     assert_eq!((refused.code(), refused.message()), (Code::Unknown, text));
-    // Whoever names none gets one.
+    // A client that supplies no lease is granted one.
     let held = locks.lock(LockRequest { name: "l".into(), lease: 0 }).await;
     assert!(held.expect("nobody has it").into_inner().key.starts_with(b"l/"));
     running.stop().await;
 }
 
-/// 1 leads and says so; 2 follows when 1 resigns. Who observes sees each leader and each value.
+/// Candidate 1 leads and proclaims a new value; 2 takes over when 1 resigns. An observer sees every
+/// leader and value.
 #[tokio::test]
-async fn a_leader_is_seen_until_it_resigns() {
-    let running = Running::start(Trouble::default()).await;
+async fn observer_sees_each_leader_and_value() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
     let channel = connect(&running).await;
     let client = ElectionClient::new(channel.clone());
     let name = || b"e".to_vec();
@@ -130,28 +136,29 @@ async fn a_leader_is_seen_until_it_resigns() {
     };
     let nobody = client.clone().leader(LeaderRequest { name: name() }).await;
     assert_eq!(nobody.expect_err("nobody leads").message(), "election: no leader");
-    let seen = client.clone().observe(LeaderRequest { name: name() }).await;
-    let mut seen = seen.expect("it can be seen").into_inner();
+    let observed = client.clone().observe(LeaderRequest { name: name() }).await;
+    let mut observed = observed.expect("it can be seen").into_inner();
     let first = campaign(grant(&channel, 1).await, "a").await.expect("nobody leads").into_inner();
     let first = first.leader.expect("it leads");
     assert_eq!((&first.key[..], first.rev, first.lease), (&b"e/1"[..], 2, 1));
     let second = tokio::spawn(campaign(grant(&channel, 2).await, "b"));
     let mut values = Vec::new();
-    let mut see = async || {
-        let seen = timeout(Duration::from_secs(20), seen.message()).await.expect("it is seen");
-        let kv = seen.expect("it is seen").expect("it goes on").kv.expect("somebody leads");
+    let mut observe = async || {
+        let observed =
+            timeout(Duration::from_secs(20), observed.message()).await.expect("it is seen");
+        let kv = observed.expect("it is seen").expect("it goes on").kv.expect("somebody leads");
         values.push(String::from_utf8(kv.value).expect("it is text"));
     };
-    see().await;
+    observe().await;
     let proclaim = ProclaimRequest { leader: Some(first.clone()), value: b"c".into() };
     client.clone().proclaim(proclaim.clone()).await.expect("it leads");
-    see().await;
-    until_places(&channel, "e", 2).await;
+    observe().await;
+    wait_for_queue_length(&channel, "e", 2).await;
     let resign = ResignRequest { leader: Some(first) };
     client.clone().resign(resign).await.expect("it leads");
     let second = second.await.expect("it ends").expect("it leads now").into_inner();
     assert_eq!(second.leader.expect("it leads").key, b"e/2");
-    see().await;
+    observe().await;
     assert_eq!(values, ["a", "c", "b"]);
     let late = client.clone().proclaim(proclaim).await.expect_err("it leads no more");
     assert_eq!((late.code(), late.message()), (Code::Unknown, "election: not leader"));

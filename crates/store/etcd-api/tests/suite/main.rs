@@ -1,30 +1,30 @@
-//! The interface over a replica that is alone: with clients made of the same messages, with
-//! etcdctl, and beside etcd.
+//! Tests the etcd API over a single in-memory replica: with generated gRPC clients, with etcdctl,
+//! and differentially against etcd.
 
 mod alarms;
-mod beside;
-mod damaged;
-#[allow(dead_code)]
-#[path = "../../../mvcc/tests/suite/draw.rs"]
-mod draw;
+mod auth;
+mod auth_differential;
+mod differential;
+mod differential_edge_cases;
 mod etcd;
 mod etcdctl;
-mod generated;
+mod fuzz;
+mod generated_code_up_to_date;
+mod grpc_reflection_client;
+mod historical_watches;
 mod http;
 mod json;
-mod keys;
+mod kv_service;
 mod leases;
+mod listeners_and_shutdown;
 mod local;
 mod locks;
 mod messages;
 mod options;
-mod pasts;
-mod peculiar;
 mod range_stream;
-mod raw;
-mod serving;
+#[allow(dead_code)]
+#[path = "../../../mvcc/tests/suite/request_generator.rs"]
+mod request_generator;
 mod snapshots;
 mod tls;
-mod users;
-mod users_beside;
 mod watches;

@@ -1,14 +1,14 @@
-//! Requests of the store as those of the interface: the way back from what the server does.
+//! Converts the store's requests to protobuf requests, the inverse of the server's conversion.
 
 use quorate_etcd_api::proto::etcdserverpb as pb;
 use quorate_etcd_api::proto::etcdserverpb::compare::TargetUnion;
 use quorate_etcd_api::proto::etcdserverpb::request_op::Request;
-use quorate_mvcc::{Compare, Delete, Operation, Put, Range, Relation, Txn, Wanted};
+use quorate_mvcc::{Compare, CompareOp, Delete, KeyRange, Put, Range, Txn, TxnOperation};
 
 pub(crate) fn range(range: Range) -> pb::RangeRequest {
     pb::RangeRequest {
-        key: range.wanted.key,
-        range_end: range.wanted.end,
+        key: range.key_range.key,
+        range_end: range.key_range.end,
         limit: range.limit,
         revision: range.revision,
         sort_order: range.order as i32,
@@ -35,46 +35,50 @@ pub(crate) fn put(put: Put) -> pb::PutRequest {
 }
 
 pub(crate) fn delete(delete: Delete) -> pb::DeleteRangeRequest {
-    let Wanted { key, end: range_end } = delete.wanted;
+    let KeyRange { key, end: range_end } = delete.key_range;
     pb::DeleteRangeRequest { key, range_end, prev_kv: delete.previous }
 }
 
-fn operation(operation: Operation) -> pb::RequestOp {
+fn operation(operation: TxnOperation) -> pb::RequestOp {
     let request = Some(match operation {
-        Operation::Range(one) => Request::RequestRange(range(one)),
-        Operation::Put(one) => Request::RequestPut(put(one)),
-        Operation::Delete(one) => Request::RequestDeleteRange(delete(one)),
-        Operation::Txn(one) => Request::RequestTxn(txn(one)),
+        TxnOperation::Range(one) => Request::RequestRange(range(one)),
+        TxnOperation::Put(one) => Request::RequestPut(put(one)),
+        TxnOperation::Delete(one) => Request::RequestDeleteRange(delete(one)),
+        TxnOperation::Txn(one) => Request::RequestTxn(txn(one)),
     });
     pb::RequestOp { request }
 }
 
 fn compare(compare: Compare) -> pb::Compare {
-    let (target, (wanted, relation, said)) = match compare {
-        Compare::Version(wanted, relation, said) => {
-            (0, (wanted, relation, TargetUnion::Version(said)))
+    let (target, (key_range, relation, operand)) = match compare {
+        Compare::Version(key_range, relation, operand) => {
+            (0, (key_range, relation, TargetUnion::Version(operand)))
         }
-        Compare::Created(wanted, relation, said) => {
-            (1, (wanted, relation, TargetUnion::CreateRevision(said)))
+        Compare::Created(key_range, relation, operand) => {
+            (1, (key_range, relation, TargetUnion::CreateRevision(operand)))
         }
-        Compare::Modified(wanted, relation, said) => {
-            (2, (wanted, relation, TargetUnion::ModRevision(said)))
+        Compare::Modified(key_range, relation, operand) => {
+            (2, (key_range, relation, TargetUnion::ModRevision(operand)))
         }
-        Compare::Value(wanted, relation, said) => (3, (wanted, relation, TargetUnion::Value(said))),
-        Compare::Lease(wanted, relation, said) => (4, (wanted, relation, TargetUnion::Lease(said))),
+        Compare::Value(key_range, relation, operand) => {
+            (3, (key_range, relation, TargetUnion::Value(operand)))
+        }
+        Compare::Lease(key_range, relation, operand) => {
+            (4, (key_range, relation, TargetUnion::Lease(operand)))
+        }
     };
     let result = match relation {
-        Relation::Equal => 0,
-        Relation::Greater => 1,
-        Relation::Less => 2,
-        Relation::NotEqual => 3,
+        CompareOp::Equal => 0,
+        CompareOp::Greater => 1,
+        CompareOp::Less => 2,
+        CompareOp::NotEqual => 3,
     };
-    let Wanted { key, end: range_end } = wanted;
-    pb::Compare { result, target, key, range_end, target_union: Some(said) }
+    let KeyRange { key, end: range_end } = key_range;
+    pb::Compare { result, target, key, range_end, target_union: Some(operand) }
 }
 
 pub(crate) fn txn(txn: Txn) -> pb::TxnRequest {
-    let operations = |all: Vec<Operation>| all.into_iter().map(operation).collect();
+    let operations = |all: Vec<TxnOperation>| all.into_iter().map(operation).collect();
     pb::TxnRequest {
         compare: txn.compare.into_iter().map(compare).collect(),
         success: operations(txn.success),

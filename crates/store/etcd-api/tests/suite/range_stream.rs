@@ -1,4 +1,5 @@
-//! `RangeStream`, held against `Range`.
+//! Checks that the chunks of the streaming `RangeStream` RPC add up to the response of the plain
+//! `Range` RPC.
 
 use prost::Message;
 use quorate_etcd_api::Options;
@@ -6,7 +7,7 @@ use quorate_etcd_api::proto::etcdserverpb::kv_client::KvClient;
 use quorate_etcd_api::proto::etcdserverpb::{PutRequest, RangeRequest, RangeResponse};
 use tonic::Code;
 
-use crate::local::{Running, Trouble};
+use crate::local::{InjectedReplicaFaults, TestServer};
 
 fn all() -> RangeRequest {
     RangeRequest { key: vec![0], range_end: vec![0], ..RangeRequest::default() }
@@ -17,9 +18,9 @@ fn put(key: usize, bytes: usize) -> PutRequest {
 }
 
 #[tokio::test]
-async fn the_parts_are_bounded_and_together_are_the_range() {
+async fn chunks_are_bounded_and_concatenate_to_the_range() {
     let options = Options { max_request_bytes: 10_000, ..Options::default() };
-    let running = Running::start_with(options, Vec::new()).await;
+    let running = TestServer::start_with(options, Vec::new()).await;
     let mut client = KvClient::connect(running.url.clone()).await.expect("it listens");
     for key in 0..200 {
         client.put(put(key, if key % 50 > 40 { 9_000 } else { key })).await.expect("it fits");
@@ -33,44 +34,46 @@ async fn the_parts_are_bounded_and_together_are_the_range() {
         RangeRequest { key: "042".into(), ..RangeRequest::default() },
         RangeRequest { key: "none".into(), ..RangeRequest::default() },
     ];
-    for asked in limited.into_iter().chain(others) {
-        let mut parts = client.range_stream(asked.clone()).await.expect("it is read").into_inner();
+    for request in limited.into_iter().chain(others) {
+        let mut chunks =
+            client.range_stream(request.clone()).await.expect("it is read").into_inner();
         let mut whole = RangeResponse::default();
-        while let Some(part) = parts.message().await.expect("it is read") {
-            assert_eq!((whole.header, whole.more, whole.count), (None, false, 0), "{asked:?}");
-            assert!(part.encoded_len() <= 10_000, "{asked:?}");
-            let part = part.range_response.expect("it has one");
-            whole = RangeResponse { kvs: [whole.kvs, part.kvs].concat(), ..part };
+        while let Some(chunk) = chunks.message().await.expect("it is read") {
+            assert_eq!((whole.header, whole.more, whole.count), (None, false, 0), "{request:?}");
+            assert!(chunk.encoded_len() <= 10_000, "{request:?}");
+            let chunk = chunk.range_response.expect("it has one");
+            whole = RangeResponse { kvs: [whole.kvs, chunk.kvs].concat(), ..chunk };
         }
-        let expected = client.range(asked.clone()).await.expect("it is read").into_inner();
-        assert!(whole == expected, "{asked:?}");
+        let expected = client.range(request.clone()).await.expect("it is read").into_inner();
+        assert!(whole == expected, "{request:?}");
     }
-    for asked in
+    for request in
         [RangeRequest { sort_order: 2, ..all() }, RangeRequest { min_mod_revision: 2, ..all() }]
     {
-        let refused = client.range_stream(asked).await.expect_err("it is not offered");
+        let refused = client.range_stream(request).await.expect_err("it is not offered");
         assert_eq!(refused.code(), Code::Unimplemented);
     }
     running.stop().await;
 }
 
-/// The range is larger than all buffers, so its last key is read after it was changed.
+/// All chunks of a streamed range reflect one revision, despite concurrent writes. The range is
+/// larger than all buffers, so its last key is read after it was changed.
 #[tokio::test]
-async fn all_parts_are_of_one_revision() {
-    let running = Running::start(Trouble::default()).await;
+async fn all_chunks_are_read_at_one_revision() {
+    let running = TestServer::start(InjectedReplicaFaults::default()).await;
     let mut writer = KvClient::connect(running.url.clone()).await.expect("it listens");
     for key in 0..30 {
         writer.put(put(key, 1 << 20)).await.expect("it fits");
     }
     let mut reader = KvClient::connect(running.url.clone()).await.expect("it listens");
-    let mut parts = reader.range_stream(all()).await.expect("it is read").into_inner();
+    let mut chunks = reader.range_stream(all()).await.expect("it is read").into_inner();
     for key in [29, 30] {
         writer.put(put(key, 0)).await.expect("it fits");
     }
     let mut revisions = Vec::new();
-    while let Some(part) = parts.message().await.expect("it is read") {
-        let part = part.range_response.expect("it has one");
-        revisions.extend(part.kvs.iter().map(|kv| kv.mod_revision));
+    while let Some(chunk) = chunks.message().await.expect("it is read") {
+        let chunk = chunk.range_response.expect("it has one");
+        revisions.extend(chunk.kvs.iter().map(|kv| kv.mod_revision));
     }
     assert_eq!(revisions, Vec::from_iter(2..32));
     running.stop().await;

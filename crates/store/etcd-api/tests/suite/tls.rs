@@ -1,4 +1,4 @@
-//! Clients that show certificates.
+//! Tests authentication with TLS client certificates.
 
 use std::path::Path;
 use std::process::Command;
@@ -8,39 +8,43 @@ use std::time::Duration;
 use quorate_etcd_api::proto::etcdserverpb::auth_client::AuthClient;
 use quorate_etcd_api::proto::etcdserverpb::{self as pb};
 use quorate_etcd_api::{Listener, connect};
-use quorate_transport::certs::clients::{ClientFiles, make_for_clients};
+use quorate_transport::certs::client_api::{ServerTlsFiles, make_for_clients};
 use tokio::net::TcpListener;
 use tonic::transport::Channel;
 
 use crate::etcdctl::etcdctl;
-use crate::local::{Running, Trouble};
+use crate::local::{InjectedReplicaFaults, TestServer};
 
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A server that asks for certificates, as the files in a folder have it.
-async fn start(folder: &Path) -> (Running, String, Channel) {
+/// Generates certificates in `dir` and starts a server that requires client certificates.
+async fn start(dir: &Path) -> (TestServer, String, Channel) {
     let names = ["127.0.0.1", "localhost"].map(String::from);
-    make_for_clients(folder, &names, &["ann".into()]).expect("the folder is empty");
-    let files = ClientFiles {
-        certificate: folder.join("server.pem"),
-        key: folder.join("server.key"),
-        authority: Some(folder.join("clients.pem")),
+    make_for_clients(dir, &names, &["ann".into()]).expect("the folder is empty");
+    let files = ServerTlsFiles {
+        certificate: dir.join("server.pem"),
+        key: dir.join("server.key"),
+        authority: Some(dir.join("clients.pem")),
     };
     let tcp = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
     let address = tcp.local_addr().expect("it is bound").to_string();
     let server = files.server().expect("they were made so");
     let listener = Listener::tls(tcp, Arc::new(move || server.clone()));
-    let running = Running::start_on(listener, format!("https://{address}"), Trouble::default());
+    let running = TestServer::start_on(
+        listener,
+        format!("https://{address}"),
+        InjectedReplicaFaults::default(),
+    );
     let client = files.client().expect("they were made so");
-    let channel = connect(&address, Some(client), PATIENCE).await.expect("it listens");
+    let channel = connect(&address, Some(client), TIMEOUT).await.expect("it listens");
     (running, address, channel)
 }
 
-/// Switches users on: ann may write a.
+/// Enables auth, with a user ann who may read and write the key a.
 async fn add_ann(channel: Channel) {
     let mut users = AuthClient::new(channel);
     for name in ["root", "ann"] {
-        // Nobody logs in by a password.
+        // These users have no password.
         let options = Some(quorate_etcd_api::proto::authpb::UserAddOptions { no_password: true });
         let (name, password) = (name.into(), String::new());
         let user = pb::AuthUserAddRequest { name, password, options, ..Default::default() };
@@ -61,37 +65,37 @@ async fn add_ann(channel: Channel) {
     users.auth_enable(pb::AuthEnableRequest {}).await.expect("root is there");
 }
 
-/// ann shows her certificate and no password. She is let in by her rights, and nobody is who shows
-/// none; the same holds for JSON.
+/// With only her certificate, ann gets exactly her permissions, over gRPC and JSON. A client
+/// without a certificate is rejected.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs etcdctl, curl"]
-async fn a_certificate_names_a_user() {
-    let folder = tempfile::tempdir().expect("there is room for a folder");
-    let (running, address, channel) = start(folder.path()).await;
+async fn client_certificate_authenticates_a_user() {
+    let dir = tempfile::tempdir().expect("there is room for a folder");
+    let (running, address, channel) = start(dir.path()).await;
     add_ann(channel).await;
-    let at = folder.path().display();
-    let shown = format!("--cert {at}/ann.pem --key {at}/ann.key");
+    let at = dir.path().display();
+    let cert_args = format!("--cert {at}/ann.pem --key {at}/ann.key");
     for url in [&address, &running.url] {
-        let ask = |words: &str| etcdctl(url, &format!("--cacert {at}/clients.pem {words}"), "");
-        let said = ask(&format!("{shown} put a 1"));
-        assert_eq!((&*said.out, &*said.complaint), ("OK\n", ""));
-        let denied = ask(&format!("{shown} put b 1"));
-        assert_eq!(denied.complaint, "Error: etcdserver: permission denied");
-        let status = ask(&format!("{shown} endpoint status"));
+        let ask = |args: &str| etcdctl(url, &format!("--cacert {at}/clients.pem {args}"), "");
+        let output = ask(&format!("{cert_args} put a 1"));
+        assert_eq!((&*output.out, &*output.stderr), ("OK\n", ""));
+        let denied = ask(&format!("{cert_args} put b 1"));
+        assert_eq!(denied.stderr, "Error: etcdserver: permission denied");
+        let status = ask(&format!("{cert_args} endpoint status"));
         assert!(status.out.starts_with(&**url), "{status:?}");
     }
-    let words = format!("--cacert {at}/clients.pem --command-timeout=1s get a");
-    let refused = etcdctl(&address, &words, "");
-    assert!(refused.complaint.starts_with("Error: context deadline"), "{refused:?}");
-    let curl = |words: &str| {
-        let all = format!("-s --cacert {at}/clients.pem {words}");
+    let args = format!("--cacert {at}/clients.pem --command-timeout=1s get a");
+    let refused = etcdctl(&address, &args, "");
+    assert!(refused.stderr.starts_with("Error: context deadline"), "{refused:?}");
+    let curl = |args: &str| {
+        let all = format!("-s --cacert {at}/clients.pem {args}");
         Command::new("curl").args(all.split(' ')).output().expect("curl is installed")
     };
-    let range = format!("{shown} https://{address}/v3/kv/range -d {{\"key\":\"YQ==\"}}");
-    let said = curl(&range);
-    let text = String::from_utf8_lossy(&said.stdout).into_owned();
+    let range = format!("{cert_args} https://{address}/v3/kv/range -d {{\"key\":\"YQ==\"}}");
+    let output = curl(&range);
+    let text = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(text.contains(r#""value":"MQ==""#), "{text}");
-    let health = curl(&format!("{shown} https://{address}/health"));
+    let health = curl(&format!("{cert_args} https://{address}/health"));
     assert_eq!(health.stdout, br#"{"health":"true","reason":""}"#);
     assert!(!curl(&format!("https://{address}/health")).status.success());
     running.stop().await;

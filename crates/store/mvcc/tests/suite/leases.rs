@@ -1,11 +1,11 @@
-//! Leases, and the keys that live by them.
+//! Tests leases and their attached keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_mvcc::{Command, Done, Error, Put, Range, Store, TTL_MAX, Wanted};
+use quorate_mvcc::{Command, CommandResult, Error, KeyRange, Put, Range, Store, TTL_MAX};
 
-use crate::damage;
-use crate::draw::Draw;
+use crate::decoder_fuzzing;
+use crate::request_generator::RequestGenerator;
 
 fn put(key: &[u8], lease: i64) -> Command {
     Command::Put(Put { key: key.into(), lease, ..Put::default() })
@@ -16,28 +16,29 @@ fn keys(store: &Store, lease: i64) -> Vec<Vec<u8>> {
     lease.keys.iter().map(|key| key.to_vec()).collect()
 }
 
-/// Two sessions write a, b and c. The first ends: its keys go in one revision, and the others stay.
+/// Keys a, b and c are attached to two leases. Revoking the first deletes its keys in one revision
+/// and leaves the other key.
 #[test]
-fn a_lease_takes_its_keys_with_it() {
+fn revoking_a_lease_deletes_its_keys() {
     let mut store = Store::default();
     let mut done = |command| store.apply(&command);
     assert_eq!(done(put(b"a", 7)), Err(Error::LeaseNotFound));
-    assert_eq!(done(Command::Grant { id: 7, ttl: 10 }), Ok(Done::Lease(1)));
-    assert_eq!(done(Command::Grant { id: 8, ttl: 10 }), Ok(Done::Lease(1)));
+    assert_eq!(done(Command::Grant { id: 7, ttl: 10 }), Ok(CommandResult::Lease(1)));
+    assert_eq!(done(Command::Grant { id: 8, ttl: 10 }), Ok(CommandResult::Lease(1)));
     for (key, lease) in [(b"b", 7), (b"a", 7), (b"c", 8)] {
         assert!(done(put(key, lease)).is_ok());
     }
-    assert_eq!(done(Command::Revoke(7)), Ok(Done::Lease(5)));
+    assert_eq!(done(Command::Revoke(7)), Ok(CommandResult::Lease(5)));
     assert_eq!(done(Command::Revoke(7)), Err(Error::LeaseNotFound));
-    let all = store.range(&Range { wanted: Wanted::all(), ..Range::default() });
+    let all = store.range(&Range { key_range: KeyRange::all(), ..Range::default() });
     let left: Vec<Vec<u8>> =
         all.expect("it can be read").found.iter().map(|one| one.key.to_vec()).collect();
     assert_eq!(left, [b"c"]);
 }
 
-/// A put moves its key to its lease, or to none; one that keeps the lease does not.
+/// A put attaches its key to its lease, or detaches it, unless it has `ignore_lease`.
 #[test]
-fn a_key_lives_by_the_lease_of_its_last_put() {
+fn key_is_attached_to_the_lease_of_its_last_put() {
     let mut store = Store::default();
     for id in [1, 2] {
         store.grant(id, 10).expect("the number is free");
@@ -53,16 +54,16 @@ fn a_key_lives_by_the_lease_of_its_last_put() {
     assert_eq!(keys(&store, 2), Vec::<Vec<u8>>::new());
 }
 
-/// A leader that was cut off finds that a lease has run out. Meanwhile another leads, with whom the
-/// client has renewed it: the lease stays.
+/// A partitioned leader sees a lease expire while the client has renewed it with the new leader.
+/// The lease must survive.
 #[test]
-fn only_the_last_who_counts_ends_a_lease() {
+fn expiry_from_a_stale_term_is_ignored() {
     let mut store = Store::default();
     store.grant(1, 10).expect("the number is free");
     let old = Command::Expire { ids: vec![1], term: 3 };
-    store.apply(&Command::CountIn(3)).expect("it is never refused");
-    store.apply(&Command::CountIn(4)).expect("it is never refused");
-    store.apply(&Command::CountIn(3)).expect("it is never refused");
+    store.apply(&Command::SetLessorTerm(3)).expect("it is never refused");
+    store.apply(&Command::SetLessorTerm(4)).expect("it is never refused");
+    store.apply(&Command::SetLessorTerm(3)).expect("it is never refused");
     store.apply(&old).expect("it is never refused");
     assert!(store.lease(1).is_some());
     store.apply(&Command::Expire { ids: vec![1], term: 4 }).expect("it is never refused");
@@ -70,12 +71,12 @@ fn only_the_last_who_counts_ends_a_lease() {
 }
 
 #[test]
-fn what_no_lease_can_be_is_refused() {
+fn invalid_grants_are_rejected() {
     let mut store = Store::default();
     for (id, ttl, refused) in [
         (0, 10, Error::LeaseExists),
         (-1, 10, Error::LeaseExists),
-        (1, TTL_MAX + 1, Error::LeaseTooLong),
+        (1, TTL_MAX + 1, Error::LeaseTtlTooLarge),
     ] {
         assert_eq!(store.grant(id, ttl), Err(refused));
     }
@@ -83,15 +84,16 @@ fn what_no_lease_can_be_is_refused() {
     assert_eq!(store.grant(1, 1), Err(Error::LeaseExists));
 }
 
-/// Whatever happens, a lease has the keys whose last put names it; so does one that was loaded.
+/// After any commands, and after a reload, each lease holds exactly the keys whose last put names
+/// it.
 #[test]
-fn a_lease_has_the_keys_that_name_it() {
+fn lease_key_sets_match_the_keys_lease_ids() {
     let mut met = 0;
     for seed in 0..100 {
-        let mut draw = Draw::new(seed);
-        draw.leases = true;
-        let store = damage::store(&mut draw, 80);
-        let all = store.range(&Range { wanted: Wanted::all(), ..Range::default() });
+        let mut generator = RequestGenerator::new(seed);
+        generator.leases = true;
+        let store = decoder_fuzzing::random_store(&mut generator, 80);
+        let all = store.range(&Range { key_range: KeyRange::all(), ..Range::default() });
         let mut named = BTreeMap::<i64, BTreeSet<_>>::new();
         for one in all.expect("it can be read").found {
             named.entry(one.lease).or_default().insert(one.key);

@@ -1,62 +1,65 @@
-//! The store beside what etcd 3.4.23 answered to the same requests, and beside a model that keeps
-//! every state.
+//! Tests the store against recorded responses of etcd 3.4.23, and against a model that keeps every
+//! revision in full.
 
-mod answers;
-mod archived;
-mod damage;
-mod draw;
-mod events;
-mod garbage;
-mod kept;
+mod auth;
+mod decoder_fuzzing;
+mod encoding;
+mod garbage_collection;
 mod leases;
 mod members;
-mod model;
-mod reading;
-mod space;
-mod users;
+mod quota;
+mod recorded_requests;
+mod recorded_responses;
+mod reference_model;
+mod request_generator;
+mod value_spilling;
+mod watch_events;
 
-use quorate_mvcc::{Error, Operation, Put, Store, Txn};
+use quorate_mvcc::{Error, Put, Store, Txn, TxnOperation};
 use serde_json::Value as Json;
 
-/// Requests and answers, recorded from etcd; a line each.
+/// Requests and responses recorded from etcd, one pair per line.
 const RECORDED: &str = include_str!("../golden/etcd-3.4.23.jsonl");
 
-/// Works off what was recorded, and compares every answer and every hash.
+/// Replays requests recorded from etcd against a new store, and compares every response and hash
+/// with etcd's. Returns the number of lines.
 fn replay(recorded: &str) -> usize {
     let mut store = Store::default();
     for (at, line) in recorded.lines().enumerate() {
         let line: Json = serde_json::from_str(line).expect("a line is an object");
-        let given = answers::answer(&mut store, &line);
-        let said = answers::said(&line);
-        assert_eq!(given, said, "line {}: {line:#}", at + 1);
+        let actual = recorded_responses::answer(&mut store, &line);
+        let expected = recorded_responses::recorded_response(&line);
+        assert_eq!(actual, expected, "line {}: {line:#}", at + 1);
     }
     recorded.lines().count()
 }
 
 #[test]
-fn it_answers_as_etcd_does() {
+fn responses_match_the_etcd_recording() {
     assert!(replay(RECORDED) > 500);
 }
 
-/// A longer recording, as `benches/etcd/record.py` makes it.
+/// Checks the store's responses against a longer recording of etcd's, made by
+/// `benches/etcd/record.py`.
 #[test]
 #[ignore = "needs QUORATE_ETCD_RECORDED"]
-fn it_answers_as_etcd_does_for_long() {
+fn responses_match_a_long_etcd_recording() {
     let path =
         std::env::var_os("QUORATE_ETCD_RECORDED").expect("QUORATE_ETCD_RECORDED names a recording");
     let recorded = std::fs::read_to_string(&path).expect("the recording can be read");
     assert!(replay(&recorded) > 0, "the recording is empty");
 }
 
-/// To keep the value of a key that is not there: etcd refuses that too.
+/// A rejected transaction leaves the store unchanged. Here its second put has `ignore_value` on a
+/// missing key, which etcd also rejects.
 #[test]
 fn a_transaction_that_is_refused_changes_nothing() {
     let mut store = Store::default();
     let put = Put { key: b"b".into(), value: b"1".into(), ..Put::default() };
     store.put(&put).expect("it has a key");
     let before = store.clone();
-    let new = Operation::Put(Put { key: b"a".into(), value: b"2".into(), ..Put::default() });
-    let kept = Operation::Put(Put { key: b"c".into(), ignore_value: true, ..Put::default() });
+    let new = TxnOperation::Put(Put { key: b"a".into(), value: b"2".into(), ..Put::default() });
+    let kept = TxnOperation::Put(Put { key: b"c".into(), ignore_value: true, ..Put::default() });
     let txn = Txn { success: vec![new, kept], ..Txn::default() };
     assert_eq!(store.txn(&txn), Err(Error::KeyNotFound));
     assert_eq!(store, before);

@@ -1,42 +1,42 @@
-//! The list of members.
+//! Tests changes of the member list.
 
-use quorate_mvcc::{Command, Done, Error, Member, MemberChange, Store};
+use quorate_mvcc::{Command, CommandResult, Error, Member, MemberChange, Store};
 
 fn member(at: &str, learner: bool) -> Member {
     Member { peers: vec![format!("http://{at}")], learner, ..Member::default() }
 }
 
-/// Three members with room for two more: p1 is replaced by p3, which learns at first, and p4 is the
-/// last that there can be.
+/// A cluster of three has five member slots. p1 is replaced by p3, which starts as a learner, and
+/// p4 takes the last slot.
 #[test]
-fn numbers_are_given_once() {
+fn member_numbers_are_never_reused() {
     let mut store = Store::default();
-    let found = |seats| {
+    let bootstrap = |slots| {
         let members = ["a", "b", "c"].map(|at| member(at, false)).into();
-        MemberChange::Found { members, seats }
+        MemberChange::Bootstrap { members, slots }
     };
-    for (change, due) in [
-        (MemberChange::Remove(0), Err(Error::NoMember)),
-        (found(5), Ok(0)),
-        // Another leader may say it again.
-        (found(9), Ok(0)),
+    for (change, expected) in [
+        (MemberChange::Remove(0), Err(Error::MemberNotFound)),
+        (bootstrap(5), Ok(0)),
+        // A later leader may repeat the bootstrap command.
+        (bootstrap(9), Ok(0)),
         (MemberChange::Add(member("b", false)), Err(Error::PeerExists)),
         (MemberChange::Remove(1), Ok(1)),
-        (MemberChange::Remove(1), Err(Error::NoMember)),
+        (MemberChange::Remove(1), Err(Error::MemberNotFound)),
         (MemberChange::Add(member("b", true)), Ok(3)),
         (MemberChange::Add(member("d", true)), Err(Error::TooManyLearners)),
         (MemberChange::Promote(3), Ok(3)),
         (MemberChange::Promote(3), Err(Error::NotLearner)),
-        (MemberChange::Move(3, vec!["http://c".into()]), Err(Error::PeerExists)),
-        (MemberChange::Move(3, vec!["http://b".into()]), Ok(3)),
+        (MemberChange::UpdatePeerUrls(3, vec!["http://c".into()]), Err(Error::PeerExists)),
+        (MemberChange::UpdatePeerUrls(3, vec!["http://b".into()]), Ok(3)),
         (MemberChange::Publish(3, "p3".into(), vec!["http://x".into()]), Ok(3)),
         (MemberChange::Add(member("d", false)), Ok(4)),
         (MemberChange::Remove(4), Ok(4)),
-        (MemberChange::Add(member("d", false)), Err(Error::NoSeat)),
+        (MemberChange::Add(member("d", false)), Err(Error::MemberSlotsExhausted)),
     ] {
         let command = Command::Members(change);
         assert_eq!(Command::decode(&command.encode()), Ok(command.clone()));
-        assert_eq!(store.apply(&command), due.map(Done::Member), "{command:?}");
+        assert_eq!(store.apply(&command), expected.map(CommandResult::Member), "{command:?}");
     }
     let numbers: Vec<u16> = store.members().iter().map(|(number, _)| number).collect();
     assert_eq!(numbers, [0, 2, 3]);

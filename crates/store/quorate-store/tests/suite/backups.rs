@@ -1,24 +1,24 @@
-//! Backups of real groups, and groups that are made from them.
+//! Tests `backup` and `restore` with real processes.
 
 use std::fs;
 use std::path::Path;
 
-use crate::groups::{Group, etcdctl};
-use crate::program::{Said, words};
+use crate::cluster_end_to_end::{TestCluster, etcdctl};
+use crate::program::{ProgramOutput, run_args};
 
-fn run(line: &[&str]) -> Said {
-    words(line)
+fn run(line: &[&str]) -> ProgramOutput {
+    run_args(line)
 }
 
-/// Three keys, one of them in the past; the last write came after the backup, and a client has seen
-/// its revision. In the new group it is told that this revision is compacted.
+/// A cluster restored from a backup has the backup's keys. A client that saw the revision of a
+/// write made after the backup gets a compaction error from it.
 #[test]
 #[ignore = "needs etcdctl"]
-fn a_new_group_goes_on_from_a_backup() {
+fn restored_group_continues_from_a_backup() {
     let folder = tempfile::tempdir().expect("there is room");
     let at = |name: &str| folder.path().join(name).display().to_string();
     let (file, new) = (at("store.db"), at("new"));
-    let group = Group::start("up raft --nodes 3", &folder.path().join("old"));
+    let group = TestCluster::start("up raft --nodes 3", &folder.path().join("old"));
     let client = group.processes[0].2.clone();
     etcdctl(&group, &["put", "greeting", "hello"]);
     etcdctl(&group, &["put", "greeting", "again"]);
@@ -29,7 +29,7 @@ fn a_new_group_goes_on_from_a_backup() {
     let restored = run(&["restore", &file, "--data", &new]);
     assert_eq!(restored.code, 0, "{}", restored.err);
     assert!(restored.out.contains("from revision 1000000003"), "{}", restored.out);
-    let group = Group::start("up raft --nodes 3", Path::new(&new));
+    let group = TestCluster::start("up raft --nodes 3", Path::new(&new));
     let got = etcdctl(&group, &["get", "greeting", "--print-value-only"]);
     assert_eq!(got, "again\n");
     let watch = std::process::Command::new("etcdctl")
@@ -37,10 +37,10 @@ fn a_new_group_goes_on_from_a_backup() {
         .args(["--endpoints", &group.processes[0].2, "watch", "late", "--rev=5"])
         .output()
         .expect("it is there");
-    let told = String::from_utf8_lossy(&watch.stderr).into_owned();
-    assert!(told.contains("required revision has been compacted"), "{told}");
+    let message = String::from_utf8_lossy(&watch.stderr).into_owned();
+    assert!(message.contains("required revision has been compacted"), "{message}");
     assert_eq!(run(&["restore", &file, "--data", &new]).code, 2, "the folder is taken");
-    // Without its hash it is like the database of a dead etcd.
+    // Without its hash, the backup looks like the database of a stopped etcd.
     let (bytes, snap) =
         (fs::read(&file).expect("it is there"), folder.path().join("etcd/member/snap"));
     let bare = &bytes[..bytes.len() - 32];
@@ -59,11 +59,11 @@ fn a_damaged_backup_leaves_nothing_behind() {
     let folder = tempfile::tempdir().expect("there is room");
     let at = |name: &str| folder.path().join(name).display().to_string();
     let (file, new) = (at("store.db"), at("new"));
-    for (bytes, told) in [(&b"text"[..], "it is no backup"), (&[], "it is no backup")] {
+    for (bytes, message) in [(&b"text"[..], "it is not a backup"), (&[], "it is not a backup")] {
         fs::write(&file, bytes).expect("there is room");
         let refused = run(&["restore", &file, "--data", &new]);
         assert_eq!(refused.code, 3, "{}", refused.err);
-        assert!(refused.err.contains(told), "{}", refused.err);
+        assert!(refused.err.contains(message), "{}", refused.err);
     }
     let nobody = run(&["backup", "--from", "127.0.0.1:1", &at("other.db")]);
     assert!(nobody.code != 0 && nobody.err.contains("does not answer"), "{}", nobody.err);

@@ -1,14 +1,14 @@
-//! The program as its users meet it: words in, text and exit codes out.
+//! End-to-end tests of `quorate-store`: they pass arguments and check the output and exit code.
 
+mod auth;
 mod backups;
-mod groups;
-mod limits;
+mod cluster_end_to_end;
 mod members;
+mod open_file_limit;
 #[allow(dead_code)]
 #[path = "../../../../model/quorate/tests/suite/program.rs"]
 mod program;
 mod upgrades;
-mod users;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-store");
 

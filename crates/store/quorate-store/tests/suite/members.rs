@@ -1,59 +1,59 @@
-//! Members of real groups that come and go.
+//! Tests membership changes with real processes.
 
 use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::groups::{Group, etcdctl};
-use crate::program::words;
+use crate::cluster_end_to_end::{TestCluster, etcdctl};
+use crate::program::run_args;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 fn kill(pid: u32) {
     let killed = Command::new("kill").args(["-9", &pid.to_string()]).status();
     assert!(killed.expect("there is kill").success());
 }
 
-/// Waits until something holds.
-fn until(what: &str, holds: impl Fn() -> bool) {
-    let until = Instant::now() + PATIENCE;
+/// Polls until `holds` returns true, and fails with `message` after the timeout.
+fn until(message: &str, holds: impl Fn() -> bool) {
+    let until = Instant::now() + TEST_TIMEOUT;
     while !holds() {
-        assert!(Instant::now() < until, "{what}");
+        assert!(Instant::now() < until, "{message}");
         sleep(Duration::from_millis(50));
     }
 }
 
-/// The identifier of the member with a name.
-fn member(group: &Group, name: &str) -> Option<String> {
+/// Returns the ID of the member with this name.
+fn member_id(group: &TestCluster, name: &str) -> Option<String> {
     let all = etcdctl(group, &["member", "list"]);
     let line = all.lines().find(|line| line.contains(&format!(", {name}, ")))?;
     Some(line.split(", ").next().expect("it has one").into())
 }
 
-/// Ends a process that the test has started, however the test ends.
-struct Joined(Child);
+/// Kills a child process when the test ends, even by a panic.
+struct KillOnDrop(Child);
 
-impl Drop for Joined {
+impl Drop for KillOnDrop {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
 }
 
-/// p2's machine is gone for good. p3 joins, p2 is taken out of the list, and then p1 dies: p0 and
-/// p3 are a majority, so nothing that was confirmed is lost, and writes go on. When p2 comes back
-/// with its old data it is told that it is no member, and ends.
+/// p2 fails permanently. p3 joins, p2 is removed, and then p1 crashes. p0 and p3 form a majority,
+/// so no acknowledged write is lost and writes continue. When p2 restarts with its old data, it
+/// learns that it was removed and exits.
 #[test]
 #[ignore = "needs etcdctl"]
 fn a_dead_member_is_replaced() {
     let folder = tempfile::tempdir().expect("there is room");
-    let mut group = Group::start("up raft --nodes 3", folder.path());
+    let mut group = TestCluster::start("up raft --nodes 3", folder.path());
     etcdctl(&group, &["put", "greeting", "hello"]);
-    until("the members are in the list", || member(&group, "p2").is_some());
-    let dead = member(&group, "p2").expect("it is a member");
+    until("the members are in the list", || member_id(&group, "p2").is_some());
+    let dead = member_id(&group, "p2").expect("it is a member");
     kill(group.processes[2].0);
-    let like = folder.path().join("p0.toml").display().to_string();
-    let joined = words(&["join", &like]);
+    let config_file = folder.path().join("p0.toml").display().to_string();
+    let joined = run_args(&["join", &config_file]);
     assert_eq!(joined.code, 0, "{}", joined.err);
     assert!(joined.out.starts_with("p3 is member "), "{}", joined.out);
     let serve = |which: u16| {
@@ -64,14 +64,14 @@ fn a_dead_member_is_replaced() {
             .spawn()
             .expect("the program starts")
     };
-    let _p3 = Joined(serve(3));
+    let _p3 = KillOnDrop(serve(3));
     let config = std::fs::read_to_string(folder.path().join("p3.toml")).expect("it was written");
     let address = config.lines().filter_map(|line| line.strip_prefix("clients = ")).next_back();
     let address = address.expect("it has one").trim_matches('"').to_string();
     group.processes.push((0, false, address));
     etcdctl(&group, &["member", "remove", &dead]);
-    assert_eq!(member(&group, "p2"), None);
-    // p3 votes once it has everything: only then can p1 be spared.
+    assert_eq!(member_id(&group, "p2"), None);
+    // p3 becomes a voter once it has caught up. Only then may p1 fail.
     until("p3 votes", || {
         let line = format!("--endpoints={}", group.processes[3].2);
         let status = Command::new("etcdctl")
@@ -86,7 +86,7 @@ fn a_dead_member_is_replaced() {
     etcdctl(&group, &["put", "after", "p1 and p2"]);
     let got = etcdctl(&group, &["get", "greeting", "--print-value-only"]);
     assert_eq!(got, "hello\n");
-    let mut back = Joined(serve(2));
-    let ended = back.0.wait().expect("it ends by itself");
+    let mut restarted = KillOnDrop(serve(2));
+    let ended = restarted.0.wait().expect("it ends by itself");
     assert!(ended.success(), "a member that was removed ends as it should: {ended}");
 }

@@ -1,15 +1,15 @@
-//! States that take the place of what a protocol has dropped of its log.
+//! Checkpoints: writing snapshots to disk so that compacted log entries can be deleted.
 //!
-//! The protocol drops a part of its log when its application has a state that stands for it. On the
-//! disk that part stays until the state is there too, which is written while the log goes on. So
-//! the records that say what was dropped are not written: after a crash the log is longer than it
-//! was, and the protocol drops the same once more.
+//! The protocol compacts its log once the application has a snapshot that covers the entries. On
+//! disk the entries stay until the snapshot is durable, and it is written in the background. So
+//! compaction records are not written: after a crash the log is longer again, and the protocol
+//! repeats the compaction.
 //!
-//! A state is written only once the log has grown by as many bytes as the last state had. So states
-//! take at most about twice the bytes of the records, however often the protocol drops.
+//! A snapshot is written only when the log has grown by the size of the previous one. So snapshots
+//! add at most about twice the bytes of the records, however often the protocol compacts.
 //!
-//! A state that came from another process is written at once, with all that survives: the log here
-//! does not have what made it.
+//! A snapshot received from another process is written at once, with the stable state, because the
+//! local log lacks its entries.
 
 use std::ops::Range;
 
@@ -17,59 +17,61 @@ use quorate_kernel::Protocol;
 use quorate_wal::{Disk, Error};
 
 use super::Node;
-use crate::application::{Application, Sealed};
-use crate::storage::Progress;
+use crate::application::{Application, SnapshotStream};
+use crate::storage::CheckpointProgress;
 
-/// The message if a state cannot be written; the next one is tried when it is due.
-const NO_ROOM: &str = "no room for the state: the log stays as long as it is";
+/// The warning when a snapshot does not fit on the disk. The next one is tried when it is due.
+const DISK_FULL_WARNING: &str = "no room for the state: the log stays as long as it is";
 
-/// The state that was kept last, and its way to the disk.
+/// The latest snapshot, and the progress of writing it to disk.
 #[derive(Debug, Default)]
-pub(super) struct Checkpoints {
-    /// The bytes of the records since the last commit that say that something was dropped.
-    drops: Vec<Range<usize>>,
-    /// The one that is being written.
-    saving: Option<Box<dyn Sealed>>,
-    /// The one that stands for the last drop, once the application has got there, and whether it
-    /// is to be written next.
-    latest: Option<Box<dyn Sealed>>,
+pub(super) struct CheckpointState {
+    /// The byte ranges, in the buffer of uncommitted records, of those that compact the protocol's
+    /// log and so are left out of the write-ahead log.
+    compaction_records: Vec<Range<usize>>,
+    /// The snapshot that is being written to disk in the background, if any.
+    saving: Option<Box<dyn SnapshotStream>>,
+    /// The snapshot for the last compaction, once the application has taken it. `is_due` is true if
+    /// it is to be written next.
+    latest: Option<Box<dyn SnapshotStream>>,
     is_due: bool,
-    /// True if the log is to be replaced at once.
+    /// True if the write-ahead log must be replaced at once by the stable state and the snapshot,
+    /// instead of checkpointed in the background.
     replaces: bool,
 }
 
-impl Checkpoints {
-    /// The checkpoints of a process whose latest state is on its disk.
-    pub(super) fn restored(latest: Option<Box<dyn Sealed>>) -> Self {
+impl CheckpointState {
+    /// Creates the state of a process whose latest snapshot is already on disk.
+    pub(super) fn restored(latest: Option<Box<dyn SnapshotStream>>) -> Self {
         Self { latest, ..Self::default() }
     }
 
-    /// These bytes of the records say that something was dropped.
-    pub(super) fn dropped_by(&mut self, bytes: Range<usize>) {
-        self.drops.push(bytes);
+    /// Notes that this byte range of the uncommitted records holds a record that compacts the
+    /// protocol's log.
+    pub(super) fn mark_compaction(&mut self, bytes: Range<usize>) {
+        self.compaction_records.push(bytes);
     }
 
-    /// True if something was dropped since the last commit.
-    pub(super) fn has_drops(&self) -> bool {
-        !self.drops.is_empty()
+    /// Returns whether the log was compacted since the last commit.
+    pub(super) fn has_compaction(&self) -> bool {
+        !self.compaction_records.is_empty()
     }
 
-    /// True if one is being written, or to be.
+    /// Returns whether a snapshot is being written or is due.
     pub(super) fn is_saving(&self) -> bool {
         self.saving.is_some() || self.is_due && self.latest.is_some()
     }
 
-    /// The state that was kept last.
-    pub(super) fn latest(&self) -> Option<&dyn Sealed> {
+    pub(super) fn latest(&self) -> Option<&dyn SnapshotStream> {
         self.latest.as_deref()
     }
 
-    /// Takes what says that something was dropped out of the records.
-    fn leave_out(&mut self, records: &mut Vec<u8>) {
-        for bytes in self.drops.drain(..).rev() {
+    /// Removes the compaction records from `records`.
+    fn strip_compactions(&mut self, records: &mut Vec<u8>) {
+        for bytes in self.compaction_records.drain(..).rev() {
             records.drain(bytes);
         }
-        // The first byte says what they are.
+        // Only the tag byte is left.
         if records.len() == 1 {
             records.clear();
         }
@@ -77,61 +79,61 @@ impl Checkpoints {
 }
 
 impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
-    /// Brings what the steps have stored to the disk.
+    /// Makes the buffered records durable, and advances any checkpoint.
     pub(super) fn store(&mut self) -> Result<(), Error> {
         if let Some(recording) = &mut self.recording {
             recording.flush();
         }
-        if self.checkpoints.has_drops() {
-            // A trace has all records, so the log has them too.
-            let is_due = self.storage.has_outgrown_state();
+        if self.checkpoints.has_compaction() {
+            // A trace contains all records, so while tracing the log must contain them too.
+            let is_due = self.storage.has_outgrown_snapshot();
             let replaces = self.recording.is_some() || self.application.replaces_log(is_due);
             self.checkpoints.replaces |= replaces;
             if self.checkpoints.replaces {
-                return self.begin_anew();
+                return self.replace_log();
             }
-            self.checkpoints.leave_out(&mut self.records);
+            self.checkpoints.strip_compactions(&mut self.records);
             (self.checkpoints.latest, self.checkpoints.is_due) = (None, is_due);
         }
-        if let Some(state) = self.application.take_sealed() {
-            self.checkpoints.latest = Some(state);
+        if let Some(snapshot) = self.application.take_snapshot() {
+            self.checkpoints.latest = Some(snapshot);
         }
         let bytes = self.records.len();
         if bytes > 0 {
             self.storage.append(&mut self.records)?;
         }
-        self.save(bytes)
+        self.advance_checkpoint(bytes)
     }
 
-    /// Puts all that survives, with the state of the application, in the place of the log.
-    fn begin_anew(&mut self) -> Result<(), Error> {
+    /// Replaces the log with the stable state and the application's snapshot.
+    fn replace_log(&mut self) -> Result<(), Error> {
         self.application.flush();
         let checkpoints = &mut self.checkpoints;
-        if let Some(state) = self.application.take_sealed() {
-            checkpoints.latest = Some(state);
+        if let Some(snapshot) = self.application.take_snapshot() {
+            checkpoints.latest = Some(snapshot);
         }
-        let state = (checkpoints.latest(), self.application.part_bytes());
-        self.storage.replace_log::<P>(&self.stable, state)?;
-        *checkpoints = Checkpoints::restored(checkpoints.latest.take());
+        let snapshot = (checkpoints.latest(), self.application.chunk_bytes());
+        self.storage.replace_log::<P>(&self.stable, snapshot)?;
+        *checkpoints = CheckpointState::restored(checkpoints.latest.take());
         self.records.clear();
         Ok(())
     }
 
-    /// Goes on with a state, if there is one to be written: by one part, and by as many bytes as
-    /// the log has just grown, so that it ends before the log has outgrown it.
-    fn save(&mut self, mut bytes: usize) -> Result<(), Error> {
+    /// Starts or continues a due checkpoint. Writes at least one piece, and as many bytes as the
+    /// log just grew, so that the checkpoint finishes before the log outgrows it.
+    fn advance_checkpoint(&mut self, mut bytes: usize) -> Result<(), Error> {
         let checkpoints = &mut self.checkpoints;
-        while let Some(state) = &mut checkpoints.saving {
-            match self.storage.write_checkpoint(&mut **state)? {
-                Progress::Goes(written) if written < bytes => {
+        while let Some(snapshot) = &mut checkpoints.saving {
+            match self.storage.write_checkpoint(&mut **snapshot)? {
+                CheckpointProgress::InProgress(written) if written < bytes => {
                     bytes -= written;
                     continue;
                 }
-                Progress::Goes(_) => {}
-                Progress::Done => checkpoints.saving = None,
-                // It is written when the next one is due; until then the log is longer.
-                Progress::GivenUp => {
-                    tracing::warn!("{NO_ROOM}");
+                CheckpointProgress::InProgress(_) => {}
+                CheckpointProgress::Done => checkpoints.saving = None,
+                // Retry when the next snapshot is due; until then the log stays longer.
+                CheckpointProgress::Aborted => {
+                    tracing::warn!("{DISK_FULL_WARNING}");
                     checkpoints.saving = None;
                 }
             }
@@ -140,9 +142,9 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
         if checkpoints.latest.is_none() || !std::mem::take(&mut checkpoints.is_due) {
             return Ok(());
         }
-        match self.storage.plan_checkpoint::<P>(&self.stable, self.application.part_bytes()) {
-            Ok(()) => checkpoints.saving = checkpoints.latest().map(Sealed::rewound),
-            Err(Error::Full { .. }) => tracing::warn!("{NO_ROOM}"),
+        match self.storage.begin_checkpoint::<P>(&self.stable, self.application.chunk_bytes()) {
+            Ok(()) => checkpoints.saving = checkpoints.latest().map(SnapshotStream::rewound),
+            Err(Error::Full { .. }) => tracing::warn!("{DISK_FULL_WARNING}"),
             Err(error) => return Err(error),
         }
         Ok(())

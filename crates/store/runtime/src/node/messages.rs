@@ -1,107 +1,109 @@
-//! The bytes that nodes send each other.
+//! Encoding and decoding of the messages between nodes.
 
 use bytes::Bytes;
-use quorate_kernel::engine::{Occurrence, decode_for, encode};
-use quorate_kernel::{Garbled, Process, Protocol};
+use quorate_kernel::engine::{HandlerEvent, decode_for, encode};
+use quorate_kernel::{DecodeError, Process, Protocol};
 use quorate_wal::Disk;
 
-use super::{BATCHES_BYTES, LAST_PART, MESSAGE, Node, PART, RECEIPT, TRACED, WITH_STATE, WORDS};
+use super::{
+    APPLICATION, BATCHES_BYTES, CHUNK, CHUNK_ACK, LAST_CHUNK, MESSAGE, Node, TRACED, WITH_SNAPSHOT,
+};
 use crate::application::Application;
 
-/// The size above which a message is lost while the application is congested, in bytes.
+/// While the application is congested, protocol messages above this size in bytes are dropped.
 const SMALL_BYTES: usize = 1 << 10;
 
 impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
-    /// Something arrives: a message of the protocol, or words of the application.
+    /// Handles bytes from a peer: a protocol message, an application message or a snapshot chunk.
     ///
     /// # Errors
-    /// If it is none of this protocol; nothing has changed then.
-    pub fn hear(&mut self, from: Process, heard: &Bytes, now: u64) -> Result<(), Garbled> {
-        if from.0 >= self.place.group.n {
-            self.garbled += 1;
-            return Err(Garbled);
+    /// If the bytes cannot be decoded; the protocol's state is then unchanged.
+    pub fn receive(&mut self, from: Process, bytes: &Bytes, now: u64) -> Result<(), DecodeError> {
+        if from.0 >= self.setup.group.n {
+            self.undecodable += 1;
+            return Err(DecodeError);
         }
-        let Some((batches, _)) = heard.split_first_chunk::<BATCHES_BYTES>() else {
-            self.garbled += 1;
-            return Err(Garbled);
+        let Some((batches, _)) = bytes.split_first_chunk::<BATCHES_BYTES>() else {
+            self.undecodable += 1;
+            return Err(DecodeError);
         };
-        self.storage.logs().hears(from, u64::from_le_bytes(*batches));
-        let heard = &heard.slice(BATCHES_BYTES..);
-        let read = match heard.split_first() {
-            Some((&WORDS, words)) => {
-                self.given.extend(self.application.on_message(from, words));
-                self.take_given(now);
+        self.storage.logs().observe_length(from, u64::from_le_bytes(*batches));
+        let bytes = &bytes.slice(BATCHES_BYTES..);
+        let read = match bytes.split_first() {
+            Some((&APPLICATION, payload)) => {
+                self.inputs.extend(self.application.on_message(from, payload));
+                self.drain_inputs(now);
                 return Ok(());
             }
-            Some((&MESSAGE, _)) if heard.len() > SMALL_BYTES && self.application.is_congested() => {
+            Some((&MESSAGE, _)) if bytes.len() > SMALL_BYTES && self.application.is_congested() => {
                 return Ok(());
             }
-            Some((&(PART | LAST_PART | RECEIPT), _)) => {
-                match self.hear_transfer(from, heard, now) {
+            Some((&(CHUNK | LAST_CHUNK | CHUNK_ACK), _)) => {
+                match self.receive_transfer(from, bytes, now) {
                     Ok(None) => return Ok(()),
-                    Ok(Some(last)) => self.read(from, &last, true),
-                    Err(garbled) => Err(garbled),
+                    Ok(Some(last)) => self.decode_traced(from, &last, true),
+                    Err(error) => Err(error),
                 }
             }
-            _ => self.read(from, heard, false),
+            _ => self.decode_traced(from, bytes, false),
         };
-        let (message, sent) = read.inspect_err(|_| self.garbled += 1)?;
+        let (message, sent) = read.inspect_err(|_| self.undecodable += 1)?;
         if let Some(recording) = &mut self.recording {
             recording.received(now, from, sent.unwrap_or(0));
         }
-        if self.manner.is_some() && P::is_signed(&self.place.config) {
-            self.seen.push(message.clone());
+        if self.strategy.is_some() && P::is_signed(&self.setup.config) {
+            self.received.push(message.clone());
         }
-        self.step(Occurrence::Message(from, message), now);
+        self.step(HandlerEvent::Message(from, message), now);
         Ok(())
     }
 
-    /// A message, and the event in which it was sent, of a group that writes a trace. With
-    /// `has_parts`, parts of its state have come before.
-    fn read(
+    /// Decodes a message and, while tracing, the index of its send event. `has_chunks` is true if
+    /// earlier chunks of its snapshot have arrived.
+    fn decode_traced(
         &mut self,
         from: Process,
-        heard: &Bytes,
-        has_parts: bool,
-    ) -> Result<(P::Message, Option<u32>), Garbled> {
+        bytes: &Bytes,
+        has_chunks: bool,
+    ) -> Result<(P::Message, Option<u32>), DecodeError> {
         if self.recording.is_none() {
-            return Ok((self.open(from, heard, has_parts)?, None));
+            return Ok((self.decode_message(from, bytes, has_chunks)?, None));
         }
-        let traced = heard.strip_prefix(&[TRACED]).ok_or(Garbled)?;
-        let (sent, _) = traced.split_first_chunk::<4>().ok_or(Garbled)?;
-        let message = self.open(from, &heard.slice(5..), has_parts)?;
+        let traced = bytes.strip_prefix(&[TRACED]).ok_or(DecodeError)?;
+        let (sent, _) = traced.split_first_chunk::<4>().ok_or(DecodeError)?;
+        let message = self.decode_message(from, &bytes.slice(5..), has_chunks)?;
         Ok((message, Some(u32::from_le_bytes(*sent))))
     }
 
-    /// A message, whose state goes to the application if it comes with one.
-    fn open(
+    /// Decodes a message, and passes its snapshot, if any, to the application.
+    fn decode_message(
         &mut self,
         from: Process,
-        heard: &Bytes,
-        has_parts: bool,
-    ) -> Result<P::Message, Garbled> {
-        let (n, config) = (self.place.group.n, &self.place.config);
-        let (tag, rest) = heard.split_first().ok_or(Garbled)?;
+        bytes: &Bytes,
+        has_chunks: bool,
+    ) -> Result<P::Message, DecodeError> {
+        let (n, config) = (self.setup.group.n, &self.setup.config);
+        let (tag, rest) = bytes.split_first().ok_or(DecodeError)?;
         if *tag == MESSAGE {
             let message = decode_for::<P, _>(config, rest, n, None)?;
-            let lacks = self.application.needs_snapshot(&message);
-            return if lacks { Err(Garbled) } else { Ok(message) };
+            let lacks_snapshot = self.application.needs_snapshot(&message);
+            return if lacks_snapshot { Err(DecodeError) } else { Ok(message) };
         }
-        let (length, rest) = rest.split_first_chunk::<4>().ok_or(Garbled)?;
+        let (length, rest) = rest.split_first_chunk::<4>().ok_or(DecodeError)?;
         let length = u32::from_le_bytes(*length) as usize;
-        let message = rest.get(..length).ok_or(Garbled)?;
+        let message = rest.get(..length).ok_or(DecodeError)?;
         let message = decode_for::<P, _>(config, message, n, None)?;
-        let state = heard.slice(1 + 4 + length..);
-        let fits = *tag == WITH_STATE && self.application.needs_snapshot(&message);
-        if !has_parts {
-            self.abandon_state(from);
+        let snapshot = bytes.slice(1 + 4 + length..);
+        let fits = *tag == WITH_SNAPSHOT && self.application.needs_snapshot(&message);
+        if !has_chunks {
+            self.abandon_snapshot(from);
         }
-        let fits = fits && self.application.open(from, &message, state);
-        if fits { Ok(message) } else { Err(Garbled) }
+        let fits = fits && self.application.accept_snapshot(from, &message, snapshot);
+        if fits { Ok(message) } else { Err(DecodeError) }
     }
 
-    /// A message as it goes to others, but for the state; and whether that goes with it.
-    pub(super) fn write(
+    /// Encodes a message without its snapshot, and returns whether one must be attached.
+    pub(super) fn encode_message(
         application: &A,
         message: &P::Message,
         sent: Option<u32>,
@@ -116,7 +118,7 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
             encode(message, &mut bytes, None);
             return (bytes, false);
         }
-        bytes.extend([WITH_STATE, 0, 0, 0, 0]);
+        bytes.extend([WITH_SNAPSHOT, 0, 0, 0, 0]);
         let start = bytes.len();
         encode(message, &mut bytes, None);
         let length = (bytes.len() - start) as u32;

@@ -1,4 +1,4 @@
-//! The way of a protocol's outputs to its application.
+//! Delivery of a protocol's outputs to its application.
 
 use quorate_kernel::{OutputOf, Protocol};
 use quorate_wal::Disk;
@@ -7,14 +7,14 @@ use super::Node;
 use crate::application::Application;
 
 impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
-    /// The application takes what the protocol hands out. Where nobody else has a vote, that may be
-    /// nowhere but in the records of this step: then they are stored first, so that no reader sees
-    /// what a crash would take back.
-    pub(super) fn hand_out(&mut self, outputs: &mut Vec<OutputOf<P>>, now: u64) {
-        let drops = self.checkpoints.has_drops();
-        let is_safe = drops || self.is_recorded() || !self.application.is_alone();
+    /// Applies the outputs of a step. A sole voter first makes the step's records durable, since
+    /// they are the only copy and no reader may see what a crash would undo. It does not do so
+    /// while a trace is recorded or a compaction of the log is uncommitted.
+    pub(super) fn apply_outputs(&mut self, outputs: &mut Vec<OutputOf<P>>, now: u64) {
+        let compacted = self.checkpoints.has_compaction();
+        let is_safe = compacted || self.is_recorded() || !self.application.is_sole_voter();
         if !outputs.is_empty() && !is_safe {
-            // If that fails, the next commit makes the same call, and says so.
+            // On failure the next commit retries and reports the error.
             let _ = self.store();
         }
         for output in outputs.drain(..) {

@@ -1,119 +1,134 @@
-//! A state that takes the place of the log, and is written in parts.
+//! Incremental writing of a snapshot as a checkpoint of the write-ahead log.
 
 use quorate_kernel::Protocol;
 use quorate_kernel::engine::encode;
 use quorate_wal::{Disk, Error};
 
-use super::{LOGS, PART, Storage, head};
-use crate::application::Sealed;
+use super::{LOGS, SNAPSHOT_CHUNK, Storage, base_header};
+use crate::application::SnapshotStream;
 
 /// A checkpoint that is being written.
 #[derive(Debug)]
-pub(super) struct Planned {
-    /// The protocol's durable state, and the others' logs as far as they are known: both as they
-    /// were when the checkpoint was planned.
+pub(super) struct PendingCheckpoint {
+    /// The protocol's encoded stable state as of the start of the checkpoint.
     protocol: Vec<u8>,
+    /// The peers' encoded log ids and lengths as of the start of the checkpoint.
     logs: Vec<u8>,
-    /// The size from which on the application's state is stored in parts, and the next part.
-    part_bytes: usize,
-    part: Vec<u8>,
+    /// The size in bytes at which the buffered snapshot chunk is written to the checkpoint.
+    chunk_bytes: usize,
+    chunk: Vec<u8>,
     is_measured: bool,
 }
 
 /// The progress of a checkpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Progress {
-    /// There is more to be written, after so many bytes.
-    Goes(usize),
-    /// It has taken the place of what was before.
+pub(crate) enum CheckpointProgress {
+    /// More of the checkpoint remains to be written. Holds the number of bytes that this call
+    /// serialised, or `usize::MAX` while the snapshot's size is still being measured.
+    InProgress(usize),
+    /// The checkpoint is complete, and has replaced the earlier records of the write-ahead log.
     Done,
-    /// There was no room for it. The log is as if it had not been planned.
-    GivenUp,
+    /// The checkpoint did not fit on the disk. The log is unaffected.
+    Aborted,
 }
 
 impl<D: Disk> Storage<D> {
-    /// True if the records since the last state have at least as many bytes as that.
-    pub(crate) fn has_outgrown_state(&self) -> bool {
-        self.grown >= self.state_bytes.max(self.grown_min)
+    /// Returns whether the log has grown by at least the last snapshot's size and the configured
+    /// minimum.
+    pub(crate) fn has_outgrown_snapshot(&self) -> bool {
+        self.log_growth >= self.snapshot_bytes.max(self.log_growth_min)
     }
 
-    /// Plans a checkpoint that is to stand for all records so far.
+    /// Begins a checkpoint that will supersede all records so far.
     ///
     /// # Errors
     /// If the disk fails, or there is no room.
-    pub(crate) fn plan_checkpoint<P: Protocol>(
+    pub(crate) fn begin_checkpoint<P: Protocol>(
         &mut self,
         stable: &P::Stable,
-        part_bytes: usize,
+        chunk_bytes: usize,
     ) -> Result<(), Error> {
-        let (wal, _) = self.log.as_mut().ok_or(Error::Broken)?;
-        wal.plan_checkpoint()?;
-        self.grown = 0;
-        let (mut protocol, part) = (Vec::new(), Vec::new());
+        let (wal, _) = self.log.as_mut().ok_or(Error::Poisoned)?;
+        wal.begin_checkpoint()?;
+        self.log_growth = 0;
+        let (mut protocol, chunk) = (Vec::new(), Vec::new());
         encode(stable, &mut protocol, None);
-        let logs = [&[LOGS], &self.logs.known()[..]].concat();
-        self.planned = Some(Planned { protocol, logs, part_bytes, part, is_measured: false });
+        let logs = [&[LOGS], &self.logs.encode_all()[..]].concat();
+        self.planned =
+            Some(PendingCheckpoint { protocol, logs, chunk_bytes, chunk, is_measured: false });
         Ok(())
     }
 
-    /// Writes the next part of the checkpoint that was planned, with a state of the application.
+    /// Writes the next piece of `snapshot` to the pending checkpoint.
     ///
     /// # Errors
     /// If the disk fails.
-    pub(crate) fn write_checkpoint(&mut self, state: &mut dyn Sealed) -> Result<Progress, Error> {
-        match self.write_part(state) {
+    pub(crate) fn write_checkpoint(
+        &mut self,
+        snapshot: &mut dyn SnapshotStream,
+    ) -> Result<CheckpointProgress, Error> {
+        match self.write_piece(snapshot) {
             Err(Error::Full { .. } | Error::TooLong { .. }) => {
-                (self.planned, self.state_bytes) = (None, 0);
-                Ok(Progress::GivenUp)
+                (self.planned, self.snapshot_bytes) = (None, 0);
+                Ok(CheckpointProgress::Aborted)
             }
             progress => progress,
         }
     }
 
-    fn write_part(&mut self, state: &mut dyn Sealed) -> Result<Progress, Error> {
-        let (wal, owner) = self.log.as_mut().ok_or(Error::Broken)?;
-        let Some(planned) = &mut self.planned else { return Ok(Progress::GivenUp) };
+    fn write_piece(
+        &mut self,
+        snapshot: &mut dyn SnapshotStream,
+    ) -> Result<CheckpointProgress, Error> {
+        let (wal, owner) = self.log.as_mut().ok_or(Error::Poisoned)?;
+        let Some(planned) = &mut self.planned else { return Ok(CheckpointProgress::Aborted) };
         if !planned.is_measured {
-            let Some(bytes) = state.measure() else { return Ok(Progress::Goes(usize::MAX)) };
-            (self.state_bytes, planned.is_measured) = (bytes, true);
+            let Some(bytes) = snapshot.measure() else {
+                return Ok(CheckpointProgress::InProgress(usize::MAX));
+            };
+            (self.snapshot_bytes, planned.is_measured) = (bytes, true);
         }
-        let Planned { protocol, logs, part_bytes, part, .. } = planned;
-        let before = part.len();
-        if state.write(part) {
-            let bytes = part.len() - before;
-            if part.len() >= *part_bytes {
-                wal.write_checkpoint(&[&[&[PART], part]])?;
-                part.clear();
+        let PendingCheckpoint { protocol, logs, chunk_bytes, chunk, .. } = planned;
+        let before = chunk.len();
+        if snapshot.write(chunk) {
+            let bytes = chunk.len() - before;
+            if chunk.len() >= *chunk_bytes {
+                wal.write_checkpoint(&[&[&[SNAPSHOT_CHUNK], chunk]])?;
+                chunk.clear();
             }
-            return Ok(Progress::Goes(bytes));
+            return Ok(CheckpointProgress::InProgress(bytes));
         }
-        let head = head(owner, part.len());
-        wal.write_checkpoint(&[&[&head, part, protocol], &[logs]])?;
+        let head = base_header(owner, chunk.len());
+        wal.write_checkpoint(&[&[&head, chunk, protocol], &[logs]])?;
         self.planned = None;
-        Ok(if wal.end_checkpoint()? { Progress::Done } else { Progress::GivenUp })
+        Ok(if wal.end_checkpoint()? {
+            CheckpointProgress::Done
+        } else {
+            CheckpointProgress::Aborted
+        })
     }
 
-    /// Puts what survives, with an application's state, in the place of all records, and returns
-    /// once that is safe. A state of more than `part_bytes` is stored in parts.
+    /// Durably replaces the log with the stable state and a snapshot, which is chunked above
+    /// `chunk_bytes`.
     ///
     /// # Errors
-    /// If the disk fails; or if there is no room, in which case the same call can be made again.
+    /// If the disk fails; or if it is full, in which case the call can be retried.
     pub(crate) fn replace_log<P: Protocol>(
         &mut self,
         stable: &P::Stable,
-        (state, part_bytes): (Option<&dyn Sealed>, usize),
+        (snapshot, chunk_bytes): (Option<&dyn SnapshotStream>, usize),
     ) -> Result<(), Error> {
-        let Some(mut state) = state.map(Sealed::rewound) else {
-            return self.begin_anew::<P>(stable, &[]);
+        let Some(mut snapshot) = snapshot.map(SnapshotStream::rewound) else {
+            return self.reset::<P>(stable, &[]);
         };
-        if std::iter::repeat_with(|| state.measure()).flatten().next() <= Some(part_bytes) {
+        if std::iter::repeat_with(|| snapshot.measure()).flatten().next() <= Some(chunk_bytes) {
             let mut whole = Vec::new();
-            state.write_all(&mut whole);
-            return self.begin_anew::<P>(stable, &whole);
+            snapshot.write_all(&mut whole);
+            return self.reset::<P>(stable, &whole);
         }
-        self.plan_checkpoint::<P>(stable, part_bytes)?;
-        while let Progress::Goes(_) = self.write_part(&mut *state)? {}
-        // A checkpoint is not counted as a batch, and the others must see that this log is newer.
+        self.begin_checkpoint::<P>(stable, chunk_bytes)?;
+        while let CheckpointProgress::InProgress(_) = self.write_piece(&mut *snapshot)? {}
+        // A checkpoint does not count as a batch, so add one to show peers that this log is newer.
         self.append(&mut vec![super::STEPS])
     }
 }

@@ -1,3 +1,3 @@
-//! Nodes in virtual time, and on threads and sockets.
+//! Integration tests of the runtime.
 
-mod bytes;
+mod serialised_protocol_runs;

@@ -1,83 +1,87 @@
-//! What clients ask that puts nothing into the log: whether everything is here, and how long leases
-//! live.
+//! Linearizable read barriers, lease queries and periodic work. A barrier needs no log entry if the
+//! protocol has ReadIndex; otherwise it is an empty command.
 
 use std::time::Duration;
 
-use quorate_etcd_api::{LeaseTime, Unavailable};
+use quorate_etcd_api::{LeaseTtl, Unavailable};
 use quorate_mvcc::{Command, Member, MemberChange, Quota};
-use quorate_problems::Call;
-use quorate_replication::{Item, Log};
-use quorate_runtime::Backlog;
+use quorate_problems::LogRequest;
+use quorate_replication::{LogCommand, LogProtocol};
+use quorate_runtime::BacklogStatus;
 use tokio::sync::oneshot::Sender;
 
-use super::sealed::PARTS;
-use super::waiting::{Held, Reader, Waiting};
-use super::{Founders, Kv};
+use super::pending_requests::{BarrierWaiter, HeldReply, ProposalWaiter};
+use super::snapshot::CHUNKS_VERSION;
+use super::{InitialMembers, KvStateMachine};
 
-/// The number of reads that may wait until it is known where to read.
-const READS: usize = 1 << 15;
+/// The maximum number of reads waiting for a read index.
+const READS_MAX: usize = 1 << 15;
 
-impl<L: Log> Kv<L> {
-    pub(super) fn barrier(&mut self, to: Reader) -> Option<Call<Item>> {
-        if !L::READS {
-            return self.write(&[], Waiting::Barrier(to));
+impl<L: LogProtocol> KvStateMachine<L> {
+    pub(super) fn barrier(&mut self, to: BarrierWaiter) -> Option<LogRequest<LogCommand>> {
+        if !L::HAS_READ_INDEX {
+            return self.write(&[], ProposalWaiter::Barrier(to));
         }
-        if self.reads.len() >= READS {
-            // Those who do not wait any more make room.
+        if self.reads.len() >= READS_MAX {
+            // Drop the readers that have gone away.
             self.reads.retain(|(_, to)| !to.is_closed());
-            if self.reads.len() >= READS {
+            if self.reads.len() >= READS_MAX {
                 to.refuse(Unavailable::TooManyRequests);
                 return None;
             }
         }
-        // Where to read is found out only by messages that leave after the next commit.
-        let asks = !self.fresh;
-        if asks {
-            (self.asked, self.fresh) = (self.asked + 1, true);
+        // A ReadIndex request is sent only after the next commit, so readers until then share it.
+        let is_new_request = !self.read_pending;
+        if is_new_request {
+            (self.read_requests, self.read_pending) = (self.read_requests + 1, true);
         }
-        self.reads.push_back((self.asked, to));
-        asks.then_some(Call::Read)
+        self.reads.push_back((self.read_requests, to));
+        is_new_request.then_some(LogRequest::Read)
     }
 
-    /// A client of this process asks for a lease: the leader counts its time.
-    pub(super) fn ask_lease(
+    /// Handles a local client's lease query, which only the leader can answer.
+    pub(super) fn query_lease(
         &mut self,
         asked: (i64, bool),
-        to: Sender<Option<LeaseTime>>,
-    ) -> Option<Call<Item>> {
-        // Nobody is asked where no leader is known: whoever waits asks again.
+        to: Sender<Option<LeaseTtl>>,
+    ) -> Option<LogRequest<LogCommand>> {
+        // Without a known leader the query is dropped, and the client retries.
         let leader = self.leader?;
-        let question = self.leases.asks(self.me, asked, to);
+        let query = self.leases.register_query(self.me, asked, to);
         if leader == self.me {
-            return self.barrier(Reader::Lease(question));
+            return self.barrier(BarrierWaiter::Lease(query));
         }
-        self.leases.forward(&question);
+        self.leases.forward(&query);
         None
     }
 
-    /// Everything is here that a reader waits for, or nobody knows. A process that is asked for a
-    /// lease led when the question came: it can answer, if it counts the time.
-    pub(super) fn reached(&mut self, reader: Reader, done: Result<(), Unavailable>) {
+    /// Completes a read barrier, successfully or not. For a lease query, success proves that this
+    /// member led when the query arrived, so it may answer.
+    pub(super) fn complete_barrier(
+        &mut self,
+        reader: BarrierWaiter,
+        done: Result<(), Unavailable>,
+    ) {
         match reader {
-            Reader::Client(to) => self.held.push(Held::Barrier(to, done)),
-            Reader::Lease(question) if done.is_ok() => {
-                let granted = self.shared.store().granted(question.lease);
-                self.leases.answer(self.me, &question, granted);
+            BarrierWaiter::Client(to) => self.held.push(HeldReply::Barrier(to, done)),
+            BarrierWaiter::Lease(query) if done.is_ok() => {
+                let granted = self.shared.store().granted_ttl(query.lease);
+                self.leases.answer(self.me, &query, granted);
             }
-            // Whoever has a question asks again.
-            Reader::Lease(_) => {}
+            // The sender of a lease query retries.
+            BarrierWaiter::Lease(_) => {}
         }
     }
 
-    /// What is to be said about the members: the leader makes the list, and whoever is in it with
-    /// another name or address for clients than it has says so.
-    fn tell_member(&self) -> Option<MemberChange> {
-        let (founders, leader) = (self.founders.as_ref()?, self.leader?);
-        let Founders { members, seats, own: (name, clients) } = founders;
+    /// Returns the member list change to propose, if any: the leader creates the list, and a member
+    /// publishes its name and client URLs if they are out of date.
+    fn member_list_update(&self) -> Option<MemberChange> {
+        let (initial_members, leader) = (self.initial_members.as_ref()?, self.leader?);
+        let InitialMembers { members, slots, own: (name, clients) } = initial_members;
         let store = self.shared.store();
         let list = store.members();
         if list.is_empty() {
-            let found = MemberChange::Found { members: members.clone(), seats: *seats };
+            let found = MemberChange::Bootstrap { members: members.clone(), slots: *slots };
             return (leader == self.me).then_some(found);
         }
         let other = |member: &&Member| (&member.name, &member.clients) != (name, clients);
@@ -85,29 +89,31 @@ impl<L: Log> Kv<L> {
         Some(MemberChange::Publish(self.me.0, name.clone(), clients.clone()))
     }
 
-    /// The leader counts the time of leases, and says so to everybody before; then it ends those
-    /// whose time is over. It also sees to it that its quota is that of the store.
-    pub(super) fn tick(&mut self, now: Duration) -> Option<Call<Item>> {
-        self.shared.has_ticked();
-        // Renewals may wait behind a long command.
-        if self.queue.backlog() == Backlog::Blocked || self.queue.is_congested() {
+    /// Does the periodic work: lease takeover and expiry, replicating the leader's quota, and the
+    /// next change of the member list or configuration.
+    pub(super) fn tick(&mut self, now: Duration) -> Option<LogRequest<LogCommand>> {
+        self.shared.record_tick();
+        // Expire nothing now: renewals may be waiting behind an expensive command.
+        if self.queue.backlog() == BacklogStatus::Blocked || self.queue.is_congested() {
             return None;
         }
-        let leads = (self.leader == Some(self.me)).then_some(self.led);
+        let leads = (self.leader == Some(self.me)).then_some(self.leader_term);
         let command = self.leases.tick(now, leads).or_else(|| {
-            // Programs of older versions take a larger quota as the default one.
+            // Older binaries treat a larger quota as the default.
             let store = self.shared.store();
-            let most = if store.version() < PARTS { Quota::BYTES_DEFAULT } else { u64::MAX };
-            let quota = Quota { bytes: self.quota.bytes.min(most), ..self.quota };
+            let limit =
+                if store.version() < CHUNKS_VERSION { Quota::BYTES_DEFAULT } else { u64::MAX };
+            let quota = Quota { bytes: self.quota.bytes.min(limit), ..self.quota };
             (leads.is_some() && store.quota().bytes != quota.bytes).then_some(Command::Quota(quota))
         });
-        let command = command.or_else(|| self.tell_member().map(Command::Members));
+        let command = command.or_else(|| self.member_list_update().map(Command::Members));
         let Some(command) = command else {
-            let change = leads.and_then(|_| self.roster.next_change(self.shared.store().members()));
-            self.roster.asks |= change.is_some();
-            return change.map(Call::Change);
+            let change =
+                leads.and_then(|_| self.membership.next_change(self.shared.store().members()));
+            self.membership.change_pending |= change.is_some();
+            return change.map(LogRequest::Change);
         };
-        // Nobody waits for it.
-        self.write(&command.encode(), Waiting::Outcome(tokio::sync::oneshot::channel().0))
+        // No client waits for this command.
+        self.write(&command.encode(), ProposalWaiter::Outcome(tokio::sync::oneshot::channel().0))
     }
 }

@@ -1,55 +1,55 @@
-//! The server in virtual time.
+//! Tests of the server in virtual time.
 
 mod checkpoints;
-mod reads;
-mod storm;
+mod cluster_simulation;
+mod linearizable_reads;
 
-use storm::{MEMBERS, PROTOCOLS, Tally, storm};
+use cluster_simulation::{MEMBERS, PROTOCOLS, Tally, simulate};
 
 const SEEDS: u64 = 100;
 
-/// Whatever fails, what was acknowledged is kept, and what was said is so.
+/// Under all faults, acknowledged writes survive and the history is linearizable.
 #[test]
-fn storms_lose_nothing() {
+fn simulated_faults_lose_no_acknowledged_write() {
     for protocol in PROTOCOLS {
         let mut tally = Tally::default();
         for seed in 0..SEEDS {
-            let came = storm(protocol, seed);
-            tally.add(&came.unwrap_or_else(|wrong| panic!("{protocol}, seed {seed}, {wrong}")));
+            let result = simulate(protocol, seed);
+            tally.add(&result.unwrap_or_else(|error| panic!("{protocol}, seed {seed}, {error}")));
         }
         let Tally { in_commits, torn, full, fails, .. } = tally;
         let faults = [in_commits, torn, full, fails, tally.flips, tally.silent, tally.refused];
         let forgotten = [tally.replaced, tally.remembered];
         let states =
             [tally.checkpoints, tally.beside, tally.installed, tally.brought, tally.digests];
-        let told = [tally.acknowledged, tally.unknown, tally.reads, tally.renewed, tally.ended];
+        let observed = [tally.acknowledged, tally.unknown, tally.reads, tally.renewed, tally.ended];
         assert!(
-            [&faults[..], &forgotten, &states, &told].concat().iter().all(|many| *many > 0),
+            [&faults[..], &forgotten, &states, &observed].concat().iter().all(|count| *count > 0),
             "{tally}"
         );
         assert_eq!(tally.undecided, 0, "{tally}");
     }
 }
 
-/// Members are added, promoted and removed meanwhile: nothing acknowledged is lost, and all that
-/// are left have the same.
+/// With concurrent additions, promotions and removals of members, no acknowledged write is lost and
+/// the remaining members converge.
 #[test]
-fn members_come_and_go_in_storms() {
+fn membership_changes_under_simulated_faults_are_safe() {
     let mut tally = Tally::default();
     for seed in 0..SEEDS {
-        let came = storm(MEMBERS, seed);
-        tally.add(&came.unwrap_or_else(|wrong| panic!("{MEMBERS}, seed {seed}, {wrong}")));
+        let result = simulate(MEMBERS, seed);
+        tally.add(&result.unwrap_or_else(|error| panic!("{MEMBERS}, seed {seed}, {error}")));
     }
-    let told = [tally.changes, tally.left, tally.installed, tally.acknowledged, tally.reads];
-    assert!(told.iter().all(|many| *many > 0) && tally.undecided == 0, "{tally}");
+    let observed = [tally.changes, tally.left, tally.installed, tally.acknowledged, tally.reads];
+    assert!(observed.iter().all(|count| *count > 0) && tally.undecided == 0, "{tally}");
 }
 
-/// Another process needs a state that its owner's disk has damaged meanwhile. It gets the state
-/// from the owner's store, so that nothing is lost and all end with the same.
+/// A peer needs a snapshot whose copy on the sender's disk is corrupted. It is served from the
+/// in-memory store, so nothing is lost and all members converge.
 #[test]
-fn a_state_that_is_damaged_in_the_log_is_not_passed_on() {
+fn snapshot_corrupted_on_disk_is_not_sent_to_peers() {
     for (protocol, seed) in [("raft", 7_002_387), ("multi-paxos", 7_000_079)] {
-        let tally = storm(protocol, seed).unwrap_or_else(|wrong| panic!("{protocol}: {wrong}"));
+        let tally = simulate(protocol, seed).unwrap_or_else(|error| panic!("{protocol}: {error}"));
         assert!(tally.silent > 0 && tally.installed > 0, "{protocol}: {tally}");
     }
 }

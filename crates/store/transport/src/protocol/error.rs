@@ -1,66 +1,67 @@
-//! What can go wrong.
+//! Errors of the transport, and reasons for disconnection.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 use std::{error, fmt, io};
 
-use super::frame::Malformed;
-use super::hello::Refusal;
+use super::frame::FrameError;
+use super::handshake::HandshakeRefusal;
 
-/// The reason why links cannot be made, or do not take a message.
+/// An error in starting the network links to the peers or in sending a message over one.
 #[derive(Debug)]
 pub enum Error {
-    /// So much waits for the peer that no more is taken: it is away, or slower than this process.
+    /// The peer's send queue is full: the peer is down or slower than this process.
     Full {
-        /// The peer.
+        /// The id of the peer whose send queue is full.
         to: u16,
-        /// The number of messages that wait for it.
+        /// The number of messages waiting in the peer's full send queue.
         messages: usize,
-        /// The number of bytes.
+        /// The total size, in bytes, of the messages waiting in the peer's full send queue.
         bytes: usize,
     },
-    /// A message is longer than any may be.
+    /// A message to be sent exceeds the configured size limit.
     TooLong {
-        /// The number of bytes that it has.
+        /// The size, in bytes, of the message that was too long to send.
         bytes: usize,
-        /// How many it may have.
-        most: usize,
+        /// The configured limit on the size of a message, in bytes.
+        max: usize,
     },
-    /// There is no such peer.
+    /// The recipient of a message is this process itself or is not in the group.
     NoPeer {
-        /// Its number.
+        /// The invalid process id that was given as the recipient.
         to: u16,
-        /// The number of processes.
+        /// The number of processes in the group.
         n: usize,
     },
-    /// The settings do not fit together.
+    /// The transport's settings are inconsistent; holds an explanation.
     Settings(&'static str),
-    /// An address that is not loopback, without certificates.
+    /// A non-loopback address was used without TLS.
     Plain {
-        /// The address.
+        /// The non-loopback address that was refused because TLS is off.
         address: SocketAddr,
     },
-    /// There is no tokio runtime around.
+    /// The peer links were started outside a tokio runtime.
     NoRuntime,
-    /// The listener cannot be used.
+    /// The TCP socket that listens for peers cannot be set up.
     Listener(io::Error),
-    /// The system has no random numbers.
+    /// The operating system could not supply random numbers.
     Random(getrandom::Error),
-    /// A file of certificates cannot be written or read.
+    /// A certificate file cannot be written or read.
     File {
-        /// What was being done.
-        doing: &'static str,
-        /// The file.
+        /// The file operation that failed, as a verb phrase for the error message.
+        operation: &'static str,
+        /// The certificate file or folder that could not be read or written.
         file: PathBuf,
-        /// What is wrong.
+        /// The underlying I/O error.
         source: io::Error,
     },
-    /// A certificate or a key is of no use.
+    /// A TLS certificate or key is invalid, cannot be generated, or would replace an existing file.
     Certificate {
-        /// The file, or the folder.
+        /// The invalid or already existing file, or the path at which no certificate could be
+        /// generated.
         file: PathBuf,
-        /// What is wrong.
+        /// A description of what is wrong with the certificate or key.
         what: String,
     },
 }
@@ -73,8 +74,8 @@ impl fmt::Display for Error {
                 "{messages} messages of {bytes} bytes wait for p{to}, and no more are taken: send \
                  slower, or wait until it is back"
             ),
-            Self::TooLong { bytes, most } => {
-                write!(f, "a message of {bytes} bytes is too long: at most {most} are allowed")
+            Self::TooLong { bytes, max } => {
+                write!(f, "a message of {bytes} bytes is too long: at most {max} are allowed")
             }
             Self::NoPeer { to, n } => write!(
                 f,
@@ -89,8 +90,8 @@ impl fmt::Display for Error {
             Self::NoRuntime => f.write_str("links need a tokio runtime: start them inside one"),
             Self::Listener(source) => write!(f, "the listener cannot be used: {source}"),
             Self::Random(source) => write!(f, "the system gave no random number: {source}"),
-            Self::File { doing, file, source } => {
-                write!(f, "cannot {doing} {}: {source}", file.display())
+            Self::File { operation, file, source } => {
+                write!(f, "cannot {operation} {}: {source}", file.display())
             }
             Self::Certificate { file, what } => write!(f, "{}: {what}", file.display()),
         }
@@ -108,45 +109,45 @@ impl error::Error for Error {
 
 /// The reason why a connection has ended.
 #[derive(Debug)]
-pub(crate) enum Ended {
-    /// The other end closed it.
+pub(crate) enum DisconnectReason {
+    /// The other end closed the connection.
     Closed,
-    /// The system says so.
+    /// An I/O error occurred on the socket.
     Io(io::Error),
-    /// The ends do not know each other by their certificates.
+    /// The TLS handshake failed.
     Tls(io::Error),
-    /// What came is malformed.
-    Malformed(Malformed),
-    /// The other end refuses this one.
-    RefusedThere(Refusal),
-    /// This end refuses the other.
-    RefusedHere(Refusal),
-    /// Nothing came for so long.
-    Silent(Duration),
-    /// It took longer than this to be known.
-    Late(Duration),
-    /// It made room for another one before it was known who speaks.
-    CrowdedOut,
-    /// A newer connection takes its place.
+    /// The peer sent malformed data.
+    Malformed(FrameError),
+    /// The peer refused this process's handshake.
+    RefusedByPeer(HandshakeRefusal),
+    /// This process refused the peer's handshake.
+    RefusedLocally(HandshakeRefusal),
+    /// The connection was dropped after nothing was received, or a write stalled, for this long.
+    IdleTimeout(Duration),
+    /// The handshake did not complete within this time.
+    HandshakeTimeout(Duration),
+    /// The connection was closed before authentication, to make room for another.
+    Evicted,
+    /// A newer connection from the same peer replaced this one.
     Replaced,
-    /// The other process began anew.
-    Anew,
-    /// An acknowledgement of what was never sent, or a step back.
-    Acknowledged { through: u64, first: u64, most: u64 },
-    /// Nobody takes what arrives.
-    NoOwner,
-    /// The address is none, or not one that is allowed.
+    /// The connection is stale because the peer has restarted with a new incarnation.
+    PeerRestarted,
+    /// The peer acknowledged a message that was never sent, or its acknowledgements went backwards.
+    InvalidAck { through: u64, first: u64, max: u64 },
+    /// The application dropped the channel for received messages.
+    ReceiverDropped,
+    /// The peer's address does not resolve, or is not allowed without TLS; holds the reason.
     Address(String),
 }
 
-impl Ended {
-    /// True if what came was against the rules.
+impl DisconnectReason {
+    /// Returns whether the peer violated the wire protocol.
     pub(crate) fn is_malformed(&self) -> bool {
-        matches!(self, Self::Malformed(_) | Self::Acknowledged { .. })
+        matches!(self, Self::Malformed(_) | Self::InvalidAck { .. })
     }
 }
 
-impl fmt::Display for Ended {
+impl fmt::Display for DisconnectReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Closed => f.write_str("the other end closed the connection"),
@@ -156,33 +157,35 @@ impl fmt::Display for Ended {
                 "no TLS: {error}; give every process its own certificate, all of one authority"
             ),
             Self::Malformed(what) => what.fmt(f),
-            Self::RefusedThere(why) => write!(f, "refused by the other end: {why}"),
-            Self::RefusedHere(why) => write!(f, "refused: {why}"),
-            Self::Silent(time) => write!(f, "nothing came for {time:?}"),
-            Self::Late(time) => write!(f, "it was not known within {time:?} who speaks"),
-            Self::CrowdedOut => f.write_str("too many connections did not say who speaks"),
+            Self::RefusedByPeer(why) => write!(f, "refused by the other end: {why}"),
+            Self::RefusedLocally(why) => write!(f, "refused: {why}"),
+            Self::IdleTimeout(time) => write!(f, "nothing was received for {time:?}"),
+            Self::HandshakeTimeout(time) => {
+                write!(f, "the handshake did not complete within {time:?}")
+            }
+            Self::Evicted => f.write_str("too many unauthenticated connections"),
             Self::Replaced => f.write_str("a newer connection takes its place"),
-            Self::Anew => f.write_str("the other process began anew"),
-            Self::Acknowledged { through, first, most } => write!(
+            Self::PeerRestarted => f.write_str("the other process restarted"),
+            Self::InvalidAck { through, first, max } => write!(
                 f,
-                "message {through} was acknowledged where {} to {most} could be: are there two \
+                "message {through} was acknowledged where {} to {max} could be: are there two \
                  processes of one number?",
                 first - 1
             ),
-            Self::NoOwner => f.write_str("nobody takes what arrives"),
+            Self::ReceiverDropped => f.write_str("the receiver of messages has shut down"),
             Self::Address(what) => f.write_str(what),
         }
     }
 }
 
-impl From<io::Error> for Ended {
+impl From<io::Error> for DisconnectReason {
     fn from(error: io::Error) -> Self {
         Self::Io(error)
     }
 }
 
-impl From<Malformed> for Ended {
-    fn from(what: Malformed) -> Self {
+impl From<FrameError> for DisconnectReason {
+    fn from(what: FrameError) -> Self {
         Self::Malformed(what)
     }
 }

@@ -1,58 +1,58 @@
-//! A frame: what is sent and checked as a whole.
+//! Frames: the checksummed units of the wire protocol.
 //!
 //! | bytes | |
 //! | - | - |
 //! | 0..2 | `qw` |
 //! | 2 | the version of the format |
-//! | 3 | what kind it is |
-//! | 4..8 | how many bytes of payload there are |
+//! | 3 | the frame type |
+//! | 4..8 | the length of the payload |
 //! | 8..12 | CRC-32C of the payload |
 //! | 12..16 | CRC-32C of the twelve bytes before |
 //! | 16.. | payload |
 //!
-//! Numbers are little-endian. The head has a checksum of its own, so that a length is known to be
-//! right before anything is waited for.
+//! Numbers are little-endian. The header has its own checksum, so that the length is verified
+//! before the reader waits for the payload.
 
 use std::{error, fmt};
 
-/// The version of the format.
+/// The version of the wire format, which every frame header carries.
 pub const VERSION: u8 = 3;
-/// The number of bytes that are in front of the payload.
-pub const HEAD_BYTES: usize = 16;
-/// The number of bytes that a frame has at most, its head included.
+/// Size of a frame header in bytes.
+pub const HEADER_BYTES: usize = 16;
+/// Maximum size of a frame in bytes, including its header.
 pub const FRAME_MAX: usize = 1 << 20;
-/// How much room there is for a read, in bytes.
+/// The buffer space that the frame decoder reserves for each socket read, in bytes.
 const READ_BYTES: usize = 1 << 16;
 
 const MAGIC: [u8; 2] = *b"qw";
 
-/// What a frame is.
+/// The type of a frame in the wire protocol between peers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Kind {
-    /// The first frame of a connection: the speaker, and its purpose.
+pub enum FrameKind {
+    /// Frame that opens the handshake: identifies the dialler and its configuration.
     Hello,
-    /// The answer to it.
+    /// Frame with which the listener accepts a `Hello`; carries the listener's incarnation.
     Welcome,
-    /// The other answer to it.
+    /// Frame with which the listener rejects a `Hello`; carries the reason.
     Refused,
-    /// The answer to a welcome: the speaker is still there.
+    /// Frame with which the dialler answers a `Welcome`, proving that it is still alive.
     Begin,
-    /// A piece of a message; more of it follow.
+    /// A fragment of a message, with more to follow.
     Part,
-    /// The last piece of a message.
+    /// The last fragment of a message.
     Last,
-    /// All messages up to this one have arrived.
-    Through,
-    /// Nothing but a sign of life.
-    Alive,
-    /// A question that is answered at once, with the number that is in it.
+    /// A cumulative acknowledgement of all messages up to a sequence number.
+    Ack,
+    /// An empty frame that shows that the sender is alive.
+    Keepalive,
+    /// Requests an immediate `Pong` that echoes the number in the payload.
     Ping,
-    /// The answer to it.
+    /// The reply to a `Ping`.
     Pong,
 }
 
-impl Kind {
-    /// All of them; the first has the number 1.
+impl FrameKind {
+    /// All frame types in wire order, numbered from 1.
     const ALL: [Self; 10] = [
         Self::Hello,
         Self::Welcome,
@@ -60,8 +60,8 @@ impl Kind {
         Self::Begin,
         Self::Part,
         Self::Last,
-        Self::Through,
-        Self::Alive,
+        Self::Ack,
+        Self::Keepalive,
         Self::Ping,
         Self::Pong,
     ];
@@ -70,106 +70,110 @@ impl Kind {
         self as u8 + 1
     }
 
-    fn of(number: u8) -> Option<Self> {
+    fn from_number(number: u8) -> Option<Self> {
         Self::ALL.get(usize::from(number).checked_sub(1)?).copied()
     }
 }
 
-/// A frame that was read, and found as it was written.
+/// A decoded frame whose checksums are valid.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Frame<'a> {
-    /// What it is.
-    pub kind: Kind,
-    /// What it says.
+    /// The frame's type, which determines how its payload is read.
+    pub kind: FrameKind,
+    /// The bytes that follow the frame's header.
     pub payload: &'a [u8],
 }
 
-/// What is wrong with bytes that should be frames.
+/// A violation of the wire protocol in received bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Malformed {
-    /// They are no frame of this format at all.
+pub enum FrameError {
+    /// The bytes do not start with the protocol's magic number.
     Magic,
-    /// They are of another version of the format.
+    /// The frame has a different version of the wire format.
     Version {
-        /// Which.
+        /// The wire format version in the frame that the peer sent.
         theirs: u8,
     },
-    /// The head's checksum does not fit.
-    Head,
-    /// The payload's checksum does not fit.
-    Payload,
-    /// There is no kind of that number.
-    Kind {
-        /// The number.
+    /// The checksum of a received frame's header does not match.
+    HeaderChecksum,
+    /// The checksum of a received frame's payload does not match.
+    PayloadChecksum,
+    /// The frame type is unknown.
+    UnknownKind {
+        /// The unknown frame type number that was found in the header.
         number: u8,
     },
-    /// The frame is too long.
-    Long {
-        /// The number of bytes of payload it says it has.
+    /// A received frame's header announces a payload above the limit.
+    FrameTooLong {
+        /// The excessive payload length, in bytes, that the frame's header announces.
         bytes: u32,
-        /// How many it may have here.
-        most: usize,
+        /// The limit on a frame's payload, in bytes, in force on this connection.
+        max: usize,
     },
-    /// What a frame of this kind says cannot be.
-    Nonsense {
-        /// The kind.
-        kind: Kind,
+    /// The frame's payload is invalid for its type.
+    InvalidPayload {
+        /// The type of the frame whose payload is invalid.
+        kind: FrameKind,
     },
-    /// A frame of this kind is not due.
-    Turn {
-        /// The kind.
-        kind: Kind,
+    /// A frame of this type is not allowed at this point of the protocol.
+    Unexpected {
+        /// The type of the frame that arrived unexpectedly.
+        kind: FrameKind,
     },
-    /// A message is longer than any may be.
-    Message {
-        /// The number of bytes that one may have.
-        most: usize,
+    /// A reassembled message exceeds the size limit.
+    MessageTooLong {
+        /// The limit, in bytes, that the reassembled message exceeds.
+        max: usize,
     },
-    /// A message is not the one that is due.
+    /// A message has an unexpected sequence number.
     Sequence {
-        /// The one that is due.
-        due: u64,
-        /// The one that came.
-        came: u64,
+        /// The sequence number that the next message or fragment should have had.
+        expected: u64,
+        /// The out-of-order sequence number that the received message or fragment had.
+        received: u64,
     },
 }
 
-impl fmt::Display for Malformed {
+impl fmt::Display for FrameError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Magic => f.write_str("what came is no frame: something else speaks there"),
+            Self::Magic => f.write_str("received data is no frame: the peer uses another protocol"),
             Self::Version { theirs } => write!(
                 f,
                 "the other end speaks version {theirs} of the format and this one version \
                  {VERSION}: run the same program on both"
             ),
-            Self::Head => f.write_str("the checksum of a frame's head does not fit"),
-            Self::Payload => f.write_str("the checksum of a frame's payload does not fit"),
-            Self::Kind { number } => write!(f, "there is no frame of the kind {number}"),
-            Self::Long { bytes, most } => {
-                write!(f, "a frame has {bytes} bytes, and at most {most} are allowed here")
+            Self::HeaderChecksum => f.write_str("the checksum of a frame's header does not match"),
+            Self::PayloadChecksum => {
+                f.write_str("the checksum of a frame's payload does not match")
             }
-            Self::Nonsense { kind } => write!(f, "what a frame {kind:?} says cannot be"),
-            Self::Turn { kind } => write!(f, "a frame {kind:?} came where none is due"),
-            Self::Message { most } => {
-                write!(f, "a message is longer than {most} bytes, which is the most")
+            Self::UnknownKind { number } => write!(f, "there is no frame of the kind {number}"),
+            Self::FrameTooLong { bytes, max } => {
+                write!(f, "a frame has {bytes} bytes, and at most {max} are allowed here")
             }
-            Self::Sequence { due, came } => {
-                write!(f, "message {came} came where message {due} was due")
+            Self::InvalidPayload { kind } => {
+                write!(f, "the payload of a {kind:?} frame is invalid")
+            }
+            Self::Unexpected { kind } => write!(f, "received an unexpected {kind:?} frame"),
+            Self::MessageTooLong { max } => {
+                write!(f, "a message is longer than the limit of {max} bytes")
+            }
+            Self::Sequence { expected, received } => {
+                write!(f, "message {received} came where message {expected} was due")
             }
         }
     }
 }
 
-impl error::Error for Malformed {}
+impl error::Error for FrameError {}
 
-/// Appends a frame, whose payload is these bytes one after the other.
+/// Appends to `out` a frame whose payload is the concatenation of the slices in `payload`.
 ///
 /// # Panics
-/// If they are more than a frame can have.
-pub fn put(out: &mut Vec<u8>, kind: Kind, payload: &[&[u8]]) {
+/// If the payload does not fit into one frame.
+pub fn put(out: &mut Vec<u8>, kind: FrameKind, payload: &[&[u8]]) {
     let bytes: usize = payload.iter().map(|part| part.len()).sum();
-    assert!(bytes <= FRAME_MAX - HEAD_BYTES, "a payload of {bytes} bytes is for several frames");
+    assert!(bytes <= FRAME_MAX - HEADER_BYTES, "a payload of {bytes} bytes is for several frames");
     let sum = payload.iter().fold(0, |sum, part| crc32c::crc32c_append(sum, part));
     let from = out.len();
     out.extend(MAGIC);
@@ -180,82 +184,83 @@ pub fn put(out: &mut Vec<u8>, kind: Kind, payload: &[&[u8]]) {
     payload.iter().for_each(|part| out.extend(*part));
 }
 
-/// Makes frames of bytes that come in any pieces.
+/// An incremental decoder that extracts frames from a byte stream.
 #[derive(Debug)]
-pub struct Decoder {
+pub struct FrameDecoder {
     bytes: Vec<u8>,
-    /// The number of them that are done with.
-    done: usize,
-    /// The number of bytes of payload a frame may have.
-    most: usize,
+    /// The number of bytes at the start of the buffer that were already decoded into frames.
+    consumed: usize,
+    /// The largest frame payload that the decoder accepts, in bytes.
+    max: usize,
 }
 
-impl Decoder {
-    /// A decoder of frames with at most so many bytes of payload.
-    pub fn new(most: usize) -> Self {
-        Self { bytes: Vec::new(), done: 0, most: most.min(FRAME_MAX - HEAD_BYTES) }
+impl FrameDecoder {
+    /// Creates a decoder that accepts payloads of at most `max` bytes.
+    pub fn new(max: usize) -> Self {
+        Self { bytes: Vec::new(), consumed: 0, max: max.min(FRAME_MAX - HEADER_BYTES) }
     }
 
-    /// Lets frames have so many bytes of payload from now on.
-    pub fn set_most(&mut self, most: usize) {
-        self.most = most.min(FRAME_MAX - HEAD_BYTES);
+    /// Changes the largest frame payload that the decoder accepts, in bytes.
+    pub fn set_max_payload(&mut self, max: usize) {
+        self.max = max.min(FRAME_MAX - HEADER_BYTES);
     }
 
-    /// Where the next bytes are to be appended, as many as there is room for. It holds what has
-    /// come of a frame, so it never has room for more than about two.
-    pub fn room(&mut self) -> &mut Vec<u8> {
-        self.bytes.drain(..self.done);
-        self.done = 0;
+    /// Returns the buffer into whose spare capacity the caller reads. It retains only an incomplete
+    /// frame, so its capacity stays below about two frames.
+    pub fn read_buffer(&mut self) -> &mut Vec<u8> {
+        self.bytes.drain(..self.consumed);
+        self.consumed = 0;
         self.bytes.reserve(READ_BYTES);
         &mut self.bytes
     }
 
-    /// The number of bytes that are allocated.
+    /// Returns the capacity of the frame decoder's buffer, in bytes.
     pub fn allocated(&self) -> usize {
         self.bytes.capacity()
     }
 
-    /// The next frame, if all of it is there.
+    /// Returns the next frame, or `None` if it is incomplete.
     ///
     /// # Errors
-    /// If what is there is no frame, or not as it was written. All that follows is worthless then.
-    pub fn frame(&mut self) -> Result<Option<Frame<'_>>, Malformed> {
-        let Some((kind, bytes, sum)) = head(&self.bytes[self.done..], self.most)? else {
+    /// If the bytes are not a valid frame. The rest of the stream is then unusable.
+    pub fn frame(&mut self) -> Result<Option<Frame<'_>>, FrameError> {
+        let Some((kind, bytes, sum)) = parse_header(&self.bytes[self.consumed..], self.max)? else {
             return Ok(None);
         };
-        let from = self.done + HEAD_BYTES;
+        let from = self.consumed + HEADER_BYTES;
         let Some(payload) = self.bytes.get(from..from + bytes) else {
             return Ok(None);
         };
         if crc32c::crc32c(payload) != sum {
-            return Err(Malformed::Payload);
+            return Err(FrameError::PayloadChecksum);
         }
-        self.done = from + bytes;
+        self.consumed = from + bytes;
         Ok(Some(Frame { kind, payload }))
     }
 }
 
-/// What a head says: the kind, the length and the checksum of the payload. What is wrong is said as
-/// soon as it can be known.
-fn head(bytes: &[u8], most: usize) -> Result<Option<(Kind, usize, u32)>, Malformed> {
-    if bytes.iter().zip(MAGIC).any(|(came, due)| *came != due) {
-        return Err(Malformed::Magic);
+/// Parses a header into the frame type and the payload's length and checksum. Reports an error as
+/// soon as the available bytes show it.
+fn parse_header(bytes: &[u8], max: usize) -> Result<Option<(FrameKind, usize, u32)>, FrameError> {
+    if bytes.iter().zip(MAGIC).any(|(received, expected)| *received != expected) {
+        return Err(FrameError::Magic);
     }
     if let Some(&theirs) = bytes.get(2).filter(|theirs| **theirs != VERSION) {
-        return Err(Malformed::Version { theirs });
+        return Err(FrameError::Version { theirs });
     }
-    let Some((head, _)) = bytes.split_first_chunk::<HEAD_BYTES>() else {
+    let Some((head, _)) = bytes.split_first_chunk::<HEADER_BYTES>() else {
         return Ok(None);
     };
     let number =
         |at: usize| u32::from_le_bytes([head[at], head[at + 1], head[at + 2], head[at + 3]]);
     if crc32c::crc32c(&head[..12]) != number(12) {
-        return Err(Malformed::Head);
+        return Err(FrameError::HeaderChecksum);
     }
-    let kind = Kind::of(head[3]).ok_or(Malformed::Kind { number: head[3] })?;
+    let kind =
+        FrameKind::from_number(head[3]).ok_or(FrameError::UnknownKind { number: head[3] })?;
     let bytes = number(4);
-    if bytes as usize > most {
-        return Err(Malformed::Long { bytes, most });
+    if bytes as usize > max {
+        return Err(FrameError::FrameTooLong { bytes, max });
     }
     Ok(Some((kind, bytes as usize, number(8))))
 }

@@ -1,7 +1,7 @@
-//! The messages between two processes, as bytes.
+//! The wire protocol between two processes.
 
 pub(crate) mod error;
+pub mod fragmentation;
 pub mod frame;
-pub mod hello;
-pub mod message;
-pub(crate) mod stream;
+pub(crate) mod frame_io;
+pub mod handshake;

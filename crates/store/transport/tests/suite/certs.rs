@@ -1,32 +1,32 @@
-//! Certificates: made, read again, and of no use to anybody else.
+//! Tests of generating and loading certificates, and of rejecting foreign ones.
 
 use std::path::Path;
 
-use quorate_transport::certs::clients::{ClientFiles, make_for_clients};
-use quorate_transport::certs::{self, Identity};
-use quorate_transport::{Delivery, Error, Security, Settings};
+use quorate_transport::certs::client_api::{ServerTlsFiles, make_for_clients};
+use quorate_transport::certs::{self, TlsIdentity};
+use quorate_transport::{DeliveryGuarantee, Error, PeerSecurity, Settings};
 use tempfile::TempDir;
 
-use crate::group::{group, listeners, message, number, settings, soon, start, until};
+use crate::harness::{group, listeners, message, number, settings, start, until, within_timeout};
 
-/// A folder with certificates.
+/// Creates a temporary directory with certificates for `n` processes.
 pub(crate) fn folder(cluster: u64, n: u16) -> TempDir {
     let folder = tempfile::tempdir().expect("a folder");
     certs::make(folder.path(), cluster, n).expect("an empty folder");
     folder
 }
 
-pub(crate) fn load(folder: &Path, cluster: u64, me: u16) -> Identity {
+pub(crate) fn load(folder: &Path, cluster: u64, me: u16) -> TlsIdentity {
     certs::load(folder, cluster, me).expect("they were made so")
 }
 
-fn with(folder: &Path, settings: Settings) -> Settings {
+fn with_tls(folder: &Path, settings: Settings) -> Settings {
     let identity = load(folder, settings.cluster, settings.me);
-    Settings { security: Security::Tls(identity), ..settings }
+    Settings { security: PeerSecurity::Tls(identity), ..settings }
 }
 
 #[test]
-fn keys_are_for_their_owner_and_nothing_is_replaced() {
+fn keys_are_private_and_never_overwritten() {
     let at = tempfile::tempdir().expect("a folder");
     let folder = at.path().join("certs");
     certs::make(&folder, 7, 3).expect("there is nothing yet");
@@ -35,8 +35,8 @@ fn keys_are_for_their_owner_and_nothing_is_replaced() {
         .map(|entry| entry.expect("it can be read").file_name().into_string().expect("a name"))
         .collect();
     names.sort_unstable();
-    let due = ["ca.key", "ca.pem", "p0.key", "p0.pem", "p1.key", "p1.pem", "p2.key", "p2.pem"];
-    assert_eq!(names, due);
+    let expected = ["ca.key", "ca.pem", "p0.key", "p0.pem", "p1.key", "p1.pem", "p2.key", "p2.pem"];
+    assert_eq!(names, expected);
     #[cfg(unix)]
     for name in &names {
         use std::os::unix::fs::PermissionsExt;
@@ -53,11 +53,11 @@ fn keys_are_for_their_owner_and_nothing_is_replaced() {
 }
 
 #[test]
-fn what_cannot_be_used_is_named() {
+fn load_errors_name_the_invalid_file() {
     let (one, other) = (folder(7, 2), folder(7, 2));
-    let refused = |cluster, me, due: [&str; 2]| {
+    let refused = |cluster, me, expected: [&str; 2]| {
         let error = certs::load(one.path(), cluster, me).expect_err("it is of no use").to_string();
-        assert!(due.iter().all(|due| error.contains(due)), "{error}");
+        assert!(expected.iter().all(|expected| error.contains(expected)), "{error}");
     };
     refused(7, 2, ["p2.pem", "have to be made first"]);
     refused(8, 1, ["p1.pem", "not valid for name"]);
@@ -76,8 +76,8 @@ fn what_cannot_be_used_is_named() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn links_with_certificates_carry_messages_of_any_length() {
     let folder = folder(7, 3);
-    let ends = group(3, Delivery::Reliable, |settings| {
-        *settings = with(folder.path(), settings.clone());
+    let ends = group(3, DeliveryGuarantee::Reliable, |settings| {
+        *settings = with_tls(folder.path(), settings.clone());
     });
     let mut ends = ends.await;
     let long = bytes::Bytes::from(vec![3; 5 << 20]);
@@ -86,31 +86,34 @@ async fn links_with_certificates_carry_messages_of_any_length() {
     }
     ends[0].links.send(2, long.clone()).expect("there is room");
     for at in 0..1_000 {
-        let (from, bytes) = soon("it arrives", ends[2].arrivals.recv()).await.expect("it lives");
+        let (from, bytes) =
+            within_timeout("it arrives", ends[2].arrivals.recv()).await.expect("it lives");
         assert_eq!((from, number(&bytes)), (0, at));
     }
-    let (_, bytes) = soon("it arrives", ends[2].arrivals.recv()).await.expect("it lives");
+    let (_, bytes) = within_timeout("it arrives", ends[2].arrivals.recv()).await.expect("it lives");
     assert!(bytes == long, "the long one came otherwise");
 }
 
 #[tokio::test]
-async fn nobody_without_a_certificate_of_the_same_authority_is_let_in() {
+async fn peer_without_a_certificate_from_the_same_ca_is_refused() {
     let (one, other) = (folder(7, 2), folder(7, 2));
     let (listeners, peers) = listeners(2);
     let [a, b] = <[_; 2]>::try_from(listeners).expect("two");
-    let a = start(with(one.path(), settings(0, &peers, Delivery::Lossy)), a, 1).expect("it fits");
+    let a = start(with_tls(one.path(), settings(0, &peers, DeliveryGuarantee::Lossy)), a, 1)
+        .expect("it fits");
     let stranger = b.try_clone().expect("it can be cloned");
-    let b = start(with(other.path(), settings(1, &peers, Delivery::Lossy)), b, 1).expect("it fits");
+    let b = start(with_tls(other.path(), settings(1, &peers, DeliveryGuarantee::Lossy)), b, 1)
+        .expect("it fits");
     for (end, peer) in [(&a, 1), (&b, 0)] {
-        until("it is told", || end.links.trouble(peer).is_some()).await;
-        until("it is refused", || end.links.door().refused.get() > 0).await;
-        let trouble = end.links.trouble(peer).expect("there was trouble");
+        until("it is told", || end.links.last_error(peer).is_some()).await;
+        until("it is refused", || end.links.listener_counters().refused.get() > 0).await;
+        let trouble = end.links.last_error(peer).expect("there was trouble");
         assert!(trouble.contains("TLS"), "{trouble}");
         assert_eq!(end.links.connected().borrow()[usize::from(peer)], Default::default());
     }
-    soon("it ends", b.links.close()).await;
-    let plain = start(settings(1, &peers, Delivery::Lossy), stranger, 1).expect("it fits");
-    until("it is told", || plain.links.trouble(0).is_some()).await;
+    within_timeout("it ends", b.links.close()).await;
+    let plain = start(settings(1, &peers, DeliveryGuarantee::Lossy), stranger, 1).expect("it fits");
+    until("it is told", || plain.links.last_error(0).is_some()).await;
     assert_eq!(a.links.counters(1).expect("a peer").accepted.get(), 0);
 }
 
@@ -118,24 +121,26 @@ async fn nobody_without_a_certificate_of_the_same_authority_is_let_in() {
 async fn a_process_with_anothers_address_or_certificate_is_refused() {
     let folder = folder(7, 3);
     let (listeners, mut peers) = listeners(3);
-    // p2 is where p0 looks for p1.
+    // p2 listens at the address that p0 has for p1.
     peers.swap(1, 2);
     let mut listeners = listeners.into_iter();
     let (a, c) = (listeners.next().expect("three"), listeners.nth(1).expect("three"));
-    let first = with(folder.path(), settings(0, &peers, Delivery::Lossy));
+    let first = with_tls(folder.path(), settings(0, &peers, DeliveryGuarantee::Lossy));
     let a = start(first.clone(), a, 1).expect("it fits");
-    let _c = start(with(folder.path(), settings(2, &peers, Delivery::Lossy)), c, 1).expect("fits");
-    until("it is told", || a.links.trouble(1).is_some_and(|why| why.contains("not valid"))).await;
+    let _c = start(with_tls(folder.path(), settings(2, &peers, DeliveryGuarantee::Lossy)), c, 1)
+        .expect("fits");
+    until("it is told", || a.links.last_error(1).is_some_and(|why| why.contains("not valid")))
+        .await;
     assert_eq!(a.links.counters(1).expect("a peer").dialled.get(), 0);
     let mistaken = Settings { me: 1, ..first };
-    let (spare, _) = crate::group::listeners(1);
+    let (spare, _) = crate::harness::listeners(1);
     let spare = spare.into_iter().next().expect("one");
     let refused = start(mistaken, spare, 1).err().expect("the certificates are p0's");
     assert!(matches!(refused, Error::Settings(_)), "{refused}");
 }
 
-/// The authority for clients is another than that of the group, and goes on with a user that comes
-/// later; nothing is replaced.
+/// The client CA is separate from the peer CA and is reused for later users. No file is
+/// overwritten.
 #[test]
 fn clients_have_an_authority_of_their_own() {
     let at = folder(7, 1);
@@ -146,7 +151,7 @@ fn clients_have_an_authority_of_their_own() {
         let error = make_for_clients(at.path(), &[], &user(name)).expect_err("it cannot be made");
         assert!(error.to_string().contains(name), "{error}");
     }
-    let files = |name: &str, authority: &str| ClientFiles {
+    let files = |name: &str, authority: &str| ServerTlsFiles {
         certificate: at.path().join(format!("{name}.pem")),
         key: at.path().join(format!("{name}.key")),
         authority: Some(at.path().join(authority)),

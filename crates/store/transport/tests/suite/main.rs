@@ -1,10 +1,10 @@
-//! Links between processes that all live in this one, over loopback.
+//! Tests of links over loopback, with all endpoints in one OS process.
 
 mod certs;
-mod cut;
-mod frames;
-mod group;
-mod hostile;
-mod plain;
-mod refused;
-mod trial;
+mod connection_faults;
+mod delivery_without_tls;
+mod frame_decoding;
+mod handshake_refusals;
+mod harness;
+mod malicious_peers;
+mod stream_fuzzing;

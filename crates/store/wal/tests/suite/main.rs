@@ -1,66 +1,66 @@
-//! The log on disks that fail, and in a folder.
+//! Tests of the write-ahead log on a fault-injecting disk and in a real directory.
 
-mod trial;
+mod fault_injection;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use quorate_wal::memory::Memory;
-use quorate_wal::{Error, Folder, SECTOR_BYTES, Settings, Wal, durable};
+use quorate_wal::memory::MemoryDisk;
+use quorate_wal::{Error, LockedDirectory, SECTOR_BYTES, Settings, Wal, durable_files};
 
-use trial::Tally;
+use fault_injection::FaultCounts;
 
 const SEEDS: u64 = 3_000;
 
 #[test]
-fn what_was_committed_survives_every_crash() {
-    let mut tally = Tally::default();
+fn committed_records_survive_every_crash() {
+    let mut tally = FaultCounts::default();
     for seed in 0..SEEDS {
-        trial::crashes(seed, 5, &mut tally);
+        fault_injection::crashes(seed, 5, &mut tally);
     }
     assert!(tally.crashes > 5 * SEEDS && tally.torn > SEEDS / 4, "{tally:?}");
-    assert!(tally.batches > 10 * SEEDS && tally.anew > 2 * SEEDS, "{tally:?}");
+    assert!(tally.batches > 10 * SEEDS && tally.resets > 2 * SEEDS, "{tally:?}");
     assert!(tally.checkpoints > SEEDS / 5, "{tally:?}");
 }
 
 #[test]
 fn a_flipped_bit_is_found() {
-    let mut tally = Tally::default();
+    let mut tally = FaultCounts::default();
     for seed in 0..SEEDS {
-        trial::flips(seed, &mut tally);
+        fault_injection::bit_flips(seed, &mut tally);
     }
     assert!(tally.damaged > SEEDS / 2, "{tally:?}");
 }
 
 #[test]
-fn a_write_that_is_lost_or_misdirected_is_found_by_the_next() {
-    let mut tally = Tally::default();
+fn lost_or_misdirected_write_is_detected() {
+    let mut tally = FaultCounts::default();
     for seed in 0..SEEDS {
-        trial::lost_writes(seed, &mut tally);
+        fault_injection::lost_writes(seed, &mut tally);
     }
     assert!(tally.damaged > SEEDS / 50, "{tally:?}");
 }
 
 #[test]
-fn after_a_failure_the_log_is_opened_anew() {
-    let mut tally = Tally::default();
+fn io_error_poisons_the_log_until_reopened() {
+    let mut tally = FaultCounts::default();
     for seed in 0..SEEDS {
-        trial::failures(seed, &mut tally);
+        fault_injection::io_errors(seed, &mut tally);
     }
     assert!(tally.batches > SEEDS, "{tally:?}");
 }
 
-/// Of a state that is written in parts, a part is lost: that is no torn end.
+/// Losing one chunk of a snapshot that is written in chunks must not be taken for a torn write.
 #[test]
-fn a_lost_part_of_a_state_is_damage() {
-    trial::lost_writes(900_040_379, &mut Tally::default());
+fn lost_chunk_of_a_snapshot_is_corruption() {
+    fault_injection::lost_writes(900_040_379, &mut FaultCounts::default());
 }
 
 #[test]
 fn a_full_disk_loses_nothing() {
-    let disk = Memory::new(1);
+    let disk = MemoryDisk::new(1);
     let settings = Settings { segment_bytes: 4 * SECTOR_BYTES as u64 };
     let mut wal = Wal::open(disk.clone(), settings).expect("an empty disk").wal;
-    disk.set_room(6 * SECTOR_BYTES as u64);
+    disk.set_capacity(6 * SECTOR_BYTES as u64);
     let mut written: Vec<Vec<u8>> = Vec::new();
     let refused = loop {
         let record = vec![written.len() as u8; 300];
@@ -71,21 +71,21 @@ fn a_full_disk_loses_nothing() {
         }
     };
     assert!(matches!(refused, Error::Full { .. }), "{refused}");
-    assert!(matches!(wal.begin_anew(&[&[b"all"]]), Err(Error::Full { .. })));
-    disk.set_room(u64::MAX);
+    assert!(matches!(wal.reset(&[&[b"all"]]), Err(Error::Full { .. })));
+    disk.set_capacity(u64::MAX);
     wal.commit().expect("there is room again");
     disk.crash();
     assert_eq!(Wal::open(disk, settings).expect("it is whole").records, written);
 }
 
 #[test]
-fn a_folder_is_for_one_and_keeps_what_it_was_given() {
+fn directory_is_exclusive_and_persists_records() {
     let at = tempfile::tempdir().expect("a folder");
     let path = at.path().join("log");
-    let open = || Wal::open(Folder::open(&path)?, Settings { segment_bytes: 4096 });
+    let open = || Wal::open(LockedDirectory::open(&path)?, Settings { segment_bytes: 4096 });
     let mut wal = open().expect("an empty folder").wal;
     let taken = open().expect_err("it is taken");
-    assert!(matches!(taken, Error::Taken { .. }), "{taken}");
+    assert!(matches!(taken, Error::Locked { .. }), "{taken}");
     let records: Vec<Vec<u8>> = (0..40u8).map(|fill| vec![fill; usize::from(fill) * 17]).collect();
     for batch in records.chunks(3) {
         batch.iter().for_each(|record| wal.append(record).expect("it is short"));
@@ -96,7 +96,7 @@ fn a_folder_is_for_one_and_keeps_what_it_was_given() {
     let opened = open().expect("it is whole");
     assert_eq!(opened.records, records);
     let mut wal = opened.wal;
-    wal.begin_anew(&[&[b"all ", b"of it"]]).expect("there is room");
+    wal.reset(&[&[b"all ", b"of it"]]).expect("there is room");
     wal.append(b"and more").expect("it is short");
     wal.commit().expect("there is room");
     assert_eq!(wal.disk_bytes(), 4096);
@@ -104,17 +104,16 @@ fn a_folder_is_for_one_and_keeps_what_it_was_given() {
     assert_eq!(open().expect("it is whole").records, [&b"all of it"[..], b"and more"]);
 }
 
-/// A state that replaced everything, in more than one write, is read back; and not if a bit of it
-/// has flipped.
+/// A snapshot that a reset wrote in several chunks is read back, and rejected after a bit flip.
 #[test]
 fn the_first_record_is_read_back_or_refused() {
     let at = tempfile::tempdir().expect("a folder");
-    let disk = Folder::open(at.path()).expect("nobody has it");
+    let disk = LockedDirectory::open(at.path()).expect("nobody has it");
     let mut wal = Wal::open(disk, Settings { segment_bytes: 4096 }).expect("it is empty").wal;
     let state: Vec<u8> = (0..3_000_000u32).map(|at| (at % 251) as u8).collect();
-    wal.begin_anew(&[&[b"all", &state], &[b"more"]]).expect("there is room");
+    wal.reset(&[&[b"all", &state], &[b"more"]]).expect("there is room");
     drop(wal);
-    let read = || Wal::read(Folder::open(at.path()).expect("nobody has it"));
+    let read = || Wal::read(LockedDirectory::open(at.path()).expect("nobody has it"));
     assert!(
         read().expect("it is whole").records() == [[b"all", &state[..]].concat(), b"more".into()]
     );
@@ -127,34 +126,40 @@ fn the_first_record_is_read_back_or_refused() {
 }
 
 #[test]
-fn what_is_no_log_is_refused_in_a_sentence() {
+fn invalid_segment_is_reported_as_corruption() {
     let at = tempfile::tempdir().expect("a folder");
     let name = at.path().join("0000000000000000.log");
     for bytes in [&b""[..], &[7; 512], &[0; 4096]] {
         std::fs::write(&name, bytes).expect("it can be written");
-        let folder = Folder::open(at.path()).expect("nobody has it");
+        let folder = LockedDirectory::open(at.path()).expect("nobody has it");
         let error = Wal::open(folder, Settings::default()).expect_err("it is no log");
         assert!(matches!(error, Error::Damaged { .. }), "{error}");
         assert!(error.to_string().contains("0000000000000000.log is damaged"), "{error}");
     }
 }
 
-/// Whatever is in the files, there is an answer, and it is a sentence or what was written.
+/// With arbitrary file contents, opening returns either a corruption error or records that were
+/// written.
 #[test]
-fn files_full_of_anything_are_no_trouble() {
+fn arbitrary_corruption_never_invents_records() {
     for seed in 0..SEEDS {
-        trial::anything(seed);
+        fault_injection::arbitrary_corruption(seed);
     }
 }
 
-/// A folder is replaced by a copy of it that was made before, and then by nothing: both are refused
-/// before anything is written, and the newest one is taken.
+/// An older copy of the directory and an empty one are both rejected before any write; the newest
+/// copy is accepted.
 #[test]
 fn an_older_copy_of_a_folder_is_refused() {
     let at = tempfile::tempdir().expect("a folder");
-    let (path, notes) = (at.path().join("p1/log"), at.path().join("p1.batches"));
-    let open = || Wal::open(Folder::open(&path)?.noting(&notes), Settings { segment_bytes: 4096 });
-    let commit = |wal: &mut Wal<Folder>| {
+    let (path, mark_file) = (at.path().join("p1/log"), at.path().join("p1.batches"));
+    let open = || {
+        Wal::open(
+            LockedDirectory::open(&path)?.with_high_water_file(&mark_file),
+            Settings { segment_bytes: 4096 },
+        )
+    };
+    let commit = |wal: &mut Wal<LockedDirectory>| {
         wal.append(b"a vote").expect("it is short");
         wal.commit().expect("there is room");
     };
@@ -168,7 +173,7 @@ fn an_older_copy_of_a_folder_is_refused() {
     let newest = std::fs::read(&file).expect("it is there");
     std::fs::write(&file, &older).expect("it can be written");
     let refused = open().expect_err("it is older");
-    assert!(matches!(refused, Error::Older { has: 1, had: 2 }), "{refused}");
+    assert!(matches!(refused, Error::RolledBack { has: 1, had: 2 }), "{refused}");
     assert!(refused.to_string().contains("an older copy"), "{refused}");
     assert_eq!(std::fs::read(&file).expect("it is there"), older, "nothing was written");
     std::fs::remove_file(&file).expect("it is there");
@@ -176,39 +181,39 @@ fn an_older_copy_of_a_folder_is_refused() {
     assert!(refused.to_string().contains("may not be mounted"), "{refused}");
     std::fs::write(&file, &newest).expect("it can be written");
     assert_eq!(open().expect("it is the newest").records.len(), 2);
-    // After a power cut the notes may be behind, or empty: that is no reason to refuse.
-    std::fs::write(&notes, "").expect("it can be written");
+    // After a power failure the high-water mark may lag or be empty, which is not an error.
+    std::fs::write(&mark_file, "").expect("it can be written");
     assert_eq!(open().expect("it is whole").records.len(), 2);
 }
 
-/// A folder says which process has it, for as long as that is so.
+/// `lock_holder` returns the process id exactly while the directory is locked.
 #[test]
-fn who_has_a_folder_is_known() {
+fn lock_holder_reports_the_process_id() {
     let at = tempfile::tempdir().expect("a folder");
-    assert_eq!(quorate_wal::holder(at.path()), None);
-    let held = Folder::open(at.path()).expect("nobody has it");
-    assert_eq!(quorate_wal::holder(at.path()), Some(std::process::id()));
-    let taken = Folder::open(at.path()).expect_err("it is taken").to_string();
+    assert_eq!(quorate_wal::lock_holder(at.path()), None);
+    let held = LockedDirectory::open(at.path()).expect("nobody has it");
+    assert_eq!(quorate_wal::lock_holder(at.path()), Some(std::process::id()));
+    let taken = LockedDirectory::open(at.path()).expect_err("it is taken").to_string();
     assert!(taken.contains(&format!("process {} uses", std::process::id())), "{taken}");
     drop(held);
-    assert_eq!(quorate_wal::holder(at.path()), None);
+    assert_eq!(quorate_wal::lock_holder(at.path()), None);
 }
 
-/// `up` asks again and again which process has a folder, while that process starts: it must not be
-/// told that another one uses the folder.
+/// `quorate up` polls the lock holder while a node starts. That must not make the node find its
+/// directory locked.
 #[test]
-fn a_folder_can_be_opened_while_others_ask_who_has_it() {
+fn querying_the_lock_holder_does_not_block_opening() {
     let at = tempfile::tempdir().expect("there is room");
     let opened = AtomicBool::new(false);
     std::thread::scope(|scope| {
         for _ in 0..2 {
             scope.spawn(|| {
                 while !opened.load(Ordering::Relaxed) {
-                    quorate_wal::holder(at.path());
+                    quorate_wal::lock_holder(at.path());
                 }
             });
         }
-        let all: Vec<_> = (0..2000).map(|_| Folder::open(at.path()).map(drop)).collect();
+        let all: Vec<_> = (0..2000).map(|_| LockedDirectory::open(at.path()).map(drop)).collect();
         opened.store(true, Ordering::Relaxed);
         let refused = all.into_iter().find_map(Result::err);
         assert!(refused.is_none(), "{refused:?}");
@@ -219,9 +224,9 @@ fn a_folder_can_be_opened_while_others_ask_who_has_it() {
 fn a_file_is_replaced_as_a_whole() {
     let at = tempfile::tempdir().expect("a folder");
     let folder = at.path().join("a/b/c");
-    durable::make_folder(&folder).expect("there is room");
+    durable_files::create_dir_all(&folder).expect("there is room");
     for text in ["one", "two"] {
-        durable::write_file(&folder.join("file"), text.as_bytes()).expect("there is room");
+        durable_files::write_file(&folder.join("file"), text.as_bytes()).expect("there is room");
         assert_eq!(std::fs::read_to_string(folder.join("file")).expect("it is there"), text);
     }
     assert_eq!(std::fs::read_dir(&folder).expect("a folder").count(), 1, "nothing else is left");

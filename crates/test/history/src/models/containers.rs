@@ -1,40 +1,43 @@
-//! Queues, bags, stacks and sets.
+//! Sequential specifications of queues, bags, stacks and sets.
 
 use std::collections::HashMap;
 
 use rustc_hash::FxBuildHasher;
 
-use crate::brief::listed;
+use crate::abbreviate::format_values;
 use crate::history::Operation;
 use crate::model::Model;
-use crate::models::{Modelled, grown, lives};
-use crate::part::{Fast, Machine, Part, merged};
-use crate::search::{Limits, Outcome, Span, search};
+use crate::models::{ModelSubhistory, grow_only_set, value_lifetimes};
+use crate::search::{Limits, LinearizationOutcome, RealTimeInterval, search};
+use crate::subhistory::{
+    FastLinearizabilityResult, KeySubhistory, LinearizationProblem, merge_linearizations,
+};
 use crate::value::Value;
 
-/// The element that is taken out next.
+/// The rule that selects which element a container removes next.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Order {
-    /// The oldest: a queue.
-    First,
-    /// The newest: a stack.
-    Last,
-    /// Any: a bag.
+pub(crate) enum RemovalOrder {
+    /// The oldest element is removed first, as in a queue.
+    Fifo,
+    /// The newest element is removed first, as in a stack.
+    Lifo,
+    /// Any element may be removed, as in a bag.
     Any,
-    /// The one that is named, and each is in it once: a set.
-    Named,
+    /// A removal names its element, and elements are distinct, as in a set.
+    ByValue,
 }
 
-/// A container. Its state is a list of numbers of values; where order tells nothing, sorted.
-pub(crate) struct Container {
-    order: Order,
+/// The model of a queue, stack, bag or set. A state is a list of interned values, sorted for bags
+/// and sets.
+pub(crate) struct ContainerModel {
+    order: RemovalOrder,
     values: Vec<Value>,
     numbers: HashMap<Value, u32, FxBuildHasher>,
     start: Vec<u32>,
 }
 
-/// The operation that puts a value in, takes one out, or only looks.
-enum Does<'o> {
+/// The effect of an operation on a container.
+enum ContainerAction<'o> {
     Put(&'o Value),
     Take(Option<&'o Value>),
     Remove(&'o Value),
@@ -42,40 +45,40 @@ enum Does<'o> {
     Read,
 }
 
-fn does(operation: &Operation) -> Does<'_> {
+fn action_of(operation: &Operation) -> ContainerAction<'_> {
     let call = &operation.call;
     match &*call.name {
-        "enqueue" | "push" | "add" => Does::Put(&call.input),
-        "dequeue" | "pop" => Does::Take(call.output.as_ref()),
-        "remove" => Does::Remove(&call.input),
-        "contains" => Does::Contains(&call.input),
-        _ => Does::Read,
+        "enqueue" | "push" | "add" => ContainerAction::Put(&call.input),
+        "dequeue" | "pop" => ContainerAction::Take(call.output.as_ref()),
+        "remove" => ContainerAction::Remove(&call.input),
+        "contains" => ContainerAction::Contains(&call.input),
+        _ => ContainerAction::Read,
     }
 }
 
-impl Container {
-    /// A container for the values of some operations; with these in it at first.
-    pub(crate) fn new(order: Order, operations: &[&Operation], start: &[Value]) -> Self {
+impl ContainerModel {
+    /// Creates a model that interns the values in `operations` and initially contains `start`.
+    pub(crate) fn new(order: RemovalOrder, operations: &[&Operation], start: &[Value]) -> Self {
         let (values, numbers) = (Vec::new(), HashMap::default());
         let mut container = Self { order, values, numbers, start: Vec::new() };
         for value in start {
-            container.number(value);
+            container.intern(value);
             container.start = container.put(&container.start, value).unwrap_or_default();
         }
         for operation in operations {
-            container.number(&operation.call.input);
+            container.intern(&operation.call.input);
             match &operation.call.output {
-                Some(Value::List(parts) | Value::Set(parts)) if order == Order::Named => {
-                    parts.iter().for_each(|value| container.number(value));
+                Some(Value::List(parts) | Value::Set(parts)) if order == RemovalOrder::ByValue => {
+                    parts.iter().for_each(|value| container.intern(value));
                 }
-                Some(output) => container.number(output),
+                Some(output) => container.intern(output),
                 None => {}
             }
         }
         container
     }
 
-    fn number(&mut self, value: &Value) {
+    fn intern(&mut self, value: &Value) {
         let fresh = self.values.len() as u32;
         if !self.numbers.contains_key(value) {
             self.numbers.insert(value.clone(), fresh);
@@ -83,182 +86,212 @@ impl Container {
         }
     }
 
-    fn put(&self, held: &[u32], value: &Value) -> Option<Vec<u32>> {
+    fn put(&self, contents: &[u32], value: &Value) -> Option<Vec<u32>> {
         let number = *self.numbers.get(value)?;
-        let mut held = held.to_vec();
+        let mut contents = contents.to_vec();
         match self.order {
-            Order::First | Order::Last => held.push(number),
-            Order::Any => held.insert(held.partition_point(|one| *one <= number), number),
-            Order::Named => {
-                if let Err(at) = held.binary_search(&number) {
-                    held.insert(at, number);
+            RemovalOrder::Fifo | RemovalOrder::Lifo => contents.push(number),
+            RemovalOrder::Any => {
+                contents.insert(contents.partition_point(|one| *one <= number), number)
+            }
+            RemovalOrder::ByValue => {
+                if let Err(at) = contents.binary_search(&number) {
+                    contents.insert(at, number);
                 }
             }
         }
-        Some(held)
+        Some(contents)
     }
 
-    fn take(&self, held: &[u32], value: Option<&Value>) -> Option<Vec<u32>> {
+    fn take(&self, contents: &[u32], value: Option<&Value>) -> Option<Vec<u32>> {
         let wanted = match value {
-            Some(Value::Nil) => return held.is_empty().then(Vec::new),
+            Some(Value::Nil) => return contents.is_empty().then(Vec::new),
             Some(value) => Some(*self.numbers.get(value)?),
             None => None,
         };
         let at = match self.order {
-            Order::First => (!held.is_empty()).then_some(0),
-            Order::Last => held.len().checked_sub(1),
-            Order::Any | Order::Named => {
-                held.iter().position(|one| wanted.is_none_or(|wanted| wanted == *one))
+            RemovalOrder::Fifo => (!contents.is_empty()).then_some(0),
+            RemovalOrder::Lifo => contents.len().checked_sub(1),
+            RemovalOrder::Any | RemovalOrder::ByValue => {
+                contents.iter().position(|one| wanted.is_none_or(|wanted| wanted == *one))
             }
         };
         let Some(at) = at else { return wanted.is_none().then(Vec::new) };
-        if wanted.is_some_and(|wanted| wanted != held[at]) {
+        if wanted.is_some_and(|wanted| wanted != contents[at]) {
             return None;
         }
-        let mut held = held.to_vec();
-        held.remove(at);
-        Some(held)
+        let mut contents = contents.to_vec();
+        contents.remove(at);
+        Some(contents)
     }
 
-    fn is_whole(&self, held: &[u32], answer: &Value) -> bool {
-        let parts = match answer {
+    fn equals_contents(&self, contents: &[u32], result: &Value) -> bool {
+        let parts = match result {
             Value::List(parts) | Value::Set(parts) => parts,
-            Value::Nil => return held.is_empty(),
+            Value::Nil => return contents.is_empty(),
             _ => return false,
         };
         let numbers = parts.iter().map(|value| self.numbers.get(value).copied());
         let Some(mut numbers) = numbers.collect::<Option<Vec<u32>>>() else { return false };
         numbers.sort_unstable();
-        numbers == held
+        numbers == contents
     }
 }
 
-impl Model for Container {
+impl Model for ContainerModel {
     type State = Vec<u32>;
 
-    fn start(&self) -> Vec<u32> {
+    fn initial_state(&self) -> Vec<u32> {
         self.start.clone()
     }
 
-    fn apply(&self, held: &Vec<u32>, operation: &Operation) -> Option<Vec<u32>> {
+    fn apply(&self, contents: &Vec<u32>, operation: &Operation) -> Option<Vec<u32>> {
         let is_in = |value| {
             let number = self.numbers.get(value);
-            number.is_some_and(|number| held.contains(number))
+            number.is_some_and(|number| contents.contains(number))
         };
-        match does(operation) {
-            Does::Put(value)
-                if self.order == Order::Named
+        match action_of(operation) {
+            ContainerAction::Put(value)
+                if self.order == RemovalOrder::ByValue
                     && operation.call.output == Some(Value::Bool(is_in(value))) =>
             {
                 None
             }
-            Does::Put(value) => self.put(held, value),
-            Does::Take(value) => self.take(held, value),
-            Does::Remove(value) => {
+            ContainerAction::Put(value) => self.put(contents, value),
+            ContainerAction::Take(value) => self.take(contents, value),
+            ContainerAction::Remove(value) => {
                 let was_in = is_in(value);
-                let said = operation.call.output.as_ref();
-                if said.is_some_and(|said| *said == Value::Bool(!was_in)) {
+                let output = operation.call.output.as_ref();
+                if output.is_some_and(|output| *output == Value::Bool(!was_in)) {
                     return None;
                 }
-                if was_in { self.take(held, Some(value)) } else { Some(held.clone()) }
+                if was_in { self.take(contents, Some(value)) } else { Some(contents.clone()) }
             }
-            Does::Contains(value) => {
-                operation.gave(&Value::Bool(is_in(value))).then(|| held.clone())
+            ContainerAction::Contains(value) => {
+                operation.may_have_returned(&Value::Bool(is_in(value))).then(|| contents.clone())
             }
-            Does::Read => {
-                let answer = operation.call.output.as_ref();
-                answer.is_none_or(|answer| self.is_whole(held, answer)).then(|| held.clone())
+            ContainerAction::Read => {
+                let result = operation.call.output.as_ref();
+                result
+                    .is_none_or(|result| self.equals_contents(contents, result))
+                    .then(|| contents.clone())
             }
         }
     }
 
-    fn reads(&self, operation: &Operation) -> bool {
-        matches!(does(operation), Does::Contains(_) | Does::Read)
+    fn is_read_only(&self, operation: &Operation) -> bool {
+        matches!(action_of(operation), ContainerAction::Contains(_) | ContainerAction::Read)
     }
 
-    fn matters(&self, open: &Operation, to: &Operation) -> bool {
-        match (does(open), does(to)) {
-            // Whoever does not find this value is better off without it.
-            (Does::Put(value), Does::Take(found)) => found == Some(value),
-            (Does::Put(value), Does::Remove(other) | Does::Contains(other)) => value == other,
-            (Does::Put(value), Does::Put(other)) => self.order == Order::Named && value == other,
-            (Does::Contains(_) | Does::Read, _) => false,
+    fn may_affect(&self, open: &Operation, to: &Operation) -> bool {
+        match (action_of(open), action_of(to)) {
+            // An indeterminate insertion can only help a removal that returned its value.
+            (ContainerAction::Put(value), ContainerAction::Take(found)) => found == Some(value),
+            (
+                ContainerAction::Put(value),
+                ContainerAction::Remove(other) | ContainerAction::Contains(other),
+            ) => value == other,
+            (ContainerAction::Put(value), ContainerAction::Put(other)) => {
+                self.order == RemovalOrder::ByValue && value == other
+            }
+            (ContainerAction::Contains(_) | ContainerAction::Read, _) => false,
             _ => true,
         }
     }
 
-    fn tells_processes_apart(&self) -> bool {
+    fn depends_on_process(&self) -> bool {
         false
     }
 
-    fn bytes(&self, held: &Vec<u32>) -> usize {
-        size_of::<Vec<u32>>() + 4 * held.len()
+    fn bytes(&self, contents: &Vec<u32>) -> usize {
+        size_of::<Vec<u32>>() + 4 * contents.len()
     }
 
-    fn show(&self, held: &Vec<u32>) -> String {
-        let values: Vec<Value> =
-            held.iter().filter_map(|number| self.values.get(*number as usize).cloned()).collect();
-        listed(&values)
+    fn format_state(&self, contents: &Vec<u32>) -> String {
+        let values: Vec<Value> = contents
+            .iter()
+            .filter_map(|number| self.values.get(*number as usize).cloned())
+            .collect();
+        format_values(&values)
     }
 }
 
-/// The operations on a container.
-pub(crate) struct Contents<'m> {
+/// The operations on one container, with fast paths that avoid a search.
+pub(crate) struct ContainerSubhistory<'m> {
     all: Vec<(usize, &'m Operation)>,
-    part: Modelled<'m, Container>,
-    is_empty: bool,
+    part: ModelSubhistory<'m, ContainerModel>,
+    starts_empty: bool,
 }
 
-/// The number of operations from which on a search would hold too many states.
-const MANY: usize = 1000;
-/// The same for a set, whose additions can be left out in any combination.
-const MANY_OF_SET: usize = 24;
+/// The number of operations above which a violation found by a fast path is not shrunk, because a
+/// search would hold too many states.
+const MAX_SEARCH_OPERATIONS: usize = 1000;
+/// The number of operations on a set above which a violation found by a fast path is not shrunk. It
+/// is low because any combination of additions can be omitted.
+const MAX_SET_SEARCH_OPERATIONS: usize = 24;
 
-/// The most configurations that are looked at for one element of a set.
-const LOOKED_MAX: u64 = 100_000;
+/// The maximum number of search configurations explored when linearizing the operations on one
+/// element of a set.
+const MAX_CONFIGURATIONS_PER_ELEMENT: u64 = 100_000;
 
-impl<'m> Contents<'m> {
-    /// The operations on a container that is empty at first, or not.
-    pub(crate) fn new(model: Container, all: &[(usize, &'m Operation)], is_empty: bool) -> Self {
-        Self { all: all.to_vec(), part: Modelled::new(model, all), is_empty }
+impl<'m> ContainerSubhistory<'m> {
+    /// Wraps the operations on a container. The fast paths apply only if it starts empty.
+    pub(crate) fn new(
+        model: ContainerModel,
+        all: &[(usize, &'m Operation)],
+        starts_empty: bool,
+    ) -> Self {
+        Self { all: all.to_vec(), part: ModelSubhistory::new(model, all), starts_empty }
     }
 
     fn number(&self, value: &Value) -> Option<u32> {
         self.part.model.numbers.get(value).copied()
     }
 
-    /// Judges queues, bags and stacks by the life of each value.
-    fn lives(&self, next: lives::Next) -> lives::Told {
+    /// Checks a queue, bag or stack for linearizability without a search, by comparing the
+    /// intervals during which its values are present.
+    fn check_lifetimes(
+        &self,
+        next: value_lifetimes::RemovalDiscipline,
+    ) -> value_lifetimes::FastPathVerdict {
         let act = |(_, one): &(usize, &Operation)| {
-            let act = match does(one) {
-                Does::Put(value) => lives::Act::Put(self.number(value)?),
-                Does::Take(None) => lives::Act::Guess,
-                Does::Take(Some(Value::Nil)) => lives::Act::Empty,
-                Does::Take(Some(value)) => lives::Act::Take(self.number(value)?),
+            let act = match action_of(one) {
+                ContainerAction::Put(value) => {
+                    value_lifetimes::ContainerAction::Put(self.number(value)?)
+                }
+                ContainerAction::Take(None) => value_lifetimes::ContainerAction::IndeterminateTake,
+                ContainerAction::Take(Some(Value::Nil)) => value_lifetimes::ContainerAction::Empty,
+                ContainerAction::Take(Some(value)) => {
+                    value_lifetimes::ContainerAction::Take(self.number(value)?)
+                }
                 _ => return None,
             };
-            Some((act, one.span()))
+            Some((act, one.interval()))
         };
-        lives::judge(next, &self.all.iter().map(act).collect::<Option<Vec<_>>>()?)
+        value_lifetimes::check(next, &self.all.iter().map(act).collect::<Option<Vec<_>>>()?)
     }
 
-    /// Judges a set that only grows.
-    fn grown(&self) -> lives::Told {
-        let (mut places, mut acts) = (Vec::new(), Vec::new());
-        // For each element: true if an addition has said that it was new.
+    /// Checks a grow-only set without a search. Returns `None` if the history has operations other
+    /// than additions and whole reads, or if the boolean results of its additions depend on their
+    /// order.
+    fn check_grow_only(&self) -> value_lifetimes::FastPathVerdict {
+        let (mut indices, mut acts) = (Vec::new(), Vec::new());
+        // For each element, whether an addition reported it as new.
         let mut added: HashMap<&Value, bool, FxBuildHasher> = HashMap::default();
         for (at, (_, one)) in (0..).zip(&self.all) {
-            let act = match does(one) {
-                Does::Put(_) if one.call.output == Some(Value::Bool(false)) => return None,
-                Does::Put(value) => {
+            let act = match action_of(one) {
+                ContainerAction::Put(_) if one.call.output == Some(Value::Bool(false)) => {
+                    return None;
+                }
+                ContainerAction::Put(value) => {
                     let is_new = one.call.output == Some(Value::Bool(true));
                     if added.insert(value, is_new).is_some_and(|was_new| was_new || is_new) {
                         return None;
                     }
-                    grown::Act::Add(self.number(value)?)
+                    grow_only_set::GrowOnlySetOperation::Add(self.number(value)?)
                 }
-                Does::Read if one.returned.is_none() => continue,
-                Does::Read => {
+                ContainerAction::Read if one.returned.is_none() => continue,
+                ContainerAction::Read => {
                     let values = match one.call.output.as_ref()? {
                         Value::List(values) | Value::Set(values) => &values[..],
                         Value::Nil => &[],
@@ -270,81 +303,88 @@ impl<'m> Contents<'m> {
                     if numbers.windows(2).any(|two| two[0] == two[1]) {
                         return Some(Err(vec![at]));
                     }
-                    grown::Act::Read(numbers)
+                    grow_only_set::GrowOnlySetOperation::Read(numbers)
                 }
                 _ => return None,
             };
-            places.push(at);
-            acts.push((act, one.span()));
+            indices.push(at);
+            acts.push((act, one.interval()));
         }
-        let placed = |some: Vec<u32>| some.into_iter().map(|at| places[at as usize]).collect();
-        Some(grown::judge(&acts).map(placed).map_err(placed))
+        let placed = |some: Vec<u32>| some.into_iter().map(|at| indices[at as usize]).collect();
+        Some(grow_only_set::check(&acts).map(placed).map_err(placed))
     }
 
-    /// Judges each element of a set that is never read as a whole: none depends on another.
-    fn each(&self) -> lives::Told {
+    /// Checks each element of a set separately. They are independent if the set is never read as a
+    /// whole.
+    fn check_per_element(&self) -> value_lifetimes::FastPathVerdict {
         let mut by_value: HashMap<&Value, Vec<u32>, FxBuildHasher> = HashMap::default();
         for (at, (_, one)) in (0..).zip(&self.all) {
-            match does(one) {
-                Does::Read if one.returned.is_none() => {}
-                Does::Read => return None,
+            match action_of(one) {
+                ContainerAction::Read if one.returned.is_none() => {}
+                ContainerAction::Read => return None,
                 _ => by_value.entry(&one.call.input).or_default().push(at),
             }
         }
-        let limits = Limits { configurations: LOOKED_MAX, ..Limits::NONE };
+        let limits = Limits { configurations: MAX_CONFIGURATIONS_PER_ELEMENT, ..Limits::NONE };
         let mut orders = Vec::new();
-        for places in by_value.into_values() {
+        for indices in by_value.into_values() {
             let own: Vec<(usize, &Operation)> =
-                places.iter().map(|at| self.all[*at as usize]).collect();
-            let part = Modelled::new(&self.part.model, &own);
-            let Machine { mut object, spans } = part.whole();
+                indices.iter().map(|at| self.all[*at as usize]).collect();
+            let part = ModelSubhistory::new(&self.part.model, &own);
+            let LinearizationProblem { mut object, intervals: spans } = part.full_problem();
             match search(&mut *object, &spans, limits, &mut 0) {
-                Outcome::Linearizable(order) => {
-                    orders.push(order.iter().map(|at| places[*at as usize]).collect())
+                LinearizationOutcome::Linearizable(order) => {
+                    orders.push(order.iter().map(|at| indices[*at as usize]).collect())
                 }
-                Outcome::Not(_) => return Some(Err(places)),
-                Outcome::Stopped(_) => return None,
+                LinearizationOutcome::NotLinearizable(_) => return Some(Err(indices)),
+                LinearizationOutcome::Stopped(_) => return None,
             }
         }
-        Some(Ok(merged(&orders, |at| self.span(at).invoked)))
+        Some(Ok(merge_linearizations(&orders, |at| self.interval(at).invoked)))
     }
 }
 
-impl Part for Contents<'_> {
+impl KeySubhistory for ContainerSubhistory<'_> {
     fn count(&self) -> u32 {
         self.part.count()
     }
 
-    fn origin(&self, operation: u32) -> usize {
-        self.part.origin(operation)
+    fn history_index(&self, operation: u32) -> usize {
+        self.part.history_index(operation)
     }
 
-    fn span(&self, operation: u32) -> Span {
-        self.part.span(operation)
+    fn interval(&self, operation: u32) -> RealTimeInterval {
+        self.part.interval(operation)
     }
 
-    fn fast(&self) -> Fast {
+    fn fast_path(&self) -> FastLinearizabilityResult {
         let found = match self.part.model.order {
-            _ if !self.is_empty => None,
-            Order::First => self.lives(lives::Next::Oldest),
-            Order::Last => self.lives(lives::Next::Newest),
-            Order::Any => self.lives(lives::Next::Any),
-            Order::Named => self.grown().or_else(|| self.each()),
+            _ if !self.starts_empty => None,
+            RemovalOrder::Fifo => self.check_lifetimes(value_lifetimes::RemovalDiscipline::Oldest),
+            RemovalOrder::Lifo => self.check_lifetimes(value_lifetimes::RemovalDiscipline::Newest),
+            RemovalOrder::Any => self.check_lifetimes(value_lifetimes::RemovalDiscipline::Any),
+            RemovalOrder::ByValue => self.check_grow_only().or_else(|| self.check_per_element()),
         };
-        let many = if self.part.model.order == Order::Named { MANY_OF_SET } else { MANY };
+        let many = if self.part.model.order == RemovalOrder::ByValue {
+            MAX_SET_SEARCH_OPERATIONS
+        } else {
+            MAX_SEARCH_OPERATIONS
+        };
         match found {
-            None => Fast::Unfit,
-            Some(Ok(order)) => Fast::Holds(order),
-            Some(Err(pins)) if self.all.len() > many => Fast::Shown(pins),
-            Some(Err(pins)) => Fast::Violated(pins),
+            None => FastLinearizabilityResult::NotApplicable,
+            Some(Ok(order)) => FastLinearizabilityResult::Holds(order),
+            Some(Err(culprits)) if self.all.len() > many => {
+                FastLinearizabilityResult::ViolatedUnshrinkable(culprits)
+            }
+            Some(Err(culprits)) => FastLinearizabilityResult::Violated(culprits),
         }
     }
 
-    fn machine(&self, kept: &[u32]) -> Machine<'_> {
-        self.part.machine(kept)
+    fn search_problem(&self, kept: &[u32]) -> LinearizationProblem<'_> {
+        self.part.search_problem(kept)
     }
 
-    fn related(&self, one: u32, other: u32) -> bool {
-        self.part.related(one, other)
+    fn share_value(&self, one: u32, other: u32) -> bool {
+        self.part.share_value(one, other)
     }
 }

@@ -1,100 +1,102 @@
-//! Locks and semaphores.
+//! Sequential specifications of locks and semaphores.
 
 use crate::history::Operation;
-use crate::keys::{owner, permits, token};
 use crate::model::Model;
 use crate::value::Value;
+use crate::value_shapes::{fencing_token, owner, permits};
 
-/// A lock. Its owner is the client that the answer names, or else the process.
-pub(crate) struct Lock {
-    /// Only the owner can release it.
+/// The model of a lock. Its owner is the client that the operation names, or else the process.
+pub(crate) struct LockModel {
+    /// Whether only the owner may release the lock.
     pub(crate) owned: bool,
-    /// The owner can acquire it again, and has to release it as often.
+    /// Whether the owner may acquire the lock again, and must then release it as many times.
     pub(crate) reentrant: bool,
 }
 
-/// Who holds a lock, how many times, and the greatest token that anybody was given.
+/// The owner of a lock, its hold count, and the highest fencing token issued so far.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(crate) struct Held {
+pub(crate) struct LockState {
     owner: Option<Value>,
-    times: u32,
+    hold_count: u32,
     token: i64,
 }
 
-impl Model for Lock {
-    type State = Held;
+impl Model for LockModel {
+    type State = LockState;
 
-    fn start(&self) -> Held {
-        Held::default()
+    fn initial_state(&self) -> LockState {
+        LockState::default()
     }
 
-    fn apply(&self, held: &Held, operation: &Operation) -> Option<Held> {
-        let by = owner(operation).clone();
+    fn apply(&self, state: &LockState, operation: &Operation) -> Option<LockState> {
+        let client = owner(operation).clone();
         if operation.call.name == "release" {
-            let theirs = held.owner.as_ref().is_some_and(|owner| !self.owned || *owner == by);
-            if !theirs {
+            let may_release =
+                state.owner.as_ref().is_some_and(|owner| !self.owned || *owner == client);
+            if !may_release {
                 return None;
             }
-            let times = held.times - 1;
-            let owner = held.owner.clone().filter(|_| times > 0);
-            return Some(Held { owner, times, token: held.token });
+            let hold_count = state.hold_count - 1;
+            let owner = state.owner.clone().filter(|_| hold_count > 0);
+            return Some(LockState { owner, hold_count, token: state.token });
         }
-        let again = held.owner.is_some();
-        if again && !(self.reentrant && held.owner.as_ref() == Some(&by)) {
+        let is_held = state.owner.is_some();
+        if is_held && !(self.reentrant && state.owner.as_ref() == Some(&client)) {
             return None;
         }
-        let given = operation.call.output.as_ref().and_then(token);
-        let fits = |given: i64| given > held.token || again && given == held.token;
-        if given.is_some_and(|given| !fits(given)) {
+        let new_token = operation.call.output.as_ref().and_then(fencing_token);
+        let fits = |new_token: i64| new_token > state.token || is_held && new_token == state.token;
+        if new_token.is_some_and(|new_token| !fits(new_token)) {
             return None;
         }
-        let token = given.unwrap_or(held.token);
-        Some(Held { owner: Some(by), times: held.times + 1, token })
+        let token = new_token.unwrap_or(state.token);
+        Some(LockState { owner: Some(client), hold_count: state.hold_count + 1, token })
     }
 
-    fn tells_processes_apart(&self) -> bool {
+    fn depends_on_process(&self) -> bool {
         self.owned || self.reentrant
     }
 
-    fn show(&self, held: &Held) -> String {
-        let token = match held.token {
+    fn format_state(&self, state: &LockState) -> String {
+        let token = match state.token {
             0 => String::new(),
             token => format!(", last token {token}"),
         };
-        match (&held.owner, held.times) {
+        match (&state.owner, state.hold_count) {
             (None, _) => format!("free{token}"),
             (Some(_), 1) if !self.owned => format!("held{token}"),
             (Some(owner), 1) => format!("held by {owner}{token}"),
-            (Some(owner), times) => format!("held {times} times by {owner}{token}"),
+            (Some(owner), hold_count) => format!("held {hold_count} times by {owner}{token}"),
         }
     }
 }
 
-/// A semaphore. Its state is the number of permits that are left; anybody can release some.
-pub(crate) struct Semaphore {
+/// The model of a semaphore. Its state is the number of available permits, and any process may
+/// release permits.
+pub(crate) struct SemaphoreModel {
     pub(crate) permits: i64,
 }
 
-impl Model for Semaphore {
+impl Model for SemaphoreModel {
     type State = i64;
 
-    fn start(&self) -> i64 {
+    fn initial_state(&self) -> i64 {
         self.permits
     }
 
-    fn apply(&self, left: &i64, operation: &Operation) -> Option<i64> {
+    fn apply(&self, available: &i64, operation: &Operation) -> Option<i64> {
         let count = permits(&operation.call.input);
         match &*operation.call.name {
-            "release" => left.checked_add(count),
-            _ => (*left >= count).then(|| left - count),
+            "release" => available.checked_add(count),
+            _ => (*available >= count).then(|| available - count),
         }
     }
 
-    fn tells_processes_apart(&self) -> bool {
+    fn depends_on_process(&self) -> bool {
         false
     }
 
-    fn show(&self, left: &i64) -> String {
-        format!("{left} of {} permits left", self.permits)
+    fn format_state(&self, available: &i64) -> String {
+        format!("{available} of {} permits left", self.permits)
     }
 }

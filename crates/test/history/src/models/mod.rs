@@ -1,19 +1,19 @@
-//! The models of the known objects, but for registers, stores and lists, which have a faster form
-//! in `lists`.
+//! Models of the built-in object types, except registers, key-value stores and logs, which
+//! `token_lists` handles faster.
 
 mod containers;
 mod counter;
-mod cover;
 mod etcd;
-mod grown;
-mod lives;
+mod grow_only_set;
+mod interned_model;
+mod interval_cover;
 mod locks;
-mod numbered;
-mod registers;
+mod value_lifetimes;
+mod versioned_register;
 
-pub(crate) use containers::{Container, Contents, Order};
-pub(crate) use counter::Counter;
-pub(crate) use etcd::Etcd;
-pub(crate) use locks::{Lock, Semaphore};
-pub(crate) use numbered::Modelled;
-pub(crate) use registers::Versioned;
+pub(crate) use containers::{ContainerModel, ContainerSubhistory, RemovalOrder};
+pub(crate) use counter::CounterModel;
+pub(crate) use etcd::EtcdSubhistory;
+pub(crate) use interned_model::ModelSubhistory;
+pub(crate) use locks::{LockModel, SemaphoreModel};
+pub(crate) use versioned_register::VersionedRegisterModel;

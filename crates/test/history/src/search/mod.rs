@@ -1,37 +1,45 @@
-//! The search for a linearization, in two ways: in depth, and through time.
+//! Searches for a linearization, first depth-first (Wing and Gong) and then by just-in-time
+//! linearization (Lowe).
 //!
-//! An operation without an answer is never owed. Among those that do the same, the one that was
-//! asked for first is always taken first, so they are one class with a count. A class is dropped
-//! where nobody left could see what it does, and a configuration is not looked at if one was seen
-//! that differs only in that it has used less.
+//! An indeterminate operation need never take effect. Among those with the same effect, the
+//! earliest invoked is always used first, so they form an equivalence class with a usage count. A
+//! class is dropped once no remaining operation can observe it. A configuration is pruned if a
+//! visited one differs only in having used fewer indeterminate operations.
 
-mod depth;
-mod frontier;
-mod seen;
+mod depth_first;
+mod just_in_time_linearization;
+mod linearization_path_tree;
 mod specification;
-mod trails;
+mod visited_configurations;
 
-use depth::in_depth;
-use frontier::follow;
-pub(crate) use seen::Seen;
-pub(crate) use specification::{Class, LOST, classes};
-pub use specification::{Limits, Outcome, Span, Specification, Spent, Stuck};
+use depth_first::search_depth_first;
+use just_in_time_linearization::search_just_in_time;
+pub(crate) use specification::{
+    IndeterminateOperationClass, UNOBSERVED_STATE, indeterminate_classes,
+};
+pub use specification::{
+    Limits, LinearizationFailurePoint, LinearizationOutcome, RealTimeInterval,
+    SequentialSpecification, StopReason,
+};
+pub(crate) use visited_configurations::VisitedConfigurations;
 
-/// Searches an order of the operations `0..spans.len()`. The count of configurations that were
-/// looked at is added to `configurations`.
+/// Searches for a linearization of the operations `0..intervals.len()`. Adds the number of
+/// configurations explored to `configurations`.
 pub fn search(
-    object: &mut dyn Specification,
-    spans: &[Span],
+    object: &mut dyn SequentialSpecification,
+    intervals: &[RealTimeInterval],
     limits: Limits,
     configurations: &mut u64,
-) -> Outcome {
-    // In depth first: where there is an order, it is mostly found at once.
-    let early =
-        Limits { configurations: limits.early.saturating_mul(spans.len() as u64), ..limits };
-    let mut outcome = in_depth(object, spans, early, configurations);
-    if outcome == Outcome::Stopped(Spent::Configurations) {
-        outcome = follow(object, spans, limits, configurations)
-            .unwrap_or_else(|| in_depth(object, spans, limits, configurations));
+) -> LinearizationOutcome {
+    // Try a bounded depth-first search first: it usually finds an existing linearization at once.
+    let probe = Limits {
+        configurations: limits.depth_first_budget.saturating_mul(intervals.len() as u64),
+        ..limits
+    };
+    let mut outcome = search_depth_first(object, intervals, probe, configurations);
+    if outcome == LinearizationOutcome::Stopped(StopReason::Configurations) {
+        outcome = search_just_in_time(object, intervals, limits, configurations)
+            .unwrap_or_else(|| search_depth_first(object, intervals, limits, configurations));
     }
     outcome
 }

@@ -1,150 +1,159 @@
-//! Objects as a search sees them: states, operations and intervals are numbers.
+//! The inputs and outputs of the linearizability search: specifications with integer states,
+//! intervals, limits and outcomes.
 
 use std::collections::HashMap;
 use std::time::Instant;
 
 use rustc_hash::FxBuildHasher;
 
-/// An object for a search. States are numbers that it gives out itself.
-pub trait Specification {
-    /// The first state.
-    fn start(&self) -> u32;
+/// The sequential specification of an object, as the search uses it. Operations are indices, and
+/// states are integers that the implementation assigns.
+pub trait SequentialSpecification {
+    /// Returns the state of the object before any operation.
+    fn initial_state(&self) -> u32;
 
-    /// Adds every state that an operation can lead to from here, with the answer that it gave:
-    /// none, if it cannot have happened here; several, if the object is not deterministic.
+    /// Appends to `next` every state that `operation`, with its recorded result, can lead to from
+    /// `state`: none if it is illegal there, several if the object is non-deterministic.
     fn step(&mut self, state: u32, operation: u32, next: &mut Vec<u32>);
 
-    /// True if an operation never changes the state that it is asked in.
-    fn observes(&self, operation: u32) -> bool;
+    /// Returns whether `operation` never changes the state.
+    fn is_read_only(&self, operation: u32) -> bool;
 
-    /// True if an operation fits every state and leads to the same one from each, as a write does.
+    /// Returns whether `operation` is legal in every state and always leads to the same state, like
+    /// a write.
     fn overwrites(&self, operation: u32) -> bool {
         let _ = operation;
         false
     }
 
-    /// True if an operation fits every state, as a write or an append does.
-    fn fits_always(&self, operation: u32) -> bool {
+    /// Returns whether `operation` is legal in every state, like a write or an append.
+    fn is_always_legal(&self, operation: u32) -> bool {
         self.overwrites(operation)
     }
 
-    /// Two operations with the same number do the same in every state. Asked of those without
-    /// answer.
+    /// Returns the equivalence class of an indeterminate operation. Operations in one class have
+    /// the same effect in every state.
     fn class(&self, operation: u32) -> u64;
 
-    /// The place of the last answer that can depend on this operation, which has no answer itself.
+    /// Returns the event index of the last completion that can depend on the indeterminate
+    /// `operation`, or 0 if none can.
     fn matters_until(&self, operation: u32) -> u32;
 
-    /// The bytes that it holds.
+    /// Returns the memory that the specification's states use, in bytes, which counts against the
+    /// search's limit.
     fn bytes(&self) -> usize {
         0
     }
 
-    /// A state, for people.
-    fn show(&self, state: u32) -> String {
+    /// Formats the object state with this number for the report of a violation.
+    fn format_state(&self, state: u32) -> String {
         state.to_string()
     }
 }
 
-/// A state in which no answer fits any more until something is overwritten. It is tried last.
-pub(crate) const LOST: u32 = u32::MAX - 1;
+/// A state that no read in the history matches, so that it must be overwritten first. The search
+/// tries it last.
+pub(crate) const UNOBSERVED_STATE: u32 = u32::MAX - 1;
 
-/// The interval in which an operation was under way.
+/// The real-time interval of an operation, from its invocation to its completion.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Span {
-    /// The place of its invocation. No two events have one place.
+pub struct RealTimeInterval {
+    /// The index of the operation's invocation among the history's events. No two events share an
+    /// index.
     pub invoked: u32,
-    /// The place of its answer, if there was one.
+    /// The event index of the completion, or `None` if the operation is indeterminate.
     pub returned: Option<u32>,
 }
 
-/// The limits at which a search gives up.
+/// The time, memory and work limits of a history check.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// A point in time.
+    /// The instant at which the check of a history gives up, if any.
     pub deadline: Option<Instant>,
-    /// The bytes that may be held.
+    /// The maximum memory of a search, in bytes.
     pub bytes: usize,
-    /// The configurations that may be looked at.
+    /// The maximum number of configurations that a search may explore.
     pub configurations: u64,
-    /// The configurations that are looked at in depth for each operation, before all are followed
-    /// through time.
-    pub early: u64,
-    /// True if the fewest operations that show a violation are looked for. If not, a witness may
-    /// have only the operation at which the history broke.
+    /// The number of configurations per operation that the depth-first search may explore before
+    /// just-in-time linearization takes over.
+    pub depth_first_budget: u64,
+    /// Whether a violation is shrunk to a minimal witness. If not, the witness may contain only the
+    /// first failing operation.
     pub shrinks: bool,
 }
 
 impl Limits {
-    /// Without end.
+    /// No limit on time, memory or configurations.
     pub const NONE: Self = Self {
         deadline: None,
         bytes: usize::MAX,
         configurations: u64::MAX,
-        early: 10,
+        depth_first_budget: 10,
         shrinks: true,
     };
 
-    /// True if the deadline has passed.
-    pub(crate) fn is_late(&self) -> bool {
+    pub(crate) fn is_past_deadline(&self) -> bool {
         self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }
 
-    /// The limit that a search has met which has looked at so much, and holds so many bytes.
-    pub(crate) fn spent(&self, configurations: u64, bytes: usize) -> Option<Spent> {
+    /// Returns the limit, if any, that a search has exceeded with this many configurations and
+    /// bytes.
+    pub(crate) fn exceeded(&self, configurations: u64, bytes: usize) -> Option<StopReason> {
         if configurations > self.configurations {
-            Some(Spent::Configurations)
-        } else if self.is_late() {
-            Some(Spent::Time)
+            Some(StopReason::Configurations)
+        } else if self.is_past_deadline() {
+            Some(StopReason::Time)
         } else {
-            (bytes > self.bytes).then_some(Spent::Memory)
+            (bytes > self.bytes).then_some(StopReason::Memory)
         }
     }
 }
 
-/// The limit that was reached.
+/// The reason why a check stopped without a verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Spent {
-    /// The time.
+pub enum StopReason {
+    /// The check ran out of time before reaching a verdict.
     Time,
-    /// The memory.
+    /// The check reached its memory limit before reaching a verdict.
     Memory,
-    /// The number of configurations.
+    /// The check explored its maximum number of search configurations before reaching a verdict.
     Configurations,
-    /// Nothing, but the methods at hand do not decide this history.
-    Methods,
+    /// No limit was reached, but no available algorithm decides this history, or the verifier
+    /// rejected the verdict.
+    NoAlgorithm,
 }
 
-/// The outcome of a search.
+/// The outcome of a search for a linearization.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Outcome {
-    /// An order that explains all answers.
+pub enum LinearizationOutcome {
+    /// The operations are linearizable in this order.
     Linearizable(Vec<u32>),
-    /// There is none.
-    Not(Stuck),
-    /// It was given up.
-    Stopped(Spent),
+    /// No linearization exists.
+    NotLinearizable(LinearizationFailurePoint),
+    /// The search for a linearization reached a time, memory or work limit.
+    Stopped(StopReason),
 }
 
-/// The first answer that no order explains, even if nothing of what comes later counts.
+/// The earliest completion at which a prefix of the history ceases to be linearizable.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Stuck {
-    /// The place of that answer.
-    pub place: u32,
-    /// States that the object can have had when it came: up to [`Stuck::STATES_MAX`] of them.
+pub struct LinearizationFailurePoint {
+    /// The event index of the first completion that no linearization can explain.
+    pub position: u32,
+    /// Up to [`LinearizationFailurePoint::STATES_MAX`] states that the object could be in at the
+    /// completion.
     pub states: Vec<u32>,
 }
 
-impl Stuck {
-    /// The largest number of states that are kept.
+impl LinearizationFailurePoint {
+    /// The maximum number of possible object states that are recorded where linearization fails.
     pub const STATES_MAX: usize = 8;
 
-    pub(crate) fn enter(&mut self, place: u32, state: u32) {
-        if place > self.place {
-            self.place = place;
+    pub(crate) fn record(&mut self, position: u32, state: u32) {
+        if position > self.position {
+            self.position = position;
             self.states.clear();
         }
-        if place == self.place
+        if position == self.position
             && self.states.len() < Self::STATES_MAX
             && !self.states.contains(&state)
         {
@@ -153,36 +162,43 @@ impl Stuck {
     }
 }
 
-/// Operations without an answer that do the same.
-pub(crate) struct Class {
+/// An equivalence class of indeterminate operations, which all have the same effect.
+pub(crate) struct IndeterminateOperationClass {
     pub(crate) operations: Vec<u32>,
-    /// The place at which each was asked for, in order.
+    /// The event index of each operation's invocation, in ascending order.
     invoked: Vec<u32>,
     pub(crate) matters_until: u32,
     pub(crate) used: u32,
 }
 
-impl Class {
-    /// The first that is left and was asked for before a place.
+impl IndeterminateOperationClass {
+    /// Returns the first indeterminate operation of this class that is not yet linearized, if it
+    /// was invoked before the event index `before`.
     pub(crate) fn next(&self, before: u32) -> Option<u32> {
         self.at(self.used, before)
     }
 
-    /// The one after the first `used`, if it was asked for before a place and matters behind it.
+    /// Returns the indeterminate operation of this class that follows its first `used` ones, if it
+    /// was invoked before the event index `before`.
     pub(crate) fn at(&self, used: u32, before: u32) -> Option<u32> {
         let at = used as usize;
         (*self.invoked.get(at)? < before).then(|| self.operations[at])
     }
 }
 
-/// The operations without an answer, by what they do.
-pub(crate) fn classes(object: &dyn Specification, spans: &[Span]) -> Vec<Class> {
-    let mut classes: Vec<Class> = Vec::new();
+/// Groups the indeterminate operations by effect, dropping those that no completion can depend on.
+pub(crate) fn indeterminate_classes(
+    object: &dyn SequentialSpecification,
+    intervals: &[RealTimeInterval],
+) -> Vec<IndeterminateOperationClass> {
+    let mut classes: Vec<IndeterminateOperationClass> = Vec::new();
     let mut known: HashMap<u64, usize, FxBuildHasher> = HashMap::default();
-    let open = spans.iter().enumerate().filter(|(_, span)| span.returned.is_none());
-    let mut open: Vec<(u32, u32)> = open.map(|(at, span)| (span.invoked, at as u32)).collect();
-    open.sort_unstable();
-    for (invoked, operation) in open {
+    let indeterminate =
+        intervals.iter().enumerate().filter(|(_, interval)| interval.returned.is_none());
+    let mut indeterminate: Vec<(u32, u32)> =
+        indeterminate.map(|(at, interval)| (interval.invoked, at as u32)).collect();
+    indeterminate.sort_unstable();
+    for (invoked, operation) in indeterminate {
         let matters_until = object.matters_until(operation);
         if matters_until < invoked {
             continue;
@@ -190,7 +206,12 @@ pub(crate) fn classes(object: &dyn Specification, spans: &[Span]) -> Vec<Class> 
         let at = *known.entry(object.class(operation)).or_insert(classes.len());
         if at == classes.len() {
             let (operations, invoked) = (Vec::new(), Vec::new());
-            classes.push(Class { operations, invoked, matters_until, used: 0 });
+            classes.push(IndeterminateOperationClass {
+                operations,
+                invoked,
+                matters_until,
+                used: 0,
+            });
         }
         classes[at].operations.push(operation);
         classes[at].invoked.push(invoked);

@@ -1,35 +1,35 @@
-//! Anomalies in words: a shortest forbidden cycle among a few transactions, with Adya's name for
-//! it.
+//! Explains an isolation violation as a shortest forbidden cycle in the dependency graph, named as
+//! by Adya and Elle.
 
 use std::collections::VecDeque;
 use std::fmt::{self, Display};
 
 use super::constraints;
-use super::versions::{Repeats, Versions};
-use super::{Access, Isolation, Level, NONE, Precedence, Transactions};
-use crate::brief::shown;
+use super::versions::{DuplicateWritePolicy, InferredKeyVersions};
+use super::{InternedMicroOp, Isolation, IsolationLevel, NONE, Precedence, Transactions};
+use crate::abbreviate::format_value;
 use crate::search::Limits;
 use crate::value::Value;
 
-/// The reason why one transaction comes before another.
+/// The kind of a dependency edge between two transactions (Adya).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Dependency {
-    /// It wrote a version, and the other a later one.
+pub enum DependencyKind {
+    /// Write-write dependency: the first transaction wrote a version, and the second a later one.
     Ww,
-    /// It wrote what the other read.
+    /// Write-read dependency: the second transaction read what the first wrote.
     Wr,
-    /// It read a version, and the other wrote a later one: an anti-dependency.
+    /// Anti-dependency: the first transaction read a version, and the second wrote a later one.
     Rw,
-    /// It had returned before the other began, in the same process.
+    /// Session order: the first transaction completed before the same process invoked the second.
     Process,
-    /// It had returned before the other began.
+    /// Real-time precedence: the first transaction completed before the second was invoked.
     Realtime,
 }
 
-impl Dependency {
-    /// Its name: `ww`.
+impl DependencyKind {
+    /// Returns the label of the dependency, such as `ww`.
     #[must_use]
-    pub const fn word(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Ww => "ww",
             Self::Wr => "wr",
@@ -40,139 +40,180 @@ impl Dependency {
     }
 }
 
-/// A dependency in a cycle.
+/// One edge of a cycle in the dependency graph.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Edge {
-    /// The transaction that comes before: its place in [`Anomaly::transactions`].
+pub struct DependencyEdge {
+    /// The source of the edge, as an index into [`Anomaly::transactions`].
     pub from: usize,
-    /// The one that comes after.
+    /// The transaction at which the dependency edge ends, as an index into
+    /// [`Anomaly::transactions`].
     pub to: usize,
-    /// The reason.
-    pub dependency: Dependency,
-    /// The key that both used, if that is the reason.
+    /// The kind of dependency between the two transactions: `ww`, `wr`, `rw`, session order or real
+    /// time.
+    pub dependency: DependencyKind,
+    /// The key that both transactions accessed, for a `ww`, `wr` or `rw` edge.
     pub key: Option<Value>,
-    /// The value that the first wrote or read. It is missing if that was the initial one.
+    /// The value that the edge's source transaction wrote or read. It is `None` for the initial
+    /// value, and for a session-order or real-time edge.
     pub before: Option<Value>,
-    /// The value that the second wrote.
+    /// The value that the edge's target transaction wrote, for a `ww` or `rw` dependency.
     pub after: Option<Value>,
-    /// True if it rests on an order of two versions that no read shows.
+    /// Whether the edge depends on a version order that no read reveals.
     pub is_assumed: bool,
-    /// A sentence without its full stop. The first transaction of the anomaly is T1.
-    pub because: String,
+    /// A sentence that justifies the edge, without a final full stop. The anomaly's first
+    /// transaction is called T1.
+    pub explanation: String,
 }
 
-impl Edge {
-    /// In short: `rw x: 5 to 6`.
+impl DependencyEdge {
+    /// Returns a short label for the edge, such as `rw x: 5 to 6`.
     #[must_use]
     pub fn label(&self) -> String {
-        let key = self.key.as_ref().map(|key| format!(" {}:", shown(key))).unwrap_or_default();
-        let values: Vec<String> = self.before.iter().chain(&self.after).map(shown).collect();
-        format!("{}{key} {}", self.dependency.word(), values.join(" to ")).trim_end().into()
+        let key =
+            self.key.as_ref().map(|key| format!(" {}:", format_value(key))).unwrap_or_default();
+        let values: Vec<String> = self.before.iter().chain(&self.after).map(format_value).collect();
+        format!("{}{key} {}", self.dependency.as_str(), values.join(" to ")).trim_end().into()
     }
 }
 
-/// Something that an isolation level forbids.
+/// An isolation anomaly: a dependency cycle, or another phenomenon that a level forbids.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Anomaly {
-    /// Its name, as elle has it: `G-single-realtime`.
+    /// The name of the anomaly in Elle, such as `G-single-realtime`.
     pub name: &'static str,
-    /// A weakest level that forbids it.
-    pub breaks: Level,
-    /// A minimal set of transactions that shows it, by their places in the history. Those of a
-    /// cycle come first, in its order.
+    /// A weakest isolation level that forbids the anomaly.
+    pub violated_level: IsolationLevel,
+    /// The history indices of a minimal set of transactions that exhibits the anomaly. Those on the
+    /// cycle come first, in cycle order.
     pub transactions: Vec<u32>,
-    /// If it is a cycle, its dependencies.
-    pub edges: Vec<Edge>,
-    /// One or several sentences.
-    pub because: String,
-    /// True if the verifier has confirmed each edge, or has tried every order of the transactions.
-    /// False if an edge is assumed and they are too many for that.
+    /// The edges of the cycle, or none if the anomaly is not a cycle.
+    pub edges: Vec<DependencyEdge>,
+    /// An explanation of the anomaly in one or more sentences.
+    pub explanation: String,
+    /// Whether the verifier has confirmed each edge or tried every order of the transactions. It is
+    /// false if an edge is assumed and there are too many transactions to try all orders.
     pub is_verified: bool,
 }
 
 impl Display for Anomaly {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}: {}", self.name, self.because)
+        write!(out, "{}: {}", self.name, self.explanation)
     }
 }
 
-/// The most transactions among which a cycle is looked for. The time is cubic and more.
-const CYCLE_MAX: usize = 150;
+/// The maximum number of transactions among which a cycle is sought. The search takes at least
+/// cubic time.
+const MAX_CYCLE_SEARCH: usize = 150;
 
-/// Explains why a few transactions violate a level.
-pub(super) fn explain(few: &Transactions, breaks: Level, initial: &[u32]) -> Anomaly {
-    let because = "no order of these transactions explains what they read".to_string();
+/// Describes the anomaly in a small set of transactions that violates `violated_level`.
+pub(super) fn explain(
+    subhistory: &Transactions,
+    violated_level: IsolationLevel,
+    initial: &[u32],
+) -> Anomaly {
+    let explanation = "no order of these transactions explains what they read".to_string();
     let (transactions, edges) = Default::default();
-    let mut anomaly =
-        Anomaly { name: "no-order", breaks, transactions, edges, because, is_verified: false };
-    match Versions::new(few, breaks.isolation, initial, Repeats::Ignore) {
+    let mut anomaly = Anomaly {
+        name: "no-order",
+        violated_level,
+        transactions,
+        edges,
+        explanation,
+        is_verified: false,
+    };
+    match InferredKeyVersions::new(
+        subhistory,
+        violated_level.isolation,
+        initial,
+        DuplicateWritePolicy::Ignore,
+    ) {
         Err(local) => {
-            (anomaly.name, anomaly.because) = (local.name, local.because);
+            (anomaly.name, anomaly.explanation) = (local.name, local.explanation);
             anomaly.transactions = local.transactions;
         }
-        Ok(versions) if versions.ignored.is_none() && few.len() <= CYCLE_MAX => {
-            let graph = Dependencies::new(few, &versions, breaks);
+        Ok(versions) if versions.ignored.is_none() && subhistory.len() <= MAX_CYCLE_SEARCH => {
+            let graph = DependencyGraph::new(subhistory, &versions, violated_level);
             let cycle = graph.cycle(false).or_else(|| graph.cycle(true));
-            cycle.inspect(|cycle| describe(&mut anomaly, few, cycle));
+            cycle.inspect(|cycle| describe(&mut anomaly, subhistory, cycle));
         }
         Ok(_) => {}
     }
-    let others: Vec<u32> = few.places().filter(|at| !anomaly.transactions.contains(at)).collect();
+    let others: Vec<u32> =
+        subhistory.indices().filter(|at| !anomaly.transactions.contains(at)).collect();
     anomaly.transactions.extend(others);
     anomaly
 }
 
-/// An edge between two places of the history, with the numbers of its key and values or [`NONE`].
+/// A dependency between two transactions, by history index, with its interned key and values or
+/// [`NONE`].
 #[derive(Clone, Copy)]
-struct Arc {
+struct InternedDependencyEdge {
     from: u32,
     to: u32,
-    kind: Dependency,
+    kind: DependencyKind,
     key: u32,
     values: [u32; 2],
     is_assumed: bool,
 }
 
-/// The direct serialization graph (Adya, section 3.1.4) under a likely order of the versions.
-struct Dependencies {
-    level: Level,
-    /// By their sources.
-    arcs: Vec<Vec<Arc>>,
+/// The direct serialization graph (Adya, section 3.1.4) under a likely version order.
+struct DependencyGraph {
+    level: IsolationLevel,
+    /// The outgoing edges of each transaction.
+    arcs: Vec<Vec<InternedDependencyEdge>>,
 }
 
-impl Dependencies {
-    fn new(few: &Transactions, versions: &Versions, level: Level) -> Self {
-        let mut graph = Self { level, arcs: vec![Vec::new(); few.len()] };
-        let committed = Level { isolation: Isolation::ReadCommitted, ..level };
-        let likely = constraints::order(few, versions, committed, Limits::NONE);
-        let likely = likely.map_or_else(|_| few.places().collect(), |found| found.order);
-        for key in 0..few.keys.len() as u32 {
-            graph.add_key(few, versions, key, &likely);
+impl DependencyGraph {
+    fn new(
+        subhistory: &Transactions,
+        versions: &InferredKeyVersions,
+        level: IsolationLevel,
+    ) -> Self {
+        let mut graph = Self { level, arcs: vec![Vec::new(); subhistory.len()] };
+        let committed = IsolationLevel { isolation: Isolation::ReadCommitted, ..level };
+        let likely = constraints::find_commit_order(subhistory, versions, committed, Limits::NONE);
+        let likely = likely.map_or_else(|_| subhistory.indices().collect(), |found| found.order);
+        for key in 0..subhistory.keys.len() as u32 {
+            graph.add_key(subhistory, versions, key, &likely);
         }
         for (from, to) in likely.iter().flat_map(|from| likely.iter().map(move |to| (*from, *to))) {
-            let (one, other) = (&few.records[from as usize], &few.records[to as usize]);
+            let (one, other) =
+                (&subhistory.records[from as usize], &subhistory.records[to as usize]);
             let is_session = one.process == other.process && one.process != NONE;
             let (kind, least) = match is_session {
-                true => (Dependency::Process, Precedence::Session),
-                false => (Dependency::Realtime, Precedence::RealTime),
+                true => (DependencyKind::Process, Precedence::Session),
+                false => (DependencyKind::Realtime, Precedence::RealTime),
             };
             if level.precedence >= least
                 && one.returned < other.invoked
                 && versions.took_effect[to as usize]
             {
-                graph.add(Arc { from, to, kind, key: NONE, values: [NONE; 2], is_assumed: false });
+                graph.add(InternedDependencyEdge {
+                    from,
+                    to,
+                    kind,
+                    key: NONE,
+                    values: [NONE; 2],
+                    is_assumed: false,
+                });
             }
         }
         graph
     }
 
-    fn add(&mut self, arc: Arc) {
+    fn add(&mut self, arc: InternedDependencyEdge) {
         if arc.from != arc.to {
             self.arcs[arc.from as usize].push(arc);
         }
     }
 
-    fn add_key(&mut self, few: &Transactions, versions: &Versions, key: u32, likely: &[u32]) {
+    fn add_key(
+        &mut self,
+        subhistory: &Transactions,
+        versions: &InferredKeyVersions,
+        key: u32,
+        likely: &[u32],
+    ) {
         let (writers, ordered) =
             (versions.writers.of(key), versions.ordered[key as usize] as usize);
         let is_open =
@@ -180,69 +221,87 @@ impl Dependencies {
         let order: Vec<u32> =
             writers[..ordered].iter().chain(likely.iter().filter(is_open)).copied().collect();
         let value = |at: u32| {
-            let mut written = few.accesses_of(at).iter().filter_map(|access| match *access {
-                Access::Write { key: on, value } if on == key => Some(value),
-                _ => None,
-            });
+            let mut written =
+                subhistory.accesses_of(at).iter().filter_map(|access| match *access {
+                    InternedMicroOp::Write { key: on, value } if on == key => Some(value),
+                    _ => None,
+                });
             written.next_back().unwrap_or(NONE)
         };
         let mut add = |kind, [from, to]: [u32; 2], values, is_assumed| {
-            self.add(Arc { from, to, kind, key, values, is_assumed });
+            self.add(InternedDependencyEdge { from, to, kind, key, values, is_assumed });
         };
         for (index, &first) in order.iter().enumerate() {
             for &second in &order[index + 1..] {
                 add(
-                    Dependency::Ww,
+                    DependencyKind::Ww,
                     [first, second],
                     [value(first), value(second)],
                     index >= ordered,
                 );
             }
         }
-        for (reader, version) in versions.reads(few, key) {
+        for (reader, version) in versions.reads(subhistory, key) {
             let source = versions.writer(key, version);
             let seen = order.iter().position(|at| Some(*at) == source).map_or(0, |index| index + 1);
-            for &writer in &order[if few.has_lists() { 0 } else { seen.saturating_sub(1) }..seen] {
-                add(Dependency::Wr, [writer, reader], [value(writer), NONE], false);
+            for &writer in
+                &order[if subhistory.has_lists() { 0 } else { seen.saturating_sub(1) }..seen]
+            {
+                add(DependencyKind::Wr, [writer, reader], [value(writer), NONE], false);
             }
             for &writer in &order[seen..] {
                 let values = [source.map_or(NONE, value), value(writer)];
-                add(Dependency::Rw, [reader, writer], values, source.is_some() && !few.has_lists());
+                add(
+                    DependencyKind::Rw,
+                    [reader, writer],
+                    values,
+                    source.is_some() && !subhistory.has_lists(),
+                );
             }
         }
     }
 
-    /// True if a cycle that the level forbids may have `next` directly after `before`.
-    fn may_follow(&self, before: Dependency, next: Dependency) -> bool {
+    /// Returns whether a dependency edge of kind `next` may directly follow one of kind `before` in
+    /// a cycle that the isolation level forbids.
+    fn may_follow(&self, before: DependencyKind, next: DependencyKind) -> bool {
         match (self.level.isolation, next) {
-            (Isolation::ReadUncommitted, _) => next == Dependency::Ww,
+            (Isolation::ReadUncommitted, _) => next == DependencyKind::Ww,
             (Isolation::Serializable, _) => true,
-            (Isolation::Snapshot, Dependency::Rw) => before != Dependency::Rw,
-            (Isolation::ReadCommitted, Dependency::Rw) => false,
-            (_, Dependency::Rw) => !matches!(before, Dependency::Rw | Dependency::Ww),
+            (Isolation::Snapshot, DependencyKind::Rw) => before != DependencyKind::Rw,
+            (Isolation::ReadCommitted, DependencyKind::Rw) => false,
+            (_, DependencyKind::Rw) => !matches!(before, DependencyKind::Rw | DependencyKind::Ww),
             _ => true,
         }
     }
 
-    /// A shortest forbidden cycle, with or without assumed edges. It begins with its first place.
-    fn cycle(&self, assumes: bool) -> Option<Vec<Arc>> {
-        let arcs = self.arcs.iter().flatten().filter(|arc| assumes || !arc.is_assumed);
-        let cycles = arcs.filter_map(|first| self.cycle_from(*first, assumes));
-        let doubts = |cycle: &[Arc]| cycle.iter().filter(|arc| arc.is_assumed).count();
-        let mut cycle = cycles.min_by_key(|cycle| (cycle.len(), doubts(cycle)))?;
+    /// Returns a shortest dependency cycle that the isolation level forbids, rotated to start at
+    /// its earliest transaction. It uses edges from a guessed version order only if
+    /// `allow_assumed`.
+    fn cycle(&self, allow_assumed: bool) -> Option<Vec<InternedDependencyEdge>> {
+        let arcs = self.arcs.iter().flatten().filter(|arc| allow_assumed || !arc.is_assumed);
+        let cycles = arcs.filter_map(|first| self.cycle_from(*first, allow_assumed));
+        let assumed_count =
+            |cycle: &[InternedDependencyEdge]| cycle.iter().filter(|arc| arc.is_assumed).count();
+        let mut cycle = cycles.min_by_key(|cycle| (cycle.len(), assumed_count(cycle)))?;
         let first = (0..cycle.len()).min_by_key(|at| cycle[*at].from)?;
         cycle.rotate_left(first);
         Some(cycle)
     }
 
-    fn cycle_from(&self, first: Arc, assumes: bool) -> Option<Vec<Arc>> {
+    fn cycle_from(
+        &self,
+        first: InternedDependencyEdge,
+        allow_assumed: bool,
+    ) -> Option<Vec<InternedDependencyEdge>> {
         let isolation = self.level.isolation;
-        // Below prefix consistency, the one anti-dependency must be to a transaction that is
-        // visible.
-        let is_allowed = |path: &[Arc], next: &Arc| match (isolation, first.kind, next.kind) {
+        // Below prefix consistency, a forbidden cycle has at most one anti-dependency, and its
+        // target must be visible to the reader.
+        let is_allowed = |path: &[InternedDependencyEdge], next: &InternedDependencyEdge| match (
+            isolation, first.kind, next.kind,
+        ) {
             _ if isolation >= Isolation::Prefix => true,
-            (_, _, Dependency::Rw) | (_, Dependency::Rw, Dependency::Ww) => false,
-            (Isolation::ReadAtomic, Dependency::Rw, _) => path.len() == 1,
+            (_, _, DependencyKind::Rw) | (_, DependencyKind::Rw, DependencyKind::Ww) => false,
+            (Isolation::ReadAtomic, DependencyKind::Rw, _) => path.len() == 1,
             _ => true,
         };
         let mut seen = vec![[false; 5]; self.arcs.len()];
@@ -252,7 +311,8 @@ impl Dependencies {
             if last.to == first.from && self.may_follow(last.kind, first.kind) {
                 return Some(path);
             }
-            for next in self.arcs[last.to as usize].iter().filter(|arc| assumes || !arc.is_assumed)
+            for next in
+                self.arcs[last.to as usize].iter().filter(|arc| allow_assumed || !arc.is_assumed)
             {
                 if self.may_follow(last.kind, next.kind)
                     && is_allowed(&path, next)
@@ -266,8 +326,8 @@ impl Dependencies {
     }
 }
 
-/// Adya's name of a cycle, with elle's ending for the order of processes or of real time.
-fn name(cycle: &[Arc]) -> &'static str {
+/// Returns Adya's name for a cycle, with Elle's suffix if it uses process or real-time edges.
+fn anomaly_name(cycle: &[InternedDependencyEdge]) -> &'static str {
     const NAMES: [[&str; 3]; 5] = [
         ["G0", "G0-process", "G0-realtime"],
         ["G1c", "G1c-process", "G1c-realtime"],
@@ -276,48 +336,52 @@ fn name(cycle: &[Arc]) -> &'static str {
         ["G2-item", "G2-item-process", "G2-item-realtime"],
     ];
     let count = |kind| cycle.iter().filter(|arc| arc.kind == kind).count();
-    let is_rw = |at: usize| cycle[at % cycle.len()].kind == Dependency::Rw;
-    let shape = match count(Dependency::Rw) {
-        0 => count(Dependency::Wr).min(1),
+    let is_rw = |at: usize| cycle[at % cycle.len()].kind == DependencyKind::Rw;
+    let shape = match count(DependencyKind::Rw) {
+        0 => count(DependencyKind::Wr).min(1),
         1 => 2,
         _ => 3 + usize::from((0..cycle.len()).any(|at| is_rw(at) && is_rw(at + 1))),
     };
-    NAMES[shape]
-        [if count(Dependency::Realtime) > 0 { 2 } else { count(Dependency::Process).min(1) }]
+    NAMES[shape][if count(DependencyKind::Realtime) > 0 {
+        2
+    } else {
+        count(DependencyKind::Process).min(1)
+    }]
 }
 
-fn describe(anomaly: &mut Anomaly, few: &Transactions, cycle: &[Arc]) {
-    let edge = |(from, arc): (usize, &Arc)| {
+fn describe(anomaly: &mut Anomaly, subhistory: &Transactions, cycle: &[InternedDependencyEdge]) {
+    let edge = |(from, arc): (usize, &InternedDependencyEdge)| {
         let to = (from + 1) % cycle.len();
         let (one, other) = (format!("T{}", from + 1), format!("T{}", to + 1));
-        let key = (arc.key != NONE).then(|| few.key(arc.key));
-        let [before, after] = arc.values.map(|value| (value != NONE).then(|| few.value(value)));
+        let key = (arc.key != NONE).then(|| subhistory.key(arc.key));
+        let [before, after] =
+            arc.values.map(|value| (value != NONE).then(|| subhistory.value(value)));
         let [on, old, new] = [&key, &before, &after]
-            .map(|value| value.as_ref().map_or("the initial value".into(), shown));
-        let because = match (arc.kind, few.has_lists()) {
-            (Dependency::Process | Dependency::Realtime, _) => {
-                format!("{one} had returned before {other} began")
+            .map(|value| value.as_ref().map_or("the initial value".into(), format_value));
+        let explanation = match (arc.kind, subhistory.has_lists()) {
+            (DependencyKind::Process | DependencyKind::Realtime, _) => {
+                format!("{one} completed before {other} was invoked")
             }
-            (Dependency::Wr, true) => {
+            (DependencyKind::Wr, true) => {
                 format!("{other} read key {on} with {old}, which {one} appended")
             }
-            (Dependency::Wr, false) => {
+            (DependencyKind::Wr, false) => {
                 format!("{other} read {old} from key {on}, which {one} wrote")
             }
-            (Dependency::Ww, true) => {
+            (DependencyKind::Ww, true) => {
                 format!("{one} appended {old} to key {on}, and {other} appended {new} later")
             }
-            (Dependency::Ww, false) => {
+            (DependencyKind::Ww, false) => {
                 format!("{one} wrote {old} to key {on}, and {other} wrote {new} later")
             }
-            (Dependency::Rw, true) => {
+            (DependencyKind::Rw, true) => {
                 format!("{one} read key {on} without {new}, which {other} appended")
             }
-            (Dependency::Rw, false) => {
+            (DependencyKind::Rw, false) => {
                 format!("{one} read {old} from key {on}, and {other} wrote {new} later")
             }
         };
-        Edge {
+        DependencyEdge {
             from,
             to,
             dependency: arc.kind,
@@ -325,17 +389,17 @@ fn describe(anomaly: &mut Anomaly, few: &Transactions, cycle: &[Arc]) {
             before,
             after,
             is_assumed: arc.is_assumed,
-            because,
+            explanation,
         }
     };
-    anomaly.name = name(cycle);
+    anomaly.name = anomaly_name(cycle);
     anomaly.transactions = cycle.iter().map(|arc| arc.from).collect();
     anomaly.edges = cycle.iter().enumerate().map(edge).collect();
-    let reasons: Vec<&str> = anomaly.edges.iter().map(|edge| edge.because.as_str()).collect();
+    let reasons: Vec<&str> = anomaly.edges.iter().map(|edge| edge.explanation.as_str()).collect();
     let order: Vec<String> = (1..=cycle.len()).chain([1]).map(|at| format!("T{at}")).collect();
-    anomaly.because =
+    anomaly.explanation =
         format!("{}. So each comes before the next: {}", reasons.join("; "), order.join(", "));
     if cycle.iter().any(|arc| arc.is_assumed) {
-        anomaly.because += ". Every other order of the writes has a forbidden cycle too";
+        anomaly.explanation += ". Every other order of the writes has a forbidden cycle too";
     }
 }

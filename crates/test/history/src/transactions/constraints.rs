@@ -1,55 +1,62 @@
-//! A level as constraints on the order of events, and the certificate that an order gives.
+//! Encodes an isolation level as ordering constraints on commits and snapshots, and turns a
+//! solution into a certificate.
 //!
-//! Each transaction has a node for its commit. Under snapshot isolation and prefix consistency it
-//! has another for its snapshot (Adya's start-ordered graph; Huang and others, "PolySI", VLDB
-//! 2023). A version lasts from its commit until its last read. Two versions of a key never last at
-//! once: those are the choices that are left to the solver.
+//! Each transaction has a commit node. Under snapshot isolation and prefix consistency it also has
+//! a snapshot node (Adya's start-ordered graph; Huang et al., "PolySI", VLDB 2023). A version is
+//! live from its commit to its last read. Two versions of a key are never live at once, and the
+//! solver chooses which comes first.
 
 use rustc_hash::FxHashMap;
 
-use super::graph::Graph;
-use super::solver::{Interval, Solved, solve};
-use super::versions::Versions;
-use super::{Certificate, Isolation, Level, NONE, Precedence, Snapshots, Transactions};
-use crate::search::{Limits, Spent};
+use super::precedence_graph::PrecedenceGraph;
+use super::version_order_solver::{ExclusiveInterval, VersionOrderOutcome, solve};
+use super::versions::InferredKeyVersions;
+use super::{
+    Isolation, IsolationCertificate, IsolationLevel, NONE, Precedence, Transactions, VisibleCommits,
+};
+use crate::search::{Limits, StopReason};
 
-/// The reason why there is no certificate.
-pub(super) enum Unsolved {
-    /// The level is violated, and these transactions have a part in that.
+/// The reason why no valid commit order was found.
+pub(super) enum CommitOrderFailure {
+    /// The isolation level is violated, and the transactions with these indices are involved.
     Violated(Vec<u32>),
-    Stopped(Spent),
+    Stopped(StopReason),
 }
 
-/// The constraints of one level on one history.
-pub(super) struct Constraints<'a> {
+/// The ordering constraints that an isolation level imposes on a history.
+pub(super) struct CommitOrderConstraints<'a> {
     pub(super) all: &'a Transactions,
-    pub(super) versions: &'a Versions,
-    pub(super) level: Level,
-    pub(super) graph: Graph,
-    /// For each transaction, the one before it in its session, or [`NONE`].
+    pub(super) versions: &'a InferredKeyVersions,
+    pub(super) level: IsolationLevel,
+    pub(super) graph: PrecedenceGraph,
+    /// For each transaction, its latest committed predecessor in session order, or [`NONE`]. Empty
+    /// unless the level's precedence is session order.
     pub(super) previous: Vec<u32>,
-    /// The node of a transaction's commit is its place. That of its snapshot is so much further.
+    /// The offset from a transaction's commit node to its snapshot node; 0 if the level has no
+    /// separate snapshot nodes. The number of a commit node is the transaction's history index.
     snapshot_offset: u32,
-    intervals: Vec<Interval>,
+    intervals: Vec<ExclusiveInterval>,
 }
 
-/// Versions of one key that follow each other directly (Tan and others, "Cobra", OSDI 2020).
-struct Chain {
-    /// The writers of the first and of the last version. The initial version has none.
+/// A run of versions of one key that are known to be consecutive (Tan et al., "Cobra", OSDI 2020).
+struct VersionChain {
+    /// The transaction that wrote the first version of the run, or `None` for the initial version.
+    /// `last` wrote the last one.
     first: Option<u32>,
     last: Option<u32>,
-    /// The node after which the last version is not read any more.
+    /// The precedence graph's node that follows all reads of the last version in this run. If that
+    /// version is never read, it is the commit of its writer, or `None` for the initial version.
     end: Option<u32>,
 }
 
-/// Finds an order in which a history keeps a level.
-pub(super) fn order(
+/// Searches for a commit order under which the history satisfies `level`.
+pub(super) fn find_commit_order(
     all: &Transactions,
-    versions: &Versions,
-    level: Level,
+    versions: &InferredKeyVersions,
+    level: IsolationLevel,
     limits: Limits,
-) -> Result<Certificate, Unsolved> {
-    let mut constraints = Constraints::new(all, versions, level);
+) -> Result<IsolationCertificate, CommitOrderFailure> {
+    let mut constraints = CommitOrderConstraints::new(all, versions, level);
     match level.precedence {
         Precedence::None => {}
         Precedence::Session => constraints.add_sessions(),
@@ -66,27 +73,31 @@ pub(super) fn order(
         Isolation::Causal => constraints.add_causal_visibility(limits)?,
         _ => {}
     }
-    let Constraints { graph, intervals, .. } = &constraints;
+    let CommitOrderConstraints { graph, intervals, .. } = &constraints;
     let successors = graph.successors();
-    let sorted = graph.sort(&successors).map_err(Unsolved::Violated)?;
+    let sorted = graph.sort(&successors).map_err(CommitOrderFailure::Violated)?;
     match solve(&successors, sorted, intervals, limits) {
-        Solved::Order(nodes) => Ok(constraints.certificate(&nodes)),
-        Solved::Conflict(nodes) => {
+        VersionOrderOutcome::Order(nodes) => Ok(constraints.certificate(&nodes)),
+        VersionOrderOutcome::Conflict(nodes) => {
             let owners = nodes.into_iter().map(|node| graph.owners[node as usize]);
-            Err(Unsolved::Violated(owners.filter(|owner| *owner != NONE).collect()))
+            Err(CommitOrderFailure::Violated(owners.filter(|owner| *owner != NONE).collect()))
         }
-        Solved::Stopped(spent) => Err(Unsolved::Stopped(spent)),
+        VersionOrderOutcome::Stopped(stop_reason) => Err(CommitOrderFailure::Stopped(stop_reason)),
     }
 }
 
-impl<'a> Constraints<'a> {
-    fn new(all: &'a Transactions, versions: &'a Versions, level: Level) -> Self {
-        let mut graph = Graph::default();
-        for (at, one) in all.places().zip(&all.records) {
+impl<'a> CommitOrderConstraints<'a> {
+    fn new(
+        all: &'a Transactions,
+        versions: &'a InferredKeyVersions,
+        level: IsolationLevel,
+    ) -> Self {
+        let mut graph = PrecedenceGraph::default();
+        for (at, one) in all.indices().zip(&all.records) {
             let time = if one.returned == NONE { NONE } else { one.invoked.midpoint(one.returned) };
             graph.add_node(at, time);
         }
-        // A transaction without an answer most likely took effect just before it was first read.
+        // As a hint, place an indeterminate transaction just before its first reader.
         for key in 0..all.keys.len() as u32 {
             for (reader, version) in versions.reads(all, key) {
                 if let Some(writer) =
@@ -101,7 +112,7 @@ impl<'a> Constraints<'a> {
             *time = one.invoked;
         }
         let is_split = matches!(level.isolation, Isolation::Prefix | Isolation::Snapshot);
-        for at in all.places().filter(|_| is_split) {
+        for at in all.indices().filter(|_| is_split) {
             let snapshot = graph.add_node(at, graph.times[at as usize]);
             graph.add_edge(snapshot, at);
         }
@@ -110,22 +121,23 @@ impl<'a> Constraints<'a> {
         Self { all, versions, level, graph, previous, snapshot_offset, intervals }
     }
 
-    /// The node at which a transaction reads.
-    fn snapshot(&self, at: u32) -> u32 {
+    /// Returns the precedence graph's node that stands for transaction `at` taking its snapshot.
+    fn snapshot_node(&self, at: u32) -> u32 {
         at + self.snapshot_offset
     }
 
-    /// The node of a transaction that must come after the commit of the version that it replaces.
-    fn overwrite(&self, at: u32) -> u32 {
-        if self.level.isolation == Isolation::Snapshot { self.snapshot(at) } else { at }
+    /// Returns the node of transaction `at` that must follow the commit of the version it
+    /// overwrites.
+    fn overwrite_node(&self, at: u32) -> u32 {
+        if self.level.isolation == Isolation::Snapshot { self.snapshot_node(at) } else { at }
     }
 
     fn add_sessions(&mut self) {
         let mut latest: FxHashMap<u32, u32> = FxHashMap::default();
-        for (at, one) in self.all.places().zip(&self.all.records) {
+        for (at, one) in self.all.indices().zip(&self.all.records) {
             let previous = latest.get(&one.process).copied();
             if let Some(previous) = previous {
-                self.graph.add_edge(previous, self.snapshot(at));
+                self.graph.add_edge(previous, self.snapshot_node(at));
             }
             self.previous.push(previous.unwrap_or(NONE));
             if one.process != NONE && self.all.is_committed(at) {
@@ -134,53 +146,58 @@ impl<'a> Constraints<'a> {
         }
     }
 
-    /// Adds a path from each transaction to those that began after its answer. It leads through
-    /// nodes that stand for moments, so that the number of edges is linear.
+    /// Adds real-time precedence: a path from each transaction to those invoked after its
+    /// completion. Auxiliary nodes for points in time keep the number of edges linear.
     fn add_real_time(&mut self) {
-        let records = self.all.places().zip(&self.all.records);
-        let mut answers: Vec<(u32, u32)> =
+        let records = self.all.indices().zip(&self.all.records);
+        let mut completions: Vec<(u32, u32)> =
             records.clone().map(|(at, one)| (one.returned, at)).collect();
-        answers.sort_by_key(|(returned, _)| *returned);
-        let (mut answers, mut now) = (&answers[..], None);
+        completions.sort_by_key(|(returned, _)| *returned);
+        let (mut completions, mut now) = (&completions[..], None);
         for (at, one) in records {
-            let over = answers.iter().take_while(|(returned, _)| *returned < one.invoked).count();
-            if over > 0 {
+            let completed =
+                completions.iter().take_while(|(returned, _)| *returned < one.invoked).count();
+            if completed > 0 {
                 let moment = self.graph.add_node(NONE, 0);
-                for from in answers[..over].iter().map(|(_, at)| *at).chain(now.replace(moment)) {
+                for from in
+                    completions[..completed].iter().map(|(_, at)| *at).chain(now.replace(moment))
+                {
                     self.graph.add_edge(from, moment);
                 }
-                answers = &answers[over..];
+                completions = &completions[completed..];
             }
             if let Some(now) = now {
-                self.graph.add_edge(now, self.snapshot(at));
+                self.graph.add_edge(now, self.snapshot_node(at));
             }
         }
     }
 
-    /// Adds the write-read dependencies of a key, and the write-write ones that its lists show.
+    /// Adds the write-read dependencies of a key, and the write-write dependencies that its list
+    /// reads reveal.
     fn add_dependencies(&mut self, key: u32) {
         let versions = self.versions;
         let (writers, ordered) =
             (versions.writers.of(key), versions.ordered[key as usize] as usize);
         for (index, &later) in writers.iter().enumerate() {
             if index.min(ordered) > 0 && versions.took_effect[later as usize] {
-                self.graph.add_edge(writers[index.min(ordered) - 1], self.overwrite(later));
+                self.graph.add_edge(writers[index.min(ordered) - 1], self.overwrite_node(later));
             }
         }
         for (reader, version) in versions.reads(self.all, key) {
             if let Some(writer) = versions.writer(key, version) {
-                self.graph.add_edge(writer, self.snapshot(reader));
+                self.graph.add_edge(writer, self.snapshot_node(reader));
             }
         }
     }
 
-    /// For each version of a key, the one that is known to follow it directly, or [`NONE`].
-    fn successors(&self, key: u32) -> Vec<u32> {
+    /// Returns, for each version of a key, its known direct successor, or [`NONE`].
+    fn next_versions(&self, key: u32) -> Vec<u32> {
         let versions = self.versions;
         let ordered = versions.ordered[key as usize];
         let mut next: Vec<u32> = (1..=ordered).collect();
         next.resize(versions.writers.of(key).len() + 1, NONE);
-        // No update is lost: who reads a key and writes it makes the next version.
+        // Without lost updates, a transaction that reads and writes a key installs the next
+        // version.
         let transactions = versions.steps.of(key).chunk_by(|one, next| one.0 == next.0);
         for steps in transactions.filter(|_| self.level.isolation >= Isolation::Snapshot) {
             let version = |is_write: bool| {
@@ -198,9 +215,10 @@ impl<'a> Constraints<'a> {
         next
     }
 
-    /// Puts each read of a key before the next version. Returns the chains, the initial one first.
-    fn chains(&mut self, key: u32) -> Vec<Chain> {
-        let (versions, next) = (self.versions, self.successors(key));
+    /// Orders each read of a key before the next version. Returns the version chains, starting with
+    /// that of the initial version.
+    fn chains(&mut self, key: u32) -> Vec<VersionChain> {
+        let (versions, next) = (self.versions, self.next_versions(key));
         let writer = |version: u32| versions.writer(key, version);
         let mut ends = vec![None; next.len()];
         for (reader, version) in versions.reads(self.all, key) {
@@ -209,7 +227,7 @@ impl<'a> Constraints<'a> {
                 next => writer(next).expect("the initial version follows none"),
             };
             if to != reader {
-                self.graph.add_edge(self.snapshot(reader), to);
+                self.graph.add_edge(self.snapshot_node(reader), to);
             }
         }
         let took_effect =
@@ -221,7 +239,7 @@ impl<'a> Constraints<'a> {
             while next[last as usize] != NONE {
                 last = next[last as usize];
             }
-            Chain {
+            VersionChain {
                 first: writer(first),
                 last: writer(last),
                 end: ends[last as usize].or(writer(last)),
@@ -230,7 +248,8 @@ impl<'a> Constraints<'a> {
         (0..next.len() as u32).filter(|version| is_first[*version as usize]).map(chain).collect()
     }
 
-    /// Adds the read-write dependencies of a key, and the intervals that must not overlap.
+    /// Adds the read-write dependencies of a key to the precedence graph, and the lifetimes of its
+    /// versions as intervals that must not overlap.
     fn add_anti_dependencies(&mut self, key: u32) {
         let chains = self.chains(key);
         let (initial, others) = (&chains[0], &chains[1..]);
@@ -243,24 +262,26 @@ impl<'a> Constraints<'a> {
                 self.graph.add_edge(before, first);
             }
             if let Some(before) = initial.last {
-                self.graph.add_edge(before, self.overwrite(first));
+                self.graph.add_edge(before, self.overwrite_node(first));
             }
             if others.len() > 1 && is_read {
-                self.intervals.push(Interval { resource: 2 * key, start: first, end });
+                self.intervals.push(ExclusiveInterval { resource: 2 * key, start: first, end });
             }
-            // Two writers of a key never run at once.
+            // Under snapshot isolation, two writers of a key are never concurrent.
             if others.len() > 1 && self.level.isolation == Isolation::Snapshot {
-                let start = self.snapshot(first);
-                self.intervals.push(Interval { resource: 2 * key + 1, start, end: last });
+                let start = self.snapshot_node(first);
+                self.intervals.push(ExclusiveInterval { resource: 2 * key + 1, start, end: last });
             }
         }
     }
 
-    /// The certificate that an order of all nodes stands for.
-    fn certificate(&self, nodes: &[u32]) -> Certificate {
+    /// Converts a topological order of the precedence graph into a certificate of isolation: a
+    /// commit order and the snapshots.
+    fn certificate(&self, nodes: &[u32]) -> IsolationCertificate {
         let (all, versions) = (self.all, self.versions);
         let mut order = Vec::with_capacity(all.len());
-        // For each transaction, the number of commits up to its own, and before its snapshot.
+        // For each transaction, the number of commits up to and including its own, and the number
+        // before its snapshot.
         let (mut commits, mut snapshots) =
             (vec![0; all.len()], vec![0; self.snapshot_offset as usize]);
         for node in nodes.iter().map(|node| *node as usize) {
@@ -272,18 +293,18 @@ impl<'a> Constraints<'a> {
                 snapshots[at] = order.len() as u32;
             }
         }
-        let of_step = |(access, version): (&super::Access, &u32)| {
+        let of_step = |(access, version): (&super::InternedMicroOp, &u32)| {
             let is_read = !access.is_write() && *version != NONE;
             let writer = is_read.then(|| versions.writer(access.key(), *version)).flatten();
             writer.map_or(0, |writer| commits[writer as usize])
         };
         let snapshots = match self.level.isolation {
-            Isolation::Serializable => Snapshots::Latest,
-            Isolation::Snapshot | Isolation::Prefix => Snapshots::Transactions(snapshots),
-            _ => {
-                Snapshots::Steps(all.accesses.iter().zip(&versions.of_step).map(of_step).collect())
-            }
+            Isolation::Serializable => VisibleCommits::Latest,
+            Isolation::Snapshot | Isolation::Prefix => VisibleCommits::Transactions(snapshots),
+            _ => VisibleCommits::Steps(
+                all.accesses.iter().zip(&versions.of_step).map(of_step).collect(),
+            ),
         };
-        Certificate { order, snapshots }
+        IsolationCertificate { order, snapshots }
     }
 }

@@ -1,37 +1,38 @@
-//! Transactions on several keys, and the isolation levels that they keep.
+//! Checks multi-key transactions against isolation levels, by dependency graphs as in Adya's thesis
+//! and Elle.
 //!
-//! A key holds a list that is appended to, or a register that is overwritten. docs/histories.md
-//! defines the levels. Reads tell which version each transaction saw (`versions`), as in elle
-//! (Kingsbury and Alvaro, VLDB 2020). A level turns that into a graph that must be acyclic
-//! (`constraints`). Where reads leave the order of versions open, `solver` chooses it. No verdict
-//! is given before a verifier has checked its certificate.
+//! A key holds either an append-only list or a register. docs/histories.md defines the levels. The
+//! reads reveal which version each transaction observed (`versions`), as in Elle (Kingsbury and
+//! Alvaro, VLDB 2020). Each level turns this into a graph that must be acyclic (`constraints`).
+//! Where the reads leave the version order open, `version_order_solver` searches for one. No
+//! verdict is given before a verifier has checked its certificate.
 //!
 //! ```
-//! use quorate_history::transactions::{Level, Transactions, Verdict, judge};
-//! use quorate_history::{History, Initial, Limits, recording};
+//! use quorate_history::transactions::{IsolationLevel, Transactions, Verdict, check};
+//! use quorate_history::{History, InitialValue, Limits, parse_events};
 //!
-//! // Each reads what the other writes, and neither sees it: write skew.
+//! // Write skew: each transaction reads the key that the other writes, and misses the write.
 //! let text = "0 :invoke :txn [[:r x nil] [:w y 1]]\n1 :invoke :txn [[:r y nil] [:w x 1]]\n\
 //!             0 :ok :txn [[:r x nil] [:w y 1]]\n1 :ok :txn [[:r y nil] [:w x 1]]\n";
-//! let all = Transactions::of(&History::new(recording(text, None)?, None)?)?;
-//! let verdict = |level| judge(&all, level, &Initial::Usual, Limits::NONE);
-//! let Verdict::Violated(anomaly) = verdict(Level::SERIALIZABLE) else { panic!() };
+//! let all = Transactions::of(&History::new(parse_events(text, None)?, None)?)?;
+//! let verdict = |level| check(&all, level, &InitialValue::Default, Limits::NONE);
+//! let Verdict::Violated(anomaly) = verdict(IsolationLevel::SERIALIZABLE) else { panic!() };
 //! assert_eq!(anomaly.name, "G2-item");
-//! assert!(matches!(verdict(Level::SNAPSHOT_ISOLATION), Verdict::Holds(_)));
-//! # Ok::<(), quorate_history::BadHistory>(())
+//! assert!(matches!(verdict(IsolationLevel::SNAPSHOT_ISOLATION), Verdict::Holds(_)));
+//! # Ok::<(), quorate_history::HistoryError>(())
 //! ```
 
 mod anomaly;
+mod check;
 mod constraints;
-mod graph;
-mod initial;
-mod judge;
-mod level;
-mod reading;
-mod serial;
-mod solver;
+mod from_events;
+mod initial_values;
+mod isolation_level;
+mod precedence_graph;
+mod strict_serializability;
 mod table;
 mod verify;
+mod version_order_solver;
 mod versions;
 mod visibility;
 
@@ -39,76 +40,79 @@ use std::fmt::{self, Display};
 
 use crate::value::Value;
 
-pub use anomaly::{Anomaly, Dependency, Edge};
-pub use judge::{Verdict, judge};
-pub use level::{Isolation, Level, Precedence};
+pub use anomaly::{Anomaly, DependencyEdge, DependencyKind};
+pub use check::{Verdict, check};
+pub use isolation_level::{Isolation, IsolationLevel, Precedence};
 pub use table::Transactions;
-pub(crate) use table::{Access, Builder, NONE};
+pub(crate) use table::{InternedMicroOp, NONE, TransactionsBuilder};
 
-/// The witness that a history keeps a level.
+/// Evidence that a history satisfies an isolation level: a commit order and the snapshot of each
+/// read.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Certificate {
-    /// The transactions that took effect, in commit order, by their places in the history.
+pub struct IsolationCertificate {
+    /// The history indices of the transactions that took effect, in commit order.
     pub order: Vec<u32>,
-    /// What they read from.
-    pub snapshots: Snapshots,
+    /// The prefix of the commit order that each transaction, or each of its reads, reads from.
+    pub snapshots: VisibleCommits,
 }
 
-/// The snapshots of a [`Certificate`]. Snapshot k is the state after the first k commits.
+/// The snapshots in an [`IsolationCertificate`]. Snapshot k is the state after the first k commits.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Snapshots {
+pub enum VisibleCommits {
     /// Each transaction sees all commits before its own.
     Latest,
-    /// One for each transaction, by its place in the history.
+    /// For each transaction, by its position in the history, the number of commits that its
+    /// snapshot includes.
     Transactions(Vec<u32>),
-    /// One for each step, by its number: see [`Transactions::steps`].
+    /// For each read or write of each transaction, indexed as in [`Transactions::steps`], the
+    /// number of commits that its snapshot includes.
     Steps(Vec<u32>),
 }
 
-/// A transaction: what a client asked for in one request, to take effect at once or not at all.
+/// A transaction: a sequence of reads and writes that a client invokes as one atomic operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Transaction {
-    /// The process that asked for it. Nil stands for none: it is in no session.
+    /// The invoking process, or nil if the transaction belongs to no session.
     pub process: Value,
-    /// What it did, in order.
-    pub steps: Vec<Step>,
-    /// The place of its invocation among all events of the history.
+    /// The reads and writes of the transaction, in program order.
+    pub steps: Vec<TransactionStep>,
+    /// The index of the invocation among the events of the history.
     pub invoked: u32,
-    /// The place of its answer, if it had one that says that it took effect.
+    /// The event index of the completion, if the transaction is known to have committed.
     pub returned: Option<u32>,
-    /// What became of it.
-    pub outcome: Outcome,
-    /// The line of its invocation, from 1.
+    /// Whether the transaction committed, aborted or is indeterminate.
+    pub outcome: TransactionOutcome,
+    /// The 1-based number of the input line that records the transaction's invocation.
     pub line: u32,
 }
 
-/// What a transaction does to one key.
+/// One read, write or append within a transaction (a micro-operation in Elle).
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Step {
+pub enum TransactionStep {
     /// A read of a register or of a whole list.
     Read {
-        /// The key.
+        /// The key that this step of the transaction reads.
         key: Value,
-        /// What was there. Without a value, it is not known.
+        /// The value that the transaction's read returned, or `None` if it is unknown.
         value: Option<Value>,
     },
     /// A write of a register.
     Write {
-        /// The key.
+        /// The key of the register that this step of the transaction writes.
         key: Value,
-        /// What is there from now on.
+        /// The value that the transaction writes to the register.
         value: Value,
     },
     /// An append to a list.
     Append {
-        /// The key.
+        /// The key of the list to which the transaction appends.
         key: Value,
-        /// The new last element.
+        /// The element that the transaction appends to the list.
         value: Value,
     },
 }
 
-impl Display for Step {
+impl Display for TransactionStep {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Read { key, value: Some(value) } => write!(out, "read {key}: {value}"),
@@ -119,13 +123,14 @@ impl Display for Step {
     }
 }
 
-/// What became of a transaction.
+/// The outcome of a transaction, as its client saw it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Outcome {
-    /// It took effect.
+pub enum TransactionOutcome {
+    /// The transaction committed.
     Committed,
-    /// Nobody was told. If a committed transaction read what it wrote, it took effect.
-    Unknown,
-    /// It certainly took no effect.
+    /// The client did not learn the outcome. The transaction counts as committed if a committed one
+    /// read its writes.
+    Indeterminate,
+    /// The transaction certainly had no effect.
     Aborted,
 }

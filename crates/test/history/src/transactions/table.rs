@@ -1,31 +1,32 @@
-//! All transactions of a history in flat arrays, with numbers for keys and values.
+//! Stores the transactions of a history in flat arrays, with interned keys and values.
 //!
-//! The reads of a list are mostly prefixes of each other, so their elements are stored once. A
-//! transaction then takes some 70 bytes, however long the lists are that it reads.
+//! The reads of a list are mostly prefixes of one another, so their elements are stored only once.
+//! A transaction then takes about 70 bytes, however long the lists that it reads.
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Outcome, Step, Transaction};
-use crate::event::BadHistory;
+use super::{Transaction, TransactionOutcome, TransactionStep};
+use crate::event::HistoryError;
 use crate::value::Value;
 
-/// No transaction, process, place or value.
+/// The sentinel for an absent transaction, process, index or value.
 pub(crate) const NONE: u32 = u32::MAX;
 
-/// The number of nil. An integer from 0 up to it is its own number.
+/// The id that represents the value nil in the value interner. A non-negative integer below this id
+/// is used as its own id.
 pub(super) const NIL: u32 = 1 << 31;
 
-/// Interned values.
+/// A two-way map between values and integer ids.
 #[derive(Clone, Debug, Default)]
-struct Values {
+struct ValueInterner {
     all: Vec<Value>,
     numbers: FxHashMap<Value, u32>,
 }
 
-impl Values {
+impl ValueInterner {
     #[inline]
     fn find(&self, value: &Value) -> Option<u32> {
         match value {
@@ -53,25 +54,27 @@ impl Values {
     }
 }
 
-/// A step of a transaction, in numbers.
+/// A read, write or append of a transaction, with its key and value interned.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Access {
-    /// A write of a register, or an append to a list.
+pub(crate) enum InternedMicroOp {
+    /// A transaction step that writes a register or appends to a list.
     Write { key: u32, value: u32 },
     /// A read of a register by a committed transaction.
     Read { key: u32, value: u32 },
-    /// A read of a list by a committed transaction. It gave the first elements of a branch.
-    List { key: u32, branch: u32, len: u32 },
-    /// A read whose result is not known.
-    Unknown { key: u32 },
+    /// A read of a list by a committed transaction. It returned the first `len` elements of
+    /// `Transactions::branches[branch]`.
+    ListRead { key: u32, branch: u32, len: u32 },
+    /// A transaction step that reads a key with an unknown result, for example because the
+    /// transaction is not known to have committed.
+    UnknownRead { key: u32 },
 }
 
-impl Access {
+impl InternedMicroOp {
     pub(crate) fn key(self) -> u32 {
         let (Self::Write { key, .. }
         | Self::Read { key, .. }
-        | Self::List { key, .. }
-        | Self::Unknown { key }) = self;
+        | Self::ListRead { key, .. }
+        | Self::UnknownRead { key }) = self;
         key
     }
 
@@ -80,123 +83,136 @@ impl Access {
     }
 }
 
-/// A transaction without its steps. The fields are those of [`Transaction`], or [`NONE`].
+/// The metadata of a stored transaction. The fields match those of [`Transaction`], with [`NONE`]
+/// for an absent value.
 #[derive(Clone, Debug)]
-pub(crate) struct Record {
+pub(crate) struct TransactionRecord {
     pub(crate) process: u32,
     pub(crate) invoked: u32,
     pub(crate) returned: u32,
     pub(crate) line: u32,
-    pub(crate) outcome: Outcome,
+    pub(crate) outcome: TransactionOutcome,
     pub(crate) steps: Range<u32>,
 }
 
-/// The transactions of a history, in the order of their invocations.
+/// The transactions of a history in compact form, in invocation order.
 #[derive(Clone, Debug, Default)]
 pub struct Transactions {
-    pub(crate) records: Vec<Record>,
-    pub(crate) accesses: Vec<Access>,
-    /// The lists that were read, without those that are a prefix of an earlier or the next one.
+    pub(crate) records: Vec<TransactionRecord>,
+    pub(crate) accesses: Vec<InternedMicroOp>,
+    /// The lists that reads returned, as interned elements. Successive reads of a key share one
+    /// entry as long as one list is a prefix of the other.
     pub(crate) branches: Vec<Vec<u32>>,
-    /// The value that each key is.
+    /// For each key index, the interned id of the key itself.
     pub(crate) keys: Vec<u32>,
-    values: Arc<Values>,
+    values: Arc<ValueInterner>,
     has_lists: bool,
 }
 
 impl Transactions {
-    /// Stores transactions. `has_lists` says that keys hold lists even if nothing is appended.
+    /// Stores transactions in compact form. `has_lists` declares that keys hold lists even if
+    /// nothing is appended.
     ///
     /// # Errors
     ///
-    /// If lists and registers are mixed, or if a committed transaction has no answer.
-    pub fn new(all: &[Transaction], has_lists: bool) -> Result<Self, BadHistory> {
-        let mut builder = Builder::default();
+    /// Fails if lists and registers are mixed, or if a committed transaction has no completion.
+    pub fn new(all: &[Transaction], has_lists: bool) -> Result<Self, HistoryError> {
+        let mut builder = TransactionsBuilder::default();
         for one in all {
-            if one.outcome == Outcome::Committed && one.returned.is_none() {
-                let what = "the transaction took effect, and has no answer".into();
-                return Err(BadHistory { line: one.line, column: None, what });
+            if one.outcome == TransactionOutcome::Committed && one.returned.is_none() {
+                let message = "the transaction is committed but has no completion".into();
+                return Err(HistoryError { line: one.line, column: None, message });
             }
             builder.begin(&one.process, one.outcome, (one.invoked, one.returned), one.line);
             for step in &one.steps {
                 match step {
-                    Step::Read { key, value } => builder.read(key, value.as_ref()),
-                    Step::Write { key, value } => builder.write(key, value, false),
-                    Step::Append { key, value } => builder.write(key, value, true),
+                    TransactionStep::Read { key, value } => builder.read(key, value.as_ref()),
+                    TransactionStep::Write { key, value } => builder.write(key, value, false),
+                    TransactionStep::Append { key, value } => builder.write(key, value, true),
                 }
             }
         }
         builder.finish(has_lists)
     }
 
-    /// The number of transactions, failed ones included.
+    /// Returns the number of transactions, including aborted ones.
     #[must_use]
     pub fn len(&self) -> usize {
         self.records.len()
     }
 
-    /// True if there is none.
+    /// Returns whether there are no transactions.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.records.is_empty()
     }
 
-    /// True if keys hold lists, and false if they hold registers.
+    /// Returns true if the keys of the transaction history hold lists, and false if they hold
+    /// registers.
     #[must_use]
     pub fn has_lists(&self) -> bool {
         self.has_lists
     }
 
-    /// The number of transactions with an outcome.
+    /// Returns the number of transactions with the given outcome.
     #[must_use]
-    pub fn count(&self, outcome: Outcome) -> usize {
+    pub fn count(&self, outcome: TransactionOutcome) -> usize {
         self.records.iter().filter(|one| one.outcome == outcome).count()
     }
 
-    /// True if a value other than a small integer or nil occurs in them.
+    /// Returns whether `value` occurs in the transactions. Always false for nil and small
+    /// non-negative integers, which are not interned.
     #[must_use]
     pub fn has_value(&self, value: &Value) -> bool {
         self.values.numbers.contains_key(value)
     }
 
-    /// The number of processes.
+    /// Returns the number of distinct client processes that issued the transactions. All
+    /// transactions without a process count as one.
     #[must_use]
     pub fn processes(&self) -> usize {
         self.records.iter().map(|one| one.process).collect::<FxHashSet<u32>>().len()
     }
 
-    /// The numbers of the steps of the transaction at a place below [`Transactions::len`].
+    /// Returns the range of indices, in the flat array of all reads and writes, that belong to
+    /// transaction `at`, which must be below [`Transactions::len`].
     #[must_use]
     pub fn steps(&self, at: u32) -> Range<usize> {
         let steps = &self.records[at as usize].steps;
         steps.start as usize..steps.end as usize
     }
 
-    /// The place among all events, and the line, of the invocation of a transaction.
+    /// Returns the event index and the line number of the invocation of transaction `at`.
     #[must_use]
     pub fn invocation(&self, at: u32) -> (u32, u32) {
         (self.records[at as usize].invoked, self.records[at as usize].line)
     }
 
-    /// The transaction at a place below [`Transactions::len`].
+    /// Returns the transaction with index `at`, which must be below [`Transactions::len`], with its
+    /// interned keys and values converted back to plain values.
     #[must_use]
     pub fn get(&self, at: u32) -> Transaction {
-        let step = |access: &Access| {
+        let step = |access: &InternedMicroOp| {
             let key = self.key(access.key());
             match *access {
-                Access::Write { value, .. } if self.has_lists => {
-                    Step::Append { key, value: self.value(value) }
+                InternedMicroOp::Write { value, .. } if self.has_lists => {
+                    TransactionStep::Append { key, value: self.value(value) }
                 }
-                Access::Write { value, .. } => Step::Write { key, value: self.value(value) },
-                Access::Read { value, .. } => Step::Read { key, value: Some(self.value(value)) },
-                Access::List { .. } => {
-                    let elements = self.found(access).iter().map(|one| self.value(*one));
-                    Step::Read { key, value: Some(Value::List(elements.collect())) }
+                InternedMicroOp::Write { value, .. } => {
+                    TransactionStep::Write { key, value: self.value(value) }
                 }
-                Access::Unknown { .. } => Step::Read { key, value: None },
+                InternedMicroOp::Read { value, .. } => {
+                    TransactionStep::Read { key, value: Some(self.value(value)) }
+                }
+                InternedMicroOp::ListRead { .. } => {
+                    let elements = self.read_result(access).iter().map(|one| self.value(*one));
+                    TransactionStep::Read { key, value: Some(Value::List(elements.collect())) }
+                }
+                InternedMicroOp::UnknownRead { .. } => TransactionStep::Read { key, value: None },
             }
         };
-        let Record { process, invoked, returned, line, outcome, .. } = self.records[at as usize];
+        let TransactionRecord { process, invoked, returned, line, outcome, .. } =
+            self.records[at as usize];
         Transaction {
             process: if process == NONE { Value::Nil } else { self.value(process) },
             steps: self.accesses_of(at).iter().map(step).collect(),
@@ -207,28 +223,33 @@ impl Transactions {
         }
     }
 
-    pub(crate) fn places(&self) -> Range<u32> {
+    pub(crate) fn indices(&self) -> Range<u32> {
         0..self.records.len() as u32
     }
 
-    pub(crate) fn accesses_of(&self, at: u32) -> &[Access] {
+    pub(crate) fn accesses_of(&self, at: u32) -> &[InternedMicroOp] {
         &self.accesses[self.steps(at)]
     }
 
-    pub(crate) fn outcome(&self, at: u32) -> Outcome {
+    pub(crate) fn outcome(&self, at: u32) -> TransactionOutcome {
         self.records[at as usize].outcome
     }
 
     pub(crate) fn is_committed(&self, at: u32) -> bool {
-        self.outcome(at) == Outcome::Committed
+        self.outcome(at) == TransactionOutcome::Committed
     }
 
-    /// What a read found: the elements of a list, or the value of a register. Empty for others.
-    pub(crate) fn found<'a>(&'a self, access: &'a Access) -> &'a [u32] {
+    /// Returns the result of a read: the elements of a list, or the value of a register. It is
+    /// empty for other steps.
+    pub(crate) fn read_result<'a>(&'a self, access: &'a InternedMicroOp) -> &'a [u32] {
         match access {
-            Access::List { len: 0, .. } | Access::Write { .. } | Access::Unknown { .. } => &[],
-            Access::List { branch, len, .. } => &self.branches[*branch as usize][..*len as usize],
-            Access::Read { value, .. } => std::slice::from_ref(value),
+            InternedMicroOp::ListRead { len: 0, .. }
+            | InternedMicroOp::Write { .. }
+            | InternedMicroOp::UnknownRead { .. } => &[],
+            InternedMicroOp::ListRead { branch, len, .. } => {
+                &self.branches[*branch as usize][..*len as usize]
+            }
+            InternedMicroOp::Read { value, .. } => std::slice::from_ref(value),
         }
     }
 
@@ -244,27 +265,33 @@ impl Transactions {
         self.values.find(value)
     }
 
-    /// The bytes that it holds, about.
+    /// Returns the approximate memory that the transaction table uses, in bytes.
     pub(crate) fn bytes(&self) -> usize {
-        // An element of a list is stored about once, and is the value of a write.
-        self.records.len() * size_of::<Record>()
-            + self.accesses.len() * (size_of::<Access>() + 4)
+        // A list element is stored about once, so count 4 bytes for the step that appended it.
+        self.records.len() * size_of::<TransactionRecord>()
+            + self.accesses.len() * (size_of::<InternedMicroOp>() + 4)
             + self.keys.len() * 64
             + self.values.all.len() * 160
     }
 
-    /// True if a committed transaction has read a value, and true if one has a read without any.
-    pub(crate) fn answered_reads(&self) -> (bool, bool) {
-        let committed = || self.places().filter(|at| self.is_committed(*at));
-        let any = |is: fn(&Access) -> bool| committed().flat_map(|at| self.accesses_of(at)).any(is);
-        let has_value = any(|one| matches!(one, Access::Read { .. } | Access::List { .. }));
-        (has_value, any(|one| matches!(one, Access::Unknown { .. })))
+    /// Returns whether a committed transaction has a read with a known result, and whether one has
+    /// a read with an unknown result.
+    pub(crate) fn committed_read_kinds(&self) -> (bool, bool) {
+        let committed = || self.indices().filter(|at| self.is_committed(*at));
+        let any = |is: fn(&InternedMicroOp) -> bool| {
+            committed().flat_map(|at| self.accesses_of(at)).any(is)
+        };
+        let has_value = any(|one| {
+            matches!(one, InternedMicroOp::Read { .. } | InternedMicroOp::ListRead { .. })
+        });
+        (has_value, any(|one| matches!(one, InternedMicroOp::UnknownRead { .. })))
     }
 
-    /// The history of some transactions alone. `kept` must be sorted.
+    /// Returns the subhistory of the transactions `kept`, which must be sorted.
     ///
-    /// What the others write is struck from lists, and a read of a register that may have seen one
-    /// of them is forgotten. So if the whole history keeps a level, the result does too.
+    /// Elements appended by other transactions are removed from lists, and a register read that may
+    /// have observed another transaction becomes unknown. The subhistory therefore satisfies every
+    /// level that the whole history does.
     pub(crate) fn restricted(&self, kept: &[u32]) -> Self {
         const INSIDE: u8 = 1;
         const OUTSIDE: u8 = 2;
@@ -272,13 +299,14 @@ impl Transactions {
         let mut is_read = vec![false; self.keys.len()];
         for access in kept.iter().flat_map(|at| self.accesses_of(*at)) {
             is_read[access.key() as usize] = true;
-            writers.extend(self.found(access).iter().map(|value| ((access.key(), *value), 0)));
+            writers
+                .extend(self.read_result(access).iter().map(|value| ((access.key(), *value), 0)));
         }
         let mut inside = kept.iter().peekable();
-        for at in self.places() {
+        for at in self.indices() {
             let side = if inside.next_if_eq(&&at).is_some() { INSIDE } else { OUTSIDE };
             for access in self.accesses_of(at) {
-                if let Access::Write { key, value } = *access
+                if let InternedMicroOp::Write { key, value } = *access
                     && is_read[key as usize]
                     && let Some(sides) = writers.get_mut(&(key, value))
                 {
@@ -286,25 +314,25 @@ impl Transactions {
                 }
             }
         }
-        let mut builder = Builder::default();
+        let mut builder = TransactionsBuilder::default();
         for at in kept {
             builder.open(self.records[*at as usize].clone());
             for access in self.accesses_of(*at) {
                 let key = builder.key(self.keys[access.key() as usize]);
                 let sides = |value: &u32| writers[&(access.key(), *value)];
                 let is_unclear = |value: &u32| sides(value) == INSIDE | OUTSIDE;
-                let found = self.found(access);
+                let result = self.read_result(access);
                 let access = match *access {
-                    Access::Write { value, .. } => Access::Write { key, value },
-                    Access::Read { value, .. } if sides(&value) & OUTSIDE == 0 => {
-                        Access::Read { key, value }
+                    InternedMicroOp::Write { value, .. } => InternedMicroOp::Write { key, value },
+                    InternedMicroOp::Read { value, .. } if sides(&value) & OUTSIDE == 0 => {
+                        InternedMicroOp::Read { key, value }
                     }
-                    Access::List { .. } if !found.iter().any(is_unclear) => {
+                    InternedMicroOp::ListRead { .. } if !result.iter().any(is_unclear) => {
                         builder.elements.clear();
-                        builder.elements.extend(found.iter().filter(|one| sides(one) != OUTSIDE));
+                        builder.elements.extend(result.iter().filter(|one| sides(one) != OUTSIDE));
                         builder.list(key)
                     }
-                    _ => Access::Unknown { key },
+                    _ => InternedMicroOp::UnknownRead { key },
                 };
                 builder.push(access);
             }
@@ -313,45 +341,47 @@ impl Transactions {
     }
 }
 
-/// Stores transactions one by one, in any order.
+/// Builds `Transactions` from transactions that are added one at a time, in any order.
 #[derive(Default)]
-pub(crate) struct Builder {
+pub(crate) struct TransactionsBuilder {
     table: Transactions,
-    values: Values,
-    /// The number of each key, by its value.
+    values: ValueInterner,
+    /// Maps the interned id of each key to its dense key index.
     numbers: FxHashMap<u32, u32>,
-    /// For each key, the branch of its latest read.
+    /// For each key, the index in `Transactions::branches` of its latest list read.
     branches: Vec<u32>,
-    /// The list that is being read.
+    /// A buffer for the elements of the list read being added.
     elements: Vec<u32>,
-    /// The first lines with a write of a register and with an append.
+    /// The lines of the first register write and of the first append, to detect histories that mix
+    /// them.
     lines: [Option<u32>; 2],
 }
 
-impl Builder {
-    /// Begins a transaction. Its steps follow.
+impl TransactionsBuilder {
+    /// Starts a transaction. Subsequent reads and writes are added to it.
     pub(crate) fn begin(
         &mut self,
         process: &Value,
-        outcome: Outcome,
+        outcome: TransactionOutcome,
         (invoked, returned): (u32, Option<u32>),
         line: u32,
     ) {
         let process = if *process == Value::Nil { NONE } else { self.values.intern(process) };
-        let returned = returned.filter(|_| outcome == Outcome::Committed).unwrap_or(NONE);
-        self.open(Record { process, invoked, returned, line, outcome, steps: 0..0 });
+        let returned =
+            returned.filter(|_| outcome == TransactionOutcome::Committed).unwrap_or(NONE);
+        self.open(TransactionRecord { process, invoked, returned, line, outcome, steps: 0..0 });
     }
 
-    fn open(&mut self, record: Record) {
+    fn open(&mut self, record: TransactionRecord) {
         let start = self.table.accesses.len() as u32;
-        self.table.records.push(Record { steps: start..start, ..record });
+        self.table.records.push(TransactionRecord { steps: start..start, ..record });
     }
 
-    fn record(&mut self) -> &mut Record {
+    fn record(&mut self) -> &mut TransactionRecord {
         self.table.records.last_mut().expect("a transaction has begun")
     }
 
-    fn push(&mut self, access: Access) {
+    fn push(&mut self, access: InternedMicroOp) {
         self.table.accesses.push(access);
         self.record().steps.end += 1;
     }
@@ -368,26 +398,28 @@ impl Builder {
         let (key, value) = (self.values.intern(key), self.values.intern(value));
         let (key, line) = (self.key(key), self.record().line);
         self.lines[usize::from(appends)].get_or_insert(line);
-        self.push(Access::Write { key, value });
+        self.push(InternedMicroOp::Write { key, value });
     }
 
     pub(crate) fn read(&mut self, key: &Value, value: Option<&Value>) {
         let key = self.values.intern(key);
         let key = self.key(key);
-        let access = match value.filter(|_| self.record().outcome == Outcome::Committed) {
-            None => Access::Unknown { key },
+        let access = match value.filter(|_| self.record().outcome == TransactionOutcome::Committed)
+        {
+            None => InternedMicroOp::UnknownRead { key },
             Some(Value::List(elements)) => {
                 self.elements.clear();
                 self.elements.extend(elements.iter().map(|one| self.values.intern(one)));
                 self.list(key)
             }
-            Some(value) => Access::Read { key, value: self.values.intern(value) },
+            Some(value) => InternedMicroOp::Read { key, value: self.values.intern(value) },
         };
         self.push(access);
     }
 
-    /// Stores `elements` as a read of a key.
-    fn list(&mut self, key: u32) -> Access {
+    /// Stores the buffered `elements` as the result of a list read of `key`, sharing storage with
+    /// the previous read if one list is a prefix of the other.
+    fn list(&mut self, key: u32) -> InternedMicroOp {
         let (branches, latest) = (&mut self.table.branches, &mut self.branches[key as usize]);
         let known = branches.get_mut(*latest as usize);
         match known.filter(|known| known.iter().zip(&self.elements).all(|(old, new)| old == new)) {
@@ -397,51 +429,54 @@ impl Builder {
                 branches.push(self.elements.clone());
             }
         }
-        Access::List { key, branch: *latest, len: self.elements.len() as u32 }
+        InternedMicroOp::ListRead { key, branch: *latest, len: self.elements.len() as u32 }
     }
 
-    /// The bytes that it holds, about.
+    /// Returns the approximate memory that the transactions added so far use, in bytes.
     pub(crate) fn bytes(&self) -> usize {
         self.table.bytes() + self.values.all.len() * 160
     }
 
-    /// Decides whether keys hold lists or registers, and gives all reads that form.
-    pub(crate) fn finish(mut self, has_lists: bool) -> Result<Transactions, BadHistory> {
+    /// Determines whether the keys hold lists or registers, converts all reads accordingly, and
+    /// returns the transactions.
+    pub(crate) fn finish(mut self, has_lists: bool) -> Result<Transactions, HistoryError> {
         let table = &mut self.table;
         table.records.sort_by_key(|one| one.invoked);
-        let finds_nothing = |access: &Access| table.found(access).iter().all(|one| *one == NIL);
+        let finds_nothing =
+            |access: &InternedMicroOp| table.read_result(access).iter().all(|one| *one == NIL);
         table.has_lists = match self.lines {
             [Some(one), Some(other)] => {
-                let what = format!(
+                let message = format!(
                     "a history of transactions either appends to lists or writes registers, and \
                      this one does both: the other is in line {}",
                     one.min(other)
                 );
-                return Err(BadHistory { line: one.max(other), column: None, what });
+                return Err(HistoryError { line: one.max(other), column: None, message });
             }
             [None, None] => {
                 has_lists || !table.branches.is_empty() && table.accesses.iter().all(finds_nothing)
             }
             [_, appends] => appends.is_some(),
         };
-        for at in table.places() {
+        for at in table.indices() {
             for step in table.steps(at) {
                 table.accesses[step] = match (table.accesses[step], table.has_lists) {
-                    (Access::Read { key, value: NIL }, true) => {
-                        Access::List { key, branch: NONE, len: 0 }
+                    (InternedMicroOp::Read { key, value: NIL }, true) => {
+                        InternedMicroOp::ListRead { key, branch: NONE, len: 0 }
                     }
-                    (Access::Read { key, value }, true) => {
+                    (InternedMicroOp::Read { key, value }, true) => {
                         let [key, value] =
                             [table.keys[key as usize], value].map(|one| self.values.get(one));
-                        let what =
-                            format!("lists are appended to, and the read of {key} gave {value}");
+                        let message =
+                            format!("keys hold lists, but the read of {key} returned {value}");
                         let line = table.records[at as usize].line;
-                        return Err(BadHistory { line, column: None, what });
+                        return Err(HistoryError { line, column: None, message });
                     }
-                    (list @ Access::List { key, .. }, false) => {
-                        let elements = table.found(&list).iter().map(|one| self.values.get(*one));
+                    (list @ InternedMicroOp::ListRead { key, .. }, false) => {
+                        let elements =
+                            table.read_result(&list).iter().map(|one| self.values.get(*one));
                         let value = Value::List(elements.collect());
-                        Access::Read { key, value: self.values.intern(&value) }
+                        InternedMicroOp::Read { key, value: self.values.intern(&value) }
                     }
                     (access, _) => access,
                 };

@@ -1,61 +1,68 @@
-//! Which version of its key each read saw, and the anomalies that one key shows without a cycle.
+//! Determines which version each read observed, and detects the non-cyclic anomalies of a single
+//! key, such as G1a and G1b.
 //!
-//! Each transaction that writes a key makes one version of it. The versions of a key are numbered
-//! from 1, and 0 is the initial one. Reads of a list also show the order of its versions.
+//! Each transaction that writes a key installs one version of it. Versions are numbered from 1, and
+//! 0 is the initial version. Reads of a list also reveal its version order.
 
-use super::graph::Groups;
-use super::{Access, Isolation, NONE, Outcome, Transactions};
-use crate::brief::shown;
+use super::precedence_graph::CsrGroups;
+use super::{InternedMicroOp, Isolation, NONE, TransactionOutcome, Transactions};
+use crate::abbreviate::format_value;
 
-/// An anomaly that needs no cycle. Its sentence calls the transactions T1, T2 and so on.
+/// An anomaly on one key that needs no dependency cycle. Its explanation calls the transactions T1,
+/// T2 and so on.
 #[derive(Clone, Debug)]
-pub(super) struct Local {
+pub(super) struct SingleKeyAnomaly {
     pub(super) name: &'static str,
     pub(super) transactions: Vec<u32>,
-    pub(super) because: String,
+    pub(super) explanation: String,
 }
 
-/// What to do about a read of a value that was written more than once.
+/// The treatment of a read whose value was written more than once.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Repeats {
-    /// Leave it out. Then an anomaly is certain, and an order is not.
+pub(super) enum DuplicateWritePolicy {
+    /// Ignore a read whose value was written more than once. An anomaly found is then real, but a
+    /// commit order found proves nothing.
     Ignore,
-    /// Take a likely writer, for a register. Then an order is certain, and an anomaly is not.
+    /// For a register read whose value was written more than once, assume a likely writer. A commit
+    /// order found is then valid, but an anomaly may be spurious.
     Guess,
 }
 
-/// The versions of all keys.
-pub(super) struct Versions {
-    /// For each key, its transactions with the numbers of their steps, in the order of the history.
-    pub(super) steps: Groups<(u32, u32)>,
-    /// For each step, the version that it writes or has read from another transaction, or [`NONE`].
+/// The versions of every key, with the version that each step reads or writes.
+pub(super) struct InferredKeyVersions {
+    /// For each key, the transaction and step indices of its accesses, in history order.
+    pub(super) steps: CsrGroups<(u32, u32)>,
+    /// For each step, the version that it writes or reads from another transaction, or [`NONE`].
     pub(super) of_step: Vec<u32>,
-    /// For each key, the transaction that made each version from 1 on.
-    pub(super) writers: Groups<u32>,
-    /// For each key, how many of its versions from 1 on are known to be the first, in that order.
+    /// For each key, the writer of each version from 1 on.
+    pub(super) writers: CsrGroups<u32>,
+    /// For each key, the number of versions, from 1 on, whose position in the version order is
+    /// known.
     pub(super) ordered: Vec<u32>,
-    /// For each transaction, true if it was committed or somebody has read from it.
+    /// For each transaction, whether it committed or some transaction read from it.
     pub(super) took_effect: Vec<bool>,
-    /// A key and a value of it whose read was ignored.
+    /// The key and value of the first read that the isolation check ignored because the value was
+    /// written more than once.
     pub(super) ignored: Option<(u32, u32)>,
 }
 
-impl Versions {
-    /// Finds the versions. `initial` has the first value of each register.
+impl InferredKeyVersions {
+    /// Recovers the versions of all keys, or finds an anomaly. `initial` holds the initial value of
+    /// each register.
     pub(super) fn new(
         all: &Transactions,
         isolation: Isolation,
         initial: &[u32],
-        repeats: Repeats,
-    ) -> Result<Self, Local> {
-        let steps = Groups::new(all.keys.len(), || {
-            let steps = all.places().flat_map(|at| all.steps(at).map(move |step| (at, step)));
+        duplicates: DuplicateWritePolicy,
+    ) -> Result<Self, SingleKeyAnomaly> {
+        let steps = CsrGroups::new(all.keys.len(), || {
+            let steps = all.indices().flat_map(|at| all.steps(at).map(move |step| (at, step)));
             steps.map(|(at, step)| (all.accesses[step].key(), (at, step as u32)))
         });
-        let mut key = Key {
+        let mut key = KeyVersionAnalyser {
             all,
             isolation,
-            repeats,
+            duplicates,
             key: 0,
             steps: &[],
             writes: Vec::new(),
@@ -63,25 +70,25 @@ impl Versions {
             writers: Vec::new(),
             version_of: vec![NONE; all.len()],
             of_step: vec![NONE; all.accesses.len()],
-            took_effect: all.places().map(|at| all.is_committed(at)).collect(),
+            took_effect: all.indices().map(|at| all.is_committed(at)).collect(),
             ignored: None,
         };
-        let (mut writers, mut ordered) = (Groups::default(), Vec::new());
+        let (mut writers, mut ordered) = (CsrGroups::default(), Vec::new());
         for (number, initial) in (0..).zip(initial) {
             (key.key, key.steps) = (number, steps.of(number));
             ordered.push(key.examine(*initial)?);
             writers.push(&key.writers);
         }
-        let Key { of_step, took_effect, ignored, .. } = key;
+        let KeyVersionAnalyser { of_step, took_effect, ignored, .. } = key;
         Ok(Self { steps, of_step, writers, ordered, took_effect, ignored })
     }
 
-    /// The transaction that made a version; none for the initial one.
+    /// Returns the transaction that installed `version`, or `None` for the initial version.
     pub(super) fn writer(&self, key: u32, version: u32) -> Option<u32> {
         Some(self.writers.of(key)[version.checked_sub(1)? as usize])
     }
 
-    /// The reads of a key from other transactions or of the initial version: reader and version.
+    /// Returns the external reads of `key` as pairs of reader and version.
     pub(super) fn reads<'a>(
         &'a self,
         all: &'a Transactions,
@@ -93,51 +100,55 @@ impl Versions {
     }
 }
 
-/// A write of the key that is examined.
+/// A write or append to the key being analysed.
 #[derive(Clone, Copy)]
-struct Write {
+struct KeyWrite {
     value: u32,
     transaction: u32,
-    /// The number of earlier writes of this key by its transaction.
+    /// The number of earlier writes to the same key by the transaction that made this write.
     rank: u32,
     is_last: bool,
-    /// The latest branch in which it was found.
+    /// The index, in `Transactions::branches`, of the last list that contained this element, or
+    /// `NONE`. It is used to detect duplicates.
     branch: u32,
 }
 
-/// The work on one key after the other.
-struct Key<'a> {
+/// The working state for recovering the versions of one key at a time.
+struct KeyVersionAnalyser<'a> {
     all: &'a Transactions,
     isolation: Isolation,
-    repeats: Repeats,
+    duplicates: DuplicateWritePolicy,
     key: u32,
     steps: &'a [(u32, u32)],
-    /// Sorted by value, and then by transaction.
-    writes: Vec<Write>,
-    /// The elements of a list in their order, each with a transaction that has read it there.
-    order: Vec<(Write, u32)>,
+    /// The writes to the key, sorted by value and then by transaction.
+    writes: Vec<KeyWrite>,
+    /// The recovered order of the current key's list: the append of each element, with a
+    /// transaction that read it at that position.
+    order: Vec<(KeyWrite, u32)>,
     writers: Vec<u32>,
-    /// For each transaction, the version of this key that it made, or [`NONE`].
+    /// For each transaction, the version of this key that it installed, or [`NONE`].
     version_of: Vec<u32>,
     of_step: Vec<u32>,
     took_effect: Vec<bool>,
     ignored: Option<(u32, u32)>,
 }
 
-impl<'a> Key<'a> {
-    /// Numbers the versions of the key, and resolves its reads. Returns how many are in order.
-    fn examine(&mut self, initial: u32) -> Result<u32, Local> {
+impl<'a> KeyVersionAnalyser<'a> {
+    /// Numbers the versions of the key and resolves its reads. Returns the number of versions whose
+    /// order is known.
+    fn examine(&mut self, initial: u32) -> Result<u32, SingleKeyAnomaly> {
         self.writers.drain(..).for_each(|at| self.version_of[at as usize] = NONE);
         self.order.clear();
         self.collect_writes();
-        let is_clear = !self.all.has_lists() || self.follow_lists()?;
+        let is_clear = !self.all.has_lists() || self.merge_list_reads()?;
         let ordered = self.writers.len() as u32;
         for &(at, step) in self.steps {
-            if self.access(step).is_write() && self.all.outcome(at) != Outcome::Aborted {
-                self.of_step[step as usize] = self.number(at);
+            if self.access(step).is_write() && self.all.outcome(at) != TransactionOutcome::Aborted {
+                self.of_step[step as usize] = self.assign_version(at);
             }
         }
-        // For each version, a transaction that has read it and writes the key.
+        // For each version, a transaction that read it and also writes the key. A second one is a
+        // lost update.
         let mut updaters = vec![NONE; self.writers.len() + 1];
         for steps in self.transactions().filter(|_| is_clear) {
             let at = steps[0].0;
@@ -146,7 +157,7 @@ impl<'a> Key<'a> {
                 let other = std::mem::replace(&mut updaters[version as usize], at);
                 if other != NONE {
                     let what = "both read the same version of key {key}, and both changed it";
-                    return Err(self.local(
+                    return Err(self.anomaly(
                         "lost-update",
                         &[other, at],
                         &format!("T1 and T2 {what}"),
@@ -157,17 +168,19 @@ impl<'a> Key<'a> {
         Ok(ordered)
     }
 
-    fn access(&self, step: u32) -> &'a Access {
+    fn access(&self, step: u32) -> &'a InternedMicroOp {
         &self.all.accesses[step as usize]
     }
 
-    /// The steps on this key, transaction by transaction.
+    /// Returns the reads and writes of the key being analysed, as pairs of transaction and step
+    /// index, grouped by transaction.
     fn transactions(&self) -> impl Iterator<Item = &'a [(u32, u32)]> + use<'a> {
         self.steps.chunk_by(|one, next| one.0 == next.0)
     }
 
-    /// The version that a transaction made. It gets the next number if it has none.
-    fn number(&mut self, at: u32) -> u32 {
+    /// Returns the version that transaction `at` installed, assigning the next number if it has
+    /// none yet.
+    fn assign_version(&mut self, at: u32) -> u32 {
         if self.version_of[at as usize] == NONE {
             self.writers.push(at);
             self.version_of[at as usize] = self.writers.len() as u32;
@@ -178,85 +191,109 @@ impl<'a> Key<'a> {
     fn collect_writes(&mut self) {
         self.writes.clear();
         for &(transaction, step) in self.steps {
-            let Access::Write { value, .. } = *self.access(step) else { continue };
+            let InternedMicroOp::Write { value, .. } = *self.access(step) else { continue };
             let before = self.writes.last_mut().filter(|one| one.transaction == transaction);
             let rank = before.map_or(0, |before| {
                 before.is_last = false;
                 before.rank + 1
             });
-            self.writes.push(Write { value, transaction, rank, is_last: true, branch: NONE });
+            self.writes.push(KeyWrite { value, transaction, rank, is_last: true, branch: NONE });
         }
         self.writes.sort_by_key(|write| write.value);
     }
 
-    /// The places of the writes of a value.
+    /// Returns the range of indices in `self.writes`, the current key's writes sorted by value, of
+    /// those that wrote `value`.
     fn writes_of(&self, value: u32) -> std::ops::Range<usize> {
         let start = self.writes.partition_point(|write| write.value < value);
         start..start + self.writes[start..].partition_point(|write| write.value == value)
     }
 
-    /// True if the level lets others see a write: at read uncommitted even an aborted one.
-    fn is_readable(&self, write: &Write) -> bool {
+    /// Returns whether other transactions may observe `write`. Under read uncommitted, even an
+    /// aborted write is readable.
+    fn is_readable(&self, write: &KeyWrite) -> bool {
         self.isolation == Isolation::ReadUncommitted
-            || self.all.outcome(write.transaction) != Outcome::Aborted
+            || self.all.outcome(write.transaction) != TransactionOutcome::Aborted
     }
 
-    /// An anomaly. `{key}` in its sentence stands for the key.
-    fn local(&self, name: &'static str, transactions: &[u32], because: &str) -> Local {
-        let because = because.replacen("{key}", &shown(&self.all.key(self.key)), 1);
-        Local { name, transactions: transactions.to_vec(), because }
+    /// Builds an anomaly, substituting the current key for `{key}` in its explanation.
+    fn anomaly(
+        &self,
+        name: &'static str,
+        transactions: &[u32],
+        explanation: &str,
+    ) -> SingleKeyAnomaly {
+        let explanation = explanation.replacen("{key}", &format_value(&self.all.key(self.key)), 1);
+        SingleKeyAnomaly { name, transactions: transactions.to_vec(), explanation }
     }
 
     fn text(&self, value: u32) -> String {
-        shown(&self.all.value(value))
+        format_value(&self.all.value(value))
     }
 
-    /// The anomaly of a read whose value no transaction can have written.
-    fn unwritten(&self, reader: u32, value: u32) -> Local {
+    /// Returns the anomaly for a read of a value that was never written (garbage read) or written
+    /// only by an aborted transaction (G1a).
+    fn unwritten_value_anomaly(&self, reader: u32, value: u32) -> SingleKeyAnomaly {
         let read = format!("T1 found {} in key {{key}}", self.text(value));
         match self.writes[self.writes_of(value)].first() {
-            None => self.local("garbage-read", &[reader], &format!("{read}, and nobody wrote it")),
+            None => self.anomaly(
+                "garbage-read",
+                &[reader],
+                &format!("{read}, but it was never written"),
+            ),
             Some(write) => {
-                let because = format!("{read}. Only T2 wrote it, and T2 failed");
-                self.local("G1a", &[reader, write.transaction], &because)
+                let explanation = format!("{read}. Only T2 wrote it, and T2 failed");
+                self.anomaly("G1a", &[reader, write.transaction], &explanation)
             }
         }
     }
 
-    /// Checks that a read may end with a write: it is another transaction's last one of the key.
-    fn check_final(&self, reader: u32, write: Write) -> Result<(), Local> {
+    /// Checks that a read observed another transaction's final write to the key, and not an
+    /// intermediate (G1b) or its own future write.
+    fn check_final(&self, reader: u32, write: KeyWrite) -> Result<(), SingleKeyAnomaly> {
         let read = || format!("T1 found {} in key {{key}}", self.text(write.value));
         if write.transaction == reader {
-            let because = format!("{} before it had written that itself", read());
-            return Err(self.local("future-read", &[reader], &because));
+            let explanation = format!("{} before it had written that itself", read());
+            return Err(self.anomaly("future-read", &[reader], &explanation));
         }
         if !write.is_last {
-            let because =
-                format!("{}, and not what T2 wrote there next in the same transaction", read());
-            return Err(self.local("G1b", &[reader, write.transaction], &because));
+            let explanation =
+                format!("{}, an intermediate value that T2 itself later replaced", read());
+            return Err(self.anomaly("G1b", &[reader, write.transaction], &explanation));
         }
         Ok(())
     }
 
-    /// Resolves the reads of one transaction. Returns a version that it has read.
-    fn resolve_reads(&mut self, steps: &[(u32, u32)], initial: u32) -> Result<Option<u32>, Local> {
+    /// Determines which version of the current key each read of one transaction observed. Returns
+    /// the first version that it read, if any.
+    fn resolve_reads(
+        &mut self,
+        steps: &[(u32, u32)],
+        initial: u32,
+    ) -> Result<Option<u32>, SingleKeyAnomaly> {
         let (mut seen, mut written, mut last) = (None, 0, NONE);
         for &(at, step) in steps {
             let version = match *self.access(step) {
-                Access::Write { value, .. } => {
+                InternedMicroOp::Write { value, .. } => {
                     (written, last) = (written + 1, value);
                     continue;
                 }
-                Access::Read { value, .. } if self.isolation == Isolation::ReadUncommitted => {
+                InternedMicroOp::Read { value, .. }
+                    if self.isolation == Isolation::ReadUncommitted =>
+                {
                     if value != initial && self.writes_of(value).is_empty() {
-                        return Err(self.unwritten(at, value));
+                        return Err(self.unwritten_value_anomaly(at, value));
                     }
                     continue;
                 }
-                Access::Read { value, .. } if written > 0 && value == last => continue,
-                Access::Read { .. } if written > 0 => return Err(self.misses_own(at, last)),
-                Access::Read { value, .. } => self.register_version(at, value, initial)?,
-                Access::List { len, .. } if self.isolation > Isolation::ReadUncommitted => {
+                InternedMicroOp::Read { value, .. } if written > 0 && value == last => continue,
+                InternedMicroOp::Read { .. } if written > 0 => {
+                    return Err(self.missed_own_write(at, last));
+                }
+                InternedMicroOp::Read { value, .. } => self.register_version(at, value, initial)?,
+                InternedMicroOp::ListRead { len, .. }
+                    if self.isolation > Isolation::ReadUncommitted =>
+                {
                     Some(self.list_version(at, len as usize, (written, last))?)
                 }
                 _ => None,
@@ -264,47 +301,50 @@ impl<'a> Key<'a> {
             let Some(version) = version else { continue };
             self.of_step[step as usize] = version;
             if *seen.get_or_insert(version) != version && self.isolation >= Isolation::ReadAtomic {
-                let because = "T1 read key {key} twice, and another transaction changed it between";
-                return Err(self.local("internal", &[at], because));
+                let explanation =
+                    "T1 read key {key} twice, and the two reads saw different versions";
+                return Err(self.anomaly("internal", &[at], explanation));
             }
         }
         Ok(seen)
     }
 
-    fn misses_own(&self, reader: u32, value: u32) -> Local {
+    fn missed_own_write(&self, reader: u32, value: u32) -> SingleKeyAnomaly {
         let value = self.text(value);
-        let because =
+        let explanation =
             format!("T1 read key {{key}}, and its own write of {value} was not the latest");
-        self.local("internal", &[reader], &because)
+        self.anomaly("internal", &[reader], &explanation)
     }
 
-    /// The version of a register that has a value; none if several have it and none is guessed.
+    /// Returns the version of the register that a read of `value` observed. If several versions
+    /// have that value, returns a guess or `None`, depending on the policy for duplicate writes.
     fn register_version(
         &mut self,
         at: u32,
         value: u32,
         initial: u32,
-    ) -> Result<Option<u32>, Local> {
+    ) -> Result<Option<u32>, SingleKeyAnomaly> {
         let writes = &self.writes[self.writes_of(value)];
-        let fits = |one: &&Write| self.is_readable(one) && one.is_last && one.transaction != at;
+        let fits = |one: &&KeyWrite| self.is_readable(one) && one.is_last && one.transaction != at;
         let mut fitting = writes.iter().filter(fits);
         let writer = match (fitting.next(), fitting.next(), value == initial) {
             (None, _, true) => None,
             (None, _, false) => {
                 let readable = writes.iter().find(|one| self.is_readable(one));
                 readable.map_or(Ok(()), |write| self.check_final(at, *write))?;
-                return Err(self.unwritten(at, value));
+                return Err(self.unwritten_value_anomaly(at, value));
             }
             (Some(only), None, false) => Some(only),
-            _ if self.repeats == Repeats::Ignore => {
+            _ if self.duplicates == DuplicateWritePolicy::Ignore => {
                 self.ignored.get_or_insert((self.key, value));
                 return Ok(None);
             }
             (first, _, is_initial) => {
                 let record = |at: u32| &self.all.records[at as usize];
-                let was_over = |one: &&Write| record(one.transaction).returned < record(at).invoked;
+                let had_completed =
+                    |one: &&KeyWrite| record(one.transaction).returned < record(at).invoked;
                 let earlier = &writes[..writes.partition_point(|one| one.transaction < at)];
-                earlier.iter().filter(fits).rfind(was_over).or(first.filter(|_| !is_initial))
+                earlier.iter().filter(fits).rfind(had_completed).or(first.filter(|_| !is_initial))
             }
         };
         let Some(writer) = writer.map(|write| write.transaction as usize) else {
@@ -314,21 +354,29 @@ impl<'a> Key<'a> {
         Ok(Some(self.version_of[writer]))
     }
 
-    /// The version of a list that has `len` elements, of which the last `own` are the reader's.
-    fn list_version(&self, at: u32, len: usize, (own, last): (u32, u32)) -> Result<u32, Local> {
-        let ends_so = |(write, _): &(Write, u32)| write.transaction == at && write.rank + 1 == own;
-        if own > 0 && !self.order[..len].last().is_some_and(ends_so) {
-            return Err(self.misses_own(at, last));
+    /// Returns the version observed by a list read of `len` elements. The reader had itself made
+    /// `own` appends to the list, which must be the last elements.
+    fn list_version(
+        &self,
+        at: u32,
+        len: usize,
+        (own, last): (u32, u32),
+    ) -> Result<u32, SingleKeyAnomaly> {
+        let is_own_last_append =
+            |(write, _): &(KeyWrite, u32)| write.transaction == at && write.rank + 1 == own;
+        if own > 0 && !self.order[..len].last().is_some_and(is_own_last_append) {
+            return Err(self.missed_own_write(at, last));
         }
         let Some((write, _)) = self.order[..len - own as usize].last() else { return Ok(0) };
         self.check_final(at, *write)?;
         Ok(self.version_of[write.transaction as usize])
     }
 
-    /// Merges all lists that were read into one order. False if an element was appended twice.
-    fn follow_lists(&mut self) -> Result<bool, Local> {
+    /// Merges all reads of the list into one order of elements. Returns false if a read contains an
+    /// element that was appended twice.
+    fn merge_list_reads(&mut self) -> Result<bool, SingleKeyAnomaly> {
         let list = |&(at, step): &(u32, u32)| match *self.access(step) {
-            Access::List { branch, len: len @ 1.., .. } => Some((branch, len, at)),
+            InternedMicroOp::ListRead { branch, len: len @ 1.., .. } => Some((branch, len, at)),
             _ => None,
         };
         let mut reads: Vec<(u32, u32, u32)> = self.steps.iter().filter_map(list).collect();
@@ -346,32 +394,34 @@ impl<'a> Key<'a> {
             }
         }
         for reads in branches() {
-            self.follow_branch(reads)?;
+            self.merge_branch(reads)?;
         }
         Ok(true)
     }
 
-    /// Merges one branch into the order. `reads` has its branch, length and reader, shortest first.
-    fn follow_branch(&mut self, mut reads: &[(u32, u32, u32)]) -> Result<(), Local> {
-        let (branch, mut place) = (reads[0].0, 0);
+    /// Merges the reads that are prefixes of one list into the order of elements. `reads` holds
+    /// their list index, length and reader, shortest first.
+    fn merge_branch(&mut self, mut reads: &[(u32, u32, u32)]) -> Result<(), SingleKeyAnomaly> {
+        let (branch, mut position) = (reads[0].0, 0);
         for (index, &value) in (0..).zip(&self.all.branches[branch as usize]) {
             reads = &reads[reads.iter().take_while(|read| read.1 <= index).count()..];
             let reader = reads[0].2;
             let Some(at) = self.writes_of(value).find(|at| self.is_readable(&self.writes[*at]))
             else {
-                return Err(self.unwritten(reader, value));
+                return Err(self.unwritten_value_anomaly(reader, value));
             };
             if std::mem::replace(&mut self.writes[at].branch, branch) == branch {
-                let because = format!("T1 found {} twice in key {{key}}", self.text(value));
-                return Err(self.local("duplicate-elements", &[reader], &because));
+                let explanation = format!("T1 found {} twice in key {{key}}", self.text(value));
+                return Err(self.anomaly("duplicate-elements", &[reader], &explanation));
             }
             let write = self.writes[at];
-            // A transaction that is not known to have committed may have been rolled back since.
+            // Under read uncommitted, an append that is not known to have committed may have been
+            // rolled back later.
             let is_dirty = !self.all.is_committed(write.transaction);
             if is_dirty && self.isolation == Isolation::ReadUncommitted {
                 continue;
             }
-            match self.order.get(place) {
+            match self.order.get(position) {
                 None => self.extend_order(write, reader)?,
                 Some((known, _)) if known.value == value => {}
                 Some(&(known, other)) => {
@@ -380,20 +430,21 @@ impl<'a> Key<'a> {
                         true => (&[reader][..], "in another read"),
                         false => (&[reader, other][..], "T2 found"),
                     };
-                    let because = format!(
+                    let explanation = format!(
                         "T1 found {here} in key {{key}} where {second} {there}, so that neither \
                          list is a prefix of the other"
                     );
-                    return Err(self.local("incompatible-order", readers, &because));
+                    return Err(self.anomaly("incompatible-order", readers, &explanation));
                 }
             }
-            place += 1;
+            position += 1;
         }
         Ok(())
     }
 
-    /// Adds an element to the order. The appends of one transaction stay together and in order.
-    fn extend_order(&mut self, write: Write, reader: u32) -> Result<(), Local> {
+    /// Appends an element to the list's order, checking that the appends of one transaction are
+    /// contiguous and in program order.
+    fn extend_order(&mut self, write: KeyWrite, reader: u32) -> Result<(), SingleKeyAnomaly> {
         let unfinished = self.order.last().map(|one| one.0).filter(|before| !before.is_last);
         let (name, writer, what) = match unfinished {
             Some(before) if before.transaction != write.transaction => {
@@ -409,13 +460,14 @@ impl<'a> Key<'a> {
             _ => {
                 self.order.push((write, reader));
                 self.took_effect[write.transaction as usize] = true;
-                self.number(write.transaction);
+                self.assign_version(write.transaction);
                 return Ok(());
             }
         };
         let (all, who) =
             if writer == reader { (&[reader][..], "T1") } else { (&[reader, writer][..], "T2") };
-        let because = format!("T1 found {} in key {{key}} {what} {who}", self.text(write.value));
-        Err(self.local(name, all, &because))
+        let explanation =
+            format!("T1 found {} in key {{key}} {what} {who}", self.text(write.value));
+        Err(self.anomaly(name, all, &explanation))
     }
 }

@@ -1,11 +1,14 @@
-//! The verifiers: no verdict is given before one of them has checked it.
+//! Independent verifiers that confirm each verdict before it is reported.
 //!
-//! A checker searches, and a verifier only replays what it has found against the definitions of
+//! The checker searches, and a verifier only replays its findings against the definitions in
 //! docs/histories.md (McConnell, Mehlhorn, Näher and Schweitzer, "Certifying algorithms", 2011).
-//! They share the history as it was read, and no logic. The verifiers of transactions are in
+//! The two share the parsed history but no logic. The verifiers for transactions are in
 //! `transactions/verify`.
 
-mod objects;
-mod orders;
+mod operation_orders;
+mod sequential_specs;
 
-pub(crate) use orders::{causal_view, is_refuted, linearization, sequence, times};
+pub(crate) use operation_orders::{
+    has_no_legal_order, verify_causal_view, verify_linearization, verify_precedence,
+    verify_sequential_order,
+};

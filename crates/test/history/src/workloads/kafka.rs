@@ -1,23 +1,29 @@
-//! The workload `kafka` of Jepsen and Maelstrom: a log for each key, with a message at each offset.
+//! Checks the `kafka` workload of Jepsen and Maelstrom: each key has a log with one message per
+//! offset.
 //!
-//! Offsets may have gaps, and a poll may end early. It may not skip a message. A step is
-//! `[:send key message]`, answered with `[:send key [offset message]]`, or `[:poll]`, answered with
-//! `[:poll {key [[offset message] ...]}]`. A poll may ask for offsets: `[:poll {key offset}]`.
+//! Offsets may have gaps, and a poll may stop early, but it must not skip a message. A step is
+//! `[:send key message]`, which completes as `[:send key [offset message]]`, or `[:poll]`, which
+//! completes as `[:poll {key [[offset message] ...]}]`. A poll may specify starting offsets:
+//! `[:poll {key offset}]`.
 
 use std::collections::BTreeMap;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Check, Objection, Placed, is_final, shown, violated};
-use crate::object::plain;
+use super::{
+    IndexedOperation, InvariantFailure, WorkloadChecker, format_value, is_final, violated,
+};
+use crate::object_type::normalise_name;
 use crate::value::Value;
 
-/// A key as it is compared. In JSON it is a number in a send, and a string in the map of a poll.
-fn key_of(key: &Value) -> String {
+/// Returns the canonical form of a key. In JSON, a key is a number in a send but a string in the
+/// map of a poll.
+fn canonical_key(key: &Value) -> String {
     key.as_name().map_or_else(|| key.to_string(), String::from)
 }
 
-/// The steps in a value, each as its name and the rest.
+/// Returns the Kafka send and poll steps in an operation's argument or result, each as its name and
+/// its arguments.
 pub(super) fn steps(value: &Value) -> impl Iterator<Item = (&str, &[Value])> {
     value.as_list().unwrap_or_default().iter().filter_map(|step| {
         let (name, rest) = step.as_list()?.split_first()?;
@@ -27,23 +33,24 @@ pub(super) fn steps(value: &Value) -> impl Iterator<Item = (&str, &[Value])> {
 
 fn entries(map: Option<&Value>) -> impl Iterator<Item = (String, &Value)> {
     let pairs = if let Some(Value::Map(pairs)) = map { &pairs[..] } else { &[] };
-    pairs.iter().map(|(key, value)| (key_of(key), value))
+    pairs.iter().map(|(key, value)| (canonical_key(key), value))
 }
 
-/// A message at its offset, as an answer has it.
-struct Record<'h> {
+/// A message with its key and offset, as a send or a poll reported it.
+struct KafkaMessageAtOffset<'h> {
     key: String,
     offset: i64,
     message: &'h Value,
     is_polled: bool,
 }
 
-/// The messages in an answer, in order. None if one has no offset.
-fn records(answer: &Value) -> Option<Vec<Record<'_>>> {
+/// Returns the messages that the result of a Kafka send or poll reports, in order. Returns `None`
+/// if one is not an `[offset message]` pair.
+fn records(result: &Value) -> Option<Vec<KafkaMessageAtOffset<'_>>> {
     let mut all = Vec::new();
-    for (name, rest) in steps(answer) {
+    for (name, rest) in steps(result) {
         let pairs: Vec<(String, &Value)> = match (name, rest) {
-            ("send", [key, pair]) => vec![(key_of(key), pair)],
+            ("send", [key, pair]) => vec![(canonical_key(key), pair)],
             ("send", _) => return None,
             _ => entries(rest.first())
                 .flat_map(|(key, log)| {
@@ -53,57 +60,66 @@ fn records(answer: &Value) -> Option<Vec<Record<'_>>> {
         };
         for (key, pair) in pairs {
             let [offset, message] = pair.as_list()? else { return None };
-            all.push(Record { key, offset: offset.as_int()?, message, is_polled: name == "poll" });
+            all.push(KafkaMessageAtOffset {
+                key,
+                offset: offset.as_int()?,
+                message,
+                is_polled: name == "poll",
+            });
         }
     }
     Some(all)
 }
 
-/// What is known of an offset.
-struct Entry<'h> {
+/// The message at one offset of a log, and how it was observed.
+struct ObservedKafkaEntry<'h> {
     message: &'h Value,
-    /// The first operation whose answer has it.
-    first: Placed<'h>,
+    /// The first operation whose result contains the message at this offset of the Kafka log.
+    first: IndexedOperation<'h>,
     is_polled: bool,
 }
 
-/// For each key, the next offset of a send and (with true) of a poll, and the operation before it.
-type Positions<'h> = FxHashMap<(String, bool), (i64, Placed<'h>)>;
+/// For each key, the lowest offset that a process's next send (false) or poll (true) may report,
+/// with the operation that set it.
+type ExpectedKafkaOffsets<'h> = FxHashMap<(String, bool), (i64, IndexedOperation<'h>)>;
 
-type Logs<'h> = BTreeMap<String, BTreeMap<i64, Entry<'h>>>;
+type KafkaLogsByKey<'h> = BTreeMap<String, BTreeMap<i64, ObservedKafkaEntry<'h>>>;
 
-impl<'h> Check<'h> {
-    pub(super) fn logs(self) -> Result<(), Objection> {
-        let logs = self.collect()?;
+impl<'h> WorkloadChecker<'h> {
+    pub(super) fn check_logs(self) -> Result<(), InvariantFailure> {
+        let logs = self.collect_logs()?;
         self.check_order(&logs)?;
         self.check_commits(&logs)?;
         self.check_losses(&logs)
     }
 
-    /// Collects the logs from all answers. Each message must have been sent, and have one offset.
-    fn collect(self) -> Result<Logs<'h>, Objection> {
-        // For each message: the first invocation that sends it, and an offset for each that does.
+    /// Reconstructs the logs from all results. Checks that each message was sent, that it has at
+    /// most one offset per send, and that no offset has two messages.
+    fn collect_logs(self) -> Result<KafkaLogsByKey<'h>, InvariantFailure> {
+        // For each message: the invocation time of its first send, the number of sends, and the
+        // offsets seen.
         let mut sent: FxHashMap<(String, &Value), (u32, usize, Vec<i64>)> = FxHashMap::default();
         for (_, one) in self.operations() {
             for (_, rest) in steps(&one.call.input) {
                 if let [key, message] = rest {
-                    sent.entry((key_of(key), message)).or_insert((one.invoked, 0, Vec::new())).1 +=
-                        1;
+                    sent.entry((canonical_key(key), message))
+                        .or_insert((one.invoked, 0, Vec::new()))
+                        .1 += 1;
                 }
             }
         }
-        let mut logs = Logs::new();
-        for (one, answer) in self.answers() {
+        let mut logs = KafkaLogsByKey::new();
+        for (one, result) in self.completed() {
             let malformed = || {
-                Objection::Undecided(format!(
-                    "in the answer of {}, a message is no pair [offset message]",
-                    self.who(one)
+                InvariantFailure::Undecided(format!(
+                    "in the result of {}, a message is not a pair [offset message]",
+                    self.describe(one)
                 ))
             };
-            for Record { key, offset, message, is_polled } in
-                records(answer).ok_or_else(malformed)?
+            for KafkaMessageAtOffset { key, offset, message, is_polled } in
+                records(result).ok_or_else(malformed)?
             {
-                let text = || shown(message);
+                let text = || format_value(message);
                 let known = sent.get_mut(&(key.clone(), message));
                 let Some((_, sends, offsets)) =
                     known.filter(|known| Some(known.0) < one.1.returned)
@@ -117,44 +133,50 @@ impl<'h> Check<'h> {
                 let log = logs.entry(key.clone()).or_default();
                 offsets.extend((!offsets.contains(&offset)).then_some(offset));
                 if offsets.len() > *sends {
-                    let because = format!(
+                    let explanation = format!(
                         "key {key} has message {} at offsets {} and {offset}",
                         text(),
                         offsets[0]
                     );
-                    violated(because, &[log[&offsets[0]].first, one])?;
+                    violated(explanation, &[log[&offsets[0]].first, one])?;
                 }
-                let entry = log.entry(offset).or_insert(Entry { message, first: one, is_polled });
+                let entry = log.entry(offset).or_insert(ObservedKafkaEntry {
+                    message,
+                    first: one,
+                    is_polled,
+                });
                 entry.is_polled |= is_polled;
                 if entry.message != message {
-                    let because = format!(
+                    let explanation = format!(
                         "offset {offset} of key {key} has messages {} and {}",
-                        shown(entry.message),
+                        format_value(entry.message),
                         text()
                     );
-                    violated(because, &[entry.first, one])?;
+                    violated(explanation, &[entry.first, one])?;
                 }
             }
         }
         Ok(logs)
     }
 
-    /// Checks that the sends and the polls of each process go forward, and that no poll skips.
-    fn check_order(self, logs: &Logs<'h>) -> Result<(), Objection> {
-        let mut next: FxHashMap<&Value, Positions<'_>> = FxHashMap::default();
+    /// Checks that the offsets of each process's sends and polls increase, and that no poll skips a
+    /// message.
+    fn check_order(self, logs: &KafkaLogsByKey<'h>) -> Result<(), InvariantFailure> {
+        let mut next: FxHashMap<&Value, ExpectedKafkaOffsets<'_>> = FxHashMap::default();
         let mut subscribers = FxHashSet::default();
         for one in self.operations() {
             let (process, call) = (&one.1.process, &one.1.call);
             let next = next.entry(process).or_default();
             subscribers.extend((call.name == "subscribe").then_some(process));
-            // A consumer may be moved, and a poll without an answer may have got anything.
+            // Forget the poll position if the consumer may have been reassigned, or if a poll's
+            // result is unknown.
             let is_moved =
                 matches!(&*call.name, "assign" | "crash") || subscribers.contains(process);
             next.retain(|(_, is_polled), _| !is_polled || !is_moved && call.output.is_some());
             for (key, from) in steps(&call.input).flat_map(|(_, rest)| entries(rest.first())) {
                 next.extend(from.as_int().map(|from| ((key, true), (from, one))));
             }
-            for Record { key, offset, is_polled, .. } in
+            for KafkaMessageAtOffset { key, offset, is_polled, .. } in
                 call.output.iter().filter_map(records).flatten()
             {
                 let Some((from, before)) =
@@ -162,39 +184,43 @@ impl<'h> Check<'h> {
                 else {
                     continue;
                 };
-                let who = || self.who(one);
+                let process_name = || self.describe(one);
                 if offset < from {
-                    let because = match is_polled {
+                    let explanation = match is_polled {
                         true => {
-                            format!("a poll of {} goes back to offset {offset} of key {key}", who())
+                            format!(
+                                "a poll of {} goes back to offset {offset} of key {key}",
+                                process_name()
+                            )
                         }
                         false => format!(
                             "{} gives offset {offset} of key {key} after offset {}",
-                            who(),
+                            process_name(),
                             from - 1
                         ),
                     };
-                    return violated(because, &[before, one]);
+                    return violated(explanation, &[before, one]);
                 }
                 if let Some((at, entry)) =
                     logs[&key].range(from..offset).next().filter(|_| is_polled)
                 {
-                    let because = format!(
+                    let explanation = format!(
                         "a poll of {} skips message {} at offset {at} of key {key}",
-                        who(),
-                        shown(entry.message)
+                        process_name(),
+                        format_value(entry.message)
                     );
-                    return violated(because, &[entry.first, before, one]);
+                    return violated(explanation, &[entry.first, before, one]);
                 }
             }
         }
         Ok(())
     }
 
-    /// Checks that a client that starts at a listed offset misses only messages that were
-    /// committed.
-    fn check_commits(self, logs: &Logs<'h>) -> Result<(), Objection> {
-        let named = |name| self.operations().filter(move |(_, one)| plain(&one.call.name) == name);
+    /// Checks that no offset returned by `list-committed-offsets` lies beyond a message that was
+    /// never committed, which a Kafka consumer would then skip.
+    fn check_commits(self, logs: &KafkaLogsByKey<'h>) -> Result<(), InvariantFailure> {
+        let named =
+            |name| self.operations().filter(move |(_, one)| normalise_name(&one.call.name) == name);
         let mut committed: FxHashMap<String, i64> = FxHashMap::default();
         for (key, offset) in
             named("commitoffsets").flat_map(|(_, one)| entries(Some(&one.call.input)))
@@ -220,36 +246,38 @@ impl<'h> Check<'h> {
         Ok(())
     }
 
-    /// Checks that every message that was acknowledged is polled.
-    fn check_losses(self, logs: &Logs<'h>) -> Result<(), Objection> {
-        // A final poll that returns nothing has reached the end.
-        let is_settled = self.answers().any(|(one, answer)| {
-            is_final(one.1) && records(answer).is_some_and(|all| all.is_empty())
+    /// Checks that every acknowledged message is returned by some poll.
+    fn check_losses(self, logs: &KafkaLogsByKey<'h>) -> Result<(), InvariantFailure> {
+        // An empty final poll shows that the consumer has reached the end of the logs.
+        let reached_end = self.completed().any(|(one, result)| {
+            is_final(one.1) && records(result).is_some_and(|all| all.is_empty())
         });
-        let mut unseen = None;
+        let mut unpolled = None;
         for (key, log) in logs {
             let Some((offset, entry)) = log.iter().find(|(_, entry)| !entry.is_polled) else {
                 continue;
             };
             let lost = format!(
                 "{} acknowledged message {} at offset {offset} of key {key}",
-                self.who(entry.first),
-                shown(entry.message)
+                self.describe(entry.first),
+                format_value(entry.message)
             );
             if let Some((at, later)) = log.range(offset..).find(|(_, later)| later.is_polled) {
                 return violated(
                     format!("{lost}, and polls return offset {at} but never that one"),
                     &[entry.first, later.first],
                 );
-            } else if is_settled {
+            } else if reached_end {
                 return violated(format!("{lost}, and no poll ever returns it"), &[entry.first]);
             }
-            unseen.get_or_insert(lost);
+            unpolled.get_or_insert(lost);
         }
-        unseen.map_or(Ok(()), |lost| {
+        unpolled.map_or(Ok(()), |lost| {
             let advice =
                 "let the test poll until nothing comes, and mark those polls with :final? true";
-            Err(Objection::Undecided(format!("{lost}, and no poll has returned it; {advice}")))
+            Err(InvariantFailure::Undecided(format!(
+                "{lost}, and no poll has returned it; {advice}"
+            )))
         })
     }
 }

@@ -1,177 +1,198 @@
-//! Workloads of Jepsen and Maelstrom that promise invariants, and no order of their operations.
+//! Checks Jepsen and Maelstrom workloads that guarantee invariants instead of an order of
+//! operations.
 //!
-//! Each check evaluates its definition in docs/histories.md directly. Nothing is searched, so there
-//! is no certificate to verify.
+//! Each check evaluates its definition in docs/histories.md directly. There is no search, and so no
+//! certificate to verify.
 
 mod bank;
-mod eventual;
+mod eventual_consistency;
 mod kafka;
 
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
 
-use crate::brief::shown;
+use crate::abbreviate::format_value;
 use crate::history::{History, Operation};
-use crate::keys::Keyed;
-use crate::object::{Initial, Object, plain};
+use crate::object_type::{InitialValue, ObjectType, normalise_name};
 use crate::value::Value;
+use crate::value_shapes::UsesJepsenIndependentKeys;
 
-/// The reason why a workload's invariants are not known to hold.
+/// The reason why a workload's invariants could not be confirmed.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Objection {
-    /// They are violated: a sentence, and the places of the operations in it.
+pub enum InvariantFailure {
+    /// An invariant is violated. Holds the explanation and the history indices of the operations
+    /// involved.
     Violated(String, Vec<usize>),
-    /// The history does not tell: a sentence.
+    /// The history has too little information to decide whether the workload's invariants hold.
+    /// Holds the explanation.
     Undecided(String),
 }
 
-/// An operation with its place in the history.
-type Placed<'h> = (usize, &'h Operation);
+/// An operation with its index in the history.
+type IndexedOperation<'h> = (usize, &'h Operation);
 
-/// The history that is checked.
+/// A checker of a workload's invariants for the operations on one key, or for all operations if the
+/// workload has no independent keys.
 #[derive(Clone, Copy)]
-struct Check<'h> {
+struct WorkloadChecker<'h> {
     history: &'h History,
-    /// The places of the operations on one key.
-    places: &'h [usize],
+    /// The indices in the history of the operations being checked.
+    indices: &'h [usize],
     name: &'h dyn Fn(&Operation) -> String,
 }
 
-/// Checks the invariants of a workload. `name` says in a sentence who made an operation.
+/// Checks the invariants of a workload. `name` describes an operation, such as by its process and
+/// line, for use in messages.
 ///
 /// # Errors
 ///
-/// Unless they hold. They do in every history of an object without [`Object::invariant`].
+/// Fails if the invariants are violated or cannot be decided. It never fails for an object type
+/// without an [`ObjectType::invariant`].
 pub fn check(
     history: &History,
-    initial: &Initial,
+    initial: &InitialValue,
     name: &dyn Fn(&Operation) -> String,
-) -> Result<(), Objection> {
+) -> Result<(), InvariantFailure> {
     let mut keys: BTreeMap<Option<&Value>, Vec<usize>> = BTreeMap::new();
     for (at, one) in history.operations.iter().enumerate() {
         keys.entry(one.key.as_ref().filter(|_| has_keys(history.object))).or_default().push(at);
     }
     let mut verdict = Ok(());
-    for (key, places) in &keys {
-        let check = Check { history, places, name };
+    for (key, indices) in &keys {
+        let check = WorkloadChecker { history, indices, name };
         let found = match history.object {
-            Object::Broadcast | Object::GSet => check.elements(),
-            Object::PnCounter => check.sums(initial),
-            Object::Bank | Object::OverdraftBank => check.balances(initial),
-            Object::Kafka => check.logs(),
-            Object::UniqueIds => check.ids(),
-            Object::Echo => check.echoes(),
+            ObjectType::Broadcast | ObjectType::GSet => check.check_set(),
+            ObjectType::PnCounter => check.check_counter(initial),
+            ObjectType::Bank | ObjectType::OverdraftBank => check.check_balances(initial),
+            ObjectType::Kafka => check.check_logs(),
+            ObjectType::UniqueIds => check.check_unique_ids(),
+            ObjectType::Echo => check.check_echoes(),
             _ => Ok(()),
         };
-        let on = key.map(|key| format!("on key {}, ", shown(key))).unwrap_or_default();
+        let on = key.map(|key| format!("on key {}, ", format_value(key))).unwrap_or_default();
         match found {
             Ok(()) => {}
-            Err(Objection::Undecided(why)) => {
-                verdict = verdict.and(Err(Objection::Undecided(on + &why)));
+            Err(InvariantFailure::Undecided(reason)) => {
+                verdict = verdict.and(Err(InvariantFailure::Undecided(on + &reason)));
             }
-            Err(Objection::Violated(why, places)) => {
-                return Err(Objection::Violated(on + &why, places));
+            Err(InvariantFailure::Violated(reason, indices)) => {
+                return Err(InvariantFailure::Violated(on + &reason, indices));
             }
         }
     }
     verdict
 }
 
-/// True if a history of a workload may be about several independent objects, one for each key.
-pub(crate) fn has_keys(object: Object) -> bool {
-    !matches!(object, Object::Kafka | Object::UniqueIds | Object::Echo)
+/// Returns whether a history of this type may cover several independent objects, one per key.
+pub(crate) fn has_keys(object: ObjectType) -> bool {
+    !matches!(object, ObjectType::Kafka | ObjectType::UniqueIds | ObjectType::Echo)
 }
 
-/// A sentence on a value that an operation of a workload cannot have.
-pub(crate) fn misfit(object: Object, one: &Operation) -> Option<String> {
+/// Returns an error message if a workload operation has a value of the wrong type.
+pub(crate) fn validate_operation(object: ObjectType, one: &Operation) -> Option<String> {
     let (input, output) = (&one.call.input, one.call.output.as_ref());
     let is_set = |value: &&Value| matches!(value, Value::List(_) | Value::Set(_) | Value::Nil);
     match object {
-        Object::PnCounter if !is_read(one) && input.as_int().is_none() => {
-            Some(format!("an addition to a counter is an integer, and {} is none", shown(input)))
+        ObjectType::PnCounter if !is_read(one) && input.as_int().is_none() => Some(format!(
+            "an addition to a counter must be an integer, not {}",
+            format_value(input)
+        )),
+        ObjectType::Broadcast | ObjectType::GSet if is_read(one) => {
+            output.filter(|value| !is_set(value)).map(|value| {
+                format!("a read must return a list or a set, not {}", format_value(value))
+            })
         }
-        Object::Broadcast | Object::GSet if is_read(one) => output
-            .filter(|value| !is_set(value))
-            .map(|value| format!("a read gives a list or a set, and {} is none", shown(value))),
         _ => None,
     }
 }
 
-/// The workload that a history is of, if its operations say so.
-pub(crate) fn recognise(history: &History, names: &[&str]) -> Option<Object> {
-    let has = |name: &str| names.iter().any(|one| plain(one) == name);
+/// Infers the workload of a history from its operation names, if they match one.
+pub(crate) fn infer_workload(history: &History, names: &[&str]) -> Option<ObjectType> {
+    let has = |name: &str| names.iter().any(|one| normalise_name(one) == name);
     let all = || history.operations.iter().chain(&history.failed);
     let is_kafka = |one: &Operation| kafka::steps(&one.call.input).next().is_some();
     let reads_numbers = || {
-        let keyed = Keyed::recognise(history);
+        let keyed = UsesJepsenIndependentKeys::recognise(history);
         let mut reads = all().filter(|one| is_read(one)).filter_map(|one| one.call.output.as_ref());
-        reads.any(|answer| matches!(keyed.value(answer), Value::Int(_)))
+        reads.any(|result| matches!(keyed.value(result), Value::Int(_)))
     };
     let object = match () {
-        () if has("broadcast") => Object::Broadcast,
-        () if has("transfer") => Object::Bank,
-        () if has("generate") => Object::UniqueIds,
-        () if has("echo") => Object::Echo,
-        () if has("finalread") && has("add") && reads_numbers() => Object::PnCounter,
-        () if has("finalread") && has("add") => Object::GSet,
-        () if (has("send") || has("poll") || has("txn")) && all().any(is_kafka) => Object::Kafka,
+        () if has("broadcast") => ObjectType::Broadcast,
+        () if has("transfer") => ObjectType::Bank,
+        () if has("generate") => ObjectType::UniqueIds,
+        () if has("echo") => ObjectType::Echo,
+        () if has("finalread") && has("add") && reads_numbers() => ObjectType::PnCounter,
+        () if has("finalread") && has("add") => ObjectType::GSet,
+        () if (has("send") || has("poll") || has("txn")) && all().any(is_kafka) => {
+            ObjectType::Kafka
+        }
         () => return None,
     };
-    names.iter().all(|name| object.canonical(name).is_some()).then_some(object)
+    names.iter().all(|name| object.canonical_name(name).is_some()).then_some(object)
 }
 
 fn is_read(one: &Operation) -> bool {
-    matches!(&*plain(&one.call.name), "read" | "finalread")
+    matches!(&*normalise_name(&one.call.name), "read" | "finalread")
 }
 
-/// True for a read or a poll that was made after all faults had ended and the system had settled.
+/// Returns whether an operation is a final read or poll, made after all faults were healed and the
+/// system became quiescent.
 fn is_final(one: &Operation) -> bool {
     one.call.name.starts_with("final-")
 }
 
-fn violated(because: String, operations: &[Placed<'_>]) -> Result<(), Objection> {
-    let mut places: Vec<usize> = operations.iter().map(|(at, _)| *at).collect();
-    places.sort_unstable();
-    places.dedup();
-    Err(Objection::Violated(because, places))
+fn violated(
+    explanation: String,
+    operations: &[IndexedOperation<'_>],
+) -> Result<(), InvariantFailure> {
+    let mut indices: Vec<usize> = operations.iter().map(|(at, _)| *at).collect();
+    indices.sort_unstable();
+    indices.dedup();
+    Err(InvariantFailure::Violated(explanation, indices))
 }
 
-impl<'h> Check<'h> {
-    fn operations(self) -> impl Iterator<Item = Placed<'h>> + Clone {
-        self.places.iter().map(move |at| (*at, &self.history.operations[*at]))
+impl<'h> WorkloadChecker<'h> {
+    fn operations(self) -> impl Iterator<Item = IndexedOperation<'h>> + Clone {
+        self.indices.iter().map(move |at| (*at, &self.history.operations[*at]))
     }
 
-    /// The operations that were answered, with their answers.
-    fn answers(self) -> impl Iterator<Item = (Placed<'h>, &'h Value)> + Clone {
+    /// Returns the operations that have a result, each with that result.
+    fn completed(self) -> impl Iterator<Item = (IndexedOperation<'h>, &'h Value)> + Clone {
         self.operations().filter_map(|one| Some((one, one.1.call.output.as_ref()?)))
     }
 
-    fn who(self, (_, operation): Placed<'_>) -> String {
+    fn describe(self, (_, operation): IndexedOperation<'_>) -> String {
         (self.name)(operation)
     }
 
-    fn ids(self) -> Result<(), Objection> {
+    fn check_unique_ids(self) -> Result<(), InvariantFailure> {
         let mut seen = FxHashMap::default();
-        for (one, id) in self.answers() {
+        for (one, id) in self.completed() {
             if let Some(first) = seen.insert(id, one) {
-                let (id, who, other) = (shown(id), self.who(first), self.who(one));
-                let because = match who == other {
-                    true => format!("{who} made the id {id} twice"),
-                    false => format!("{who} and {other} both made the id {id}"),
+                let (id, first_name, other) =
+                    (format_value(id), self.describe(first), self.describe(one));
+                let explanation = match first_name == other {
+                    true => format!("{first_name} generated the id {id} twice"),
+                    false => format!("{first_name} and {other} both generated the id {id}"),
                 };
-                return violated(because, &[first, one]);
+                return violated(explanation, &[first, one]);
             }
         }
         Ok(())
     }
 
-    fn echoes(self) -> Result<(), Objection> {
-        for (one, answer) in self.answers() {
-            let (asked, echo) = (&one.1.call.input, answer.field("echo").unwrap_or(answer));
-            if echo != asked {
+    fn check_echoes(self) -> Result<(), InvariantFailure> {
+        for (one, result) in self.completed() {
+            let (request, echo) = (&one.1.call.input, result.field("echo").unwrap_or(result));
+            if echo != request {
                 return violated(
-                    format!("{} answers {} to {}", self.who(one), shown(echo), shown(asked)),
+                    format!(
+                        "{} answers {} to {}",
+                        self.describe(one),
+                        format_value(echo),
+                        format_value(request)
+                    ),
                     &[one],
                 );
             }

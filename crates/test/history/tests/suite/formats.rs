@@ -1,19 +1,19 @@
-//! Formats of histories: the events that a text has, in the order in which they happened.
+//! Tests of the history parsers: each format must yield the right events in real-time order.
 
 use std::fmt::Write;
 
-use quorate_history::{Event, Format, Kind, Recording, recording};
+use quorate_history::{EventType, HistoryEvent, HistoryFormat, ParsedEvents, parse_events};
 
-use crate::random::Draw;
+use crate::random_linearizability::Xorshift;
 use crate::recorded;
 
-/// An event in one line: `0 :invoke :write 1`, with a key and an error if there are any.
-pub(crate) fn shown(event: &Event) -> String {
+/// Formats an event as one line, such as `0 :invoke :write 1`, with its key and error if present.
+pub(crate) fn format_event(event: &HistoryEvent) -> String {
     let kind = match event.kind {
-        Kind::Invoke => "invoke",
-        Kind::Ok => "ok",
-        Kind::Fail => "fail",
-        Kind::Info => "info",
+        EventType::Invoke => "invoke",
+        EventType::Ok => "ok",
+        EventType::Fail => "fail",
+        EventType::Info => "info",
     };
     let name = event.name.as_ref().map_or("nil".into(), |name| format!(":{name}"));
     let mut text = format!("{} :{kind} {name}", event.process);
@@ -27,27 +27,27 @@ pub(crate) fn shown(event: &Event) -> String {
     text
 }
 
-pub(crate) fn good(text: &str) -> Recording {
-    recording(text, None).unwrap_or_else(|bad| panic!("{bad}\n{text}"))
+pub(crate) fn parse_ok(text: &str) -> ParsedEvents {
+    parse_events(text, None).unwrap_or_else(|bad| panic!("{bad}\n{text}"))
 }
 
 pub(crate) fn events(text: &str) -> Vec<String> {
-    good(text).events.iter().map(shown).collect()
+    parse_ok(text).events.iter().map(format_event).collect()
 }
 
 fn lines(text: &str) -> Vec<u32> {
-    good(text).events.iter().map(|event| event.line).collect()
+    parse_ok(text).events.iter().map(|event| event.line).collect()
 }
 
-pub(crate) fn wrong(text: &str) -> String {
-    match recording(text, None) {
+pub(crate) fn parse_error(text: &str) -> String {
+    match parse_events(text, None) {
         Ok(recording) => panic!("it was read: {recording:?}\n{text}"),
         Err(bad) => bad.to_string(),
     }
 }
 
 #[test]
-fn a_log_of_today_has_events_among_other_lines() {
+fn modern_jepsen_log_is_parsed_among_other_lines() {
     let text = "2025-06-23 13:09:50,001{GMT}\tINFO\t[main] jepsen.test-runner: Command line:\n\
         lein run test --time-limit 5\n\
         2025-06-23 13:09:51,300{GMT}\tINFO\t[jepsen test runner] jepsen.core: Running test:\n\
@@ -63,12 +63,12 @@ fn a_log_of_today_has_events_among_other_lines() {
         {:last-op\n  {:process 1,\n   :type :ok,\n   :f :read,\n   :value 5}}}\n";
     assert_eq!(events(text), ["0 :invoke :write 1", "0 :ok :write 1"]);
     assert_eq!(lines(text), [8, 14]);
-    assert_eq!(good(text).others, 1);
-    assert_eq!(good(text).notes, [""; 0]);
+    assert_eq!(parse_ok(text).non_client_events, 1);
+    assert_eq!(parse_ok(text).notes, [""; 0]);
 }
 
 #[test]
-fn events_are_found_after_whatever_stands_before_them() {
+fn events_are_found_after_any_log_prefix() {
     for before in [
         "",
         "     1\t",
@@ -96,7 +96,7 @@ fn events_are_found_after_whatever_stands_before_them() {
 }
 
 #[test]
-fn words_after_an_answer_are_its_error() {
+fn text_after_a_completion_is_its_error() {
     let text = "4 :invoke :write 51\n\
                 4 :ok :write 51 [:not-found \"requested lease not found\"]\n\
                 0 :invoke :write 4\n0 :info :write 4 :timeout\n\
@@ -107,12 +107,12 @@ fn words_after_an_answer_are_its_error() {
     assert_eq!(found[3], "0 :info :write 4 ! :timeout");
     assert_eq!(found[5], "1 :fail :read nil ! \"Connection refused: \\\"n1 (host\"");
     assert_eq!(found[7], "1 :ok :acquire nil");
-    for (text, what) in [
+    for (text, fragment) in [
         ("0 :invoke :cas 1 2\n1 :invoke :read nil\n", "[1 2]"),
         ("0 :invoke :cas 1\n0 :ok :cas 1 2\n1 :invoke :read nil\n", "[1 2]"),
         ("0 :invoke :read nil\n0 :ok :read\n", "has no value"),
     ] {
-        assert!(wrong(text).contains(what), "{text}");
+        assert!(parse_error(text).contains(fragment), "{text}");
     }
 }
 
@@ -126,16 +126,16 @@ fn a_value_may_run_over_several_lines() {
     assert_eq!(found[1], "0 :ok :txn [[:r 1 [3]] [:append 2 \"a\\n b\"]] ! :late");
     assert_eq!(lines(text), [1, 4, 7]);
     let open = "0 :invoke :write [1\n0 :ok :write [1]\n";
-    assert!(wrong(open).starts_with("1:18: [ is never closed"));
+    assert!(parse_error(open).starts_with("1:18: [ is never closed"));
 }
 
 #[test]
-fn an_event_that_the_text_ends_in_is_left_out_with_a_note() {
+fn truncated_last_event_is_dropped_with_a_warning() {
     let whole = "0 :invoke :write 1\n0 :ok :write 1\n";
     for cut in
         ["1", "1 :in", "1 :ok", "1 :ok :re", "1 :ok :read", "1 :ok :read [1 2", "1 :ok :read \"a"]
     {
-        let read = good(&format!("{whole}{cut}"));
+        let read = parse_ok(&format!("{whole}{cut}"));
         assert_eq!(read.events.len(), 2, "{cut}");
         assert!(read.notes[0].starts_with("line 3"), "{cut}: {:?}", read.notes);
     }
@@ -145,17 +145,17 @@ fn an_event_that_the_text_ends_in_is_left_out_with_a_note() {
     for text in
         [maps.into(), json.into(), format!("[{maps}"), format!("[{}", json.replace('\n', ",\n"))]
     {
-        let read = good(&text);
+        let read = parse_ok(&text);
         assert_eq!(read.events.len(), 1, "{text}");
         assert!(read.notes[0].contains("line 2"), "{text}: {:?}", read.notes);
     }
-    // In the middle of a text it is a mistake.
+    // An incomplete event in the middle of the input is an error.
     let open = format!("{maps}\n{{:process 1, :type :invoke, :f :read}}\n");
-    assert!(wrong(&open).starts_with('2'), "{}", wrong(&open));
+    assert!(parse_error(&open).starts_with('2'), "{}", parse_error(&open));
 }
 
 #[test]
-fn maps_of_edn_are_read_in_all_their_forms() {
+fn all_edn_layouts_are_parsed() {
     let two = ["0 :invoke :write 1", "0 :ok :write 1"];
     for text in [
         "{:process 0, :type :invoke, :f :write, :value 1}\n{:process 0 :type :ok :f :write :value 1}",
@@ -179,11 +179,11 @@ fn maps_of_edn_are_read_in_all_their_forms() {
     let found =
         ["2 :invoke nil [[:append 4 2]]", "2 :info nil [[:append 4 2]] ! [:timeout \"5 s\"]"];
     assert_eq!(events(text), found);
-    assert_eq!(good(text).others, 1);
+    assert_eq!(parse_ok(text).non_client_events, 1);
 }
 
 #[test]
-fn json_has_the_names_that_testers_choose() {
+fn json_field_aliases_are_accepted() {
     let two = ["0 :invoke :write \"x\": 1", "0 :ok :write \"x\": 1"];
     for text in [
         r#"{"process":0,"type":"invoke","f":"write","key":"x","value":1}
@@ -233,7 +233,7 @@ fn json_has_the_names_that_testers_choose() {
 }
 
 #[test]
-fn parts_of_operations_in_objects_of_their_own_are_found() {
+fn nested_json_operations_are_parsed() {
     for (text, found) in [
         (
             r#"{"ClientId":0,"Input":{"Op":"Get","Key":"x"},"Output":{"Value":"y","Err":"OK"},
@@ -285,30 +285,33 @@ fn one_record_for_an_operation_gives_two_events() {
         "2 :info :write 2",
         "3 :invoke :write 3",
         "3 :info :write 3 ! \"timeout\"",
-        // At the same time as the end of the write: they may have been concurrent.
+        // The read is invoked at the timestamp at which the write completes, so they count as
+        // concurrent.
         "1 :invoke :read nil",
         "0 :ok :write 1",
         "1 :ok :read 1",
     ];
     assert_eq!(events(text), found);
-    // A client may go on in the same moment. If it goes on earlier, it has two operations at once.
+    // A client may invoke its next operation at the instant the last one completes. Any earlier,
+    // and the two are concurrent.
     let text = r#"{"client":0,"f":"write","value":1,"start":0,"end":2}
         {"client":0,"f":"write","value":2,"start":2,"end":3}
         {"client":0,"f":"write","value":3,"start":4,"end":5}"#;
     let processes = |text: &str| -> Vec<String> {
-        good(text).events.iter().map(|event| event.process.to_string()).collect()
+        parse_ok(text).events.iter().map(|event| event.process.to_string()).collect()
     };
-    assert_eq!((processes(text), good(text).notes), (vec!["0".to_string(); 6], Vec::new()));
+    assert_eq!((processes(text), parse_ok(text).notes), (vec!["0".to_string(); 6], Vec::new()));
     let earlier = text.replace(r#""start":2"#, r#""start":1"#);
     assert_eq!(processes(&earlier), ["0", "0/2", "0", "0/2", "0", "0"]);
-    assert!(good(&earlier).notes[0].contains("several operations at once"));
+    assert!(parse_ok(&earlier).notes[0].contains("several operations at once"));
     assert!(
-        wrong(r#"{"client":0,"f":"read","value":1,"start":2,"end":1}"#).contains("returned before")
+        parse_error(r#"{"client":0,"f":"read","value":1,"start":2,"end":1}"#)
+            .contains("returned before")
     );
 }
 
 #[test]
-fn times_that_do_not_tell_the_order_are_refused() {
+fn inconsistent_timestamps_and_indices_are_rejected() {
     let event = |process: u32, kind: &str, time: u32| {
         format!(
             "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"write\",\"value\":1,\"time\":{time}}}\n"
@@ -318,69 +321,76 @@ fn times_that_do_not_tell_the_order_are_refused() {
         event(0, "invoke", 1) + &event(0, "ok", 5) + &event(1, "invoke", 2) + &event(1, "ok", 3);
     assert_eq!(lines(&files), [1, 3, 4, 2]);
     let wrong_clock = event(0, "invoke", 5) + &event(0, "ok", 1);
-    assert!(wrong(&wrong_clock).contains("is answered before it asks"));
+    assert!(parse_error(&wrong_clock).contains("completes before invoking"));
     let partly =
         event(0, "invoke", 5) + &event(1, "invoke", 1).replace("time", "when") + &event(1, "ok", 2);
-    assert!(wrong(&partly).contains("some events have none"));
+    assert!(parse_error(&partly).contains("some events have none"));
     let twice = "{:index 5 :process 0 :type :ok :f :write}\n\
                  {:index 1 :process 0 :type :invoke :f :write}\n\
                  {:index 1 :process 1 :type :invoke :f :write}";
-    assert!(wrong(twice).contains("the index 1 is that of the event in line 2 too"));
+    assert!(parse_error(twice).contains("the index 1 is also used in line 2"));
 }
 
 #[test]
-fn what_is_no_history_is_refused_with_a_sentence() {
+fn invalid_input_is_rejected_with_a_message() {
     let event = "{:process 0, :type :invoke, :f :read}\n";
-    for (text, place, what) in [
+    for (text, position, fragment) in [
         ("", "1: ", "empty"),
         (" \n\n", "1: ", "empty"),
         (
             "127.0.0.1 - - [10/Oct/2000:13:55:36] \"GET / HTTP/1.0\" 200 5\n",
             "1: ",
-            "no line has one",
+            "no events found",
         ),
-        ("process,type,f,value\n0,invoke,read,\n", "1: ", "process,type,f,value is no event"),
-        ("fn main() {\n    println!(\"0 :invoke :read nil\");\n}\n", "1: ", "no line has one"),
-        ("//! 0 :invoke :read nil\n", "1:5: ", "stands after the words //!"),
+        ("process,type,f,value\n0,invoke,read,\n", "1: ", "only text like process,type,f,value"),
+        ("fn main() {\n    println!(\"0 :invoke :read nil\");\n}\n", "1: ", "no events found"),
+        ("//! 0 :invoke :read nil\n", "1:5: ", "unexpected text //! before the event"),
         ("[]", "1: ", "no event"),
         ("{\"version\": 3, \"nodes\": []}", "1: ", "no process"),
         ("{:deps {}}", "1:1: ", "no process"),
-        ("[1 2]", "1: ", "no line has one"),
-        ("(ns some.test)\n", "1: ", "no line has one"),
-        ("# Notes\n12 monkeys\n", "1: ", "no line has one"),
+        ("[1 2]", "1: ", "no events found"),
+        ("(ns some.test)\n", "1: ", "no events found"),
+        ("# Notes\n12 monkeys\n", "1: ", "no events found"),
         (
             "starting\n{\"process\":0,\"type\":\"invoke\",\"f\":\"read\"}\n",
             "2: ",
             "leave out the lines",
         ),
-        ("0 :invoke :read nil\n0 :okay :read 1\n", "2:3: ", ":okay is no type"),
-        ("INFO util - 0 :invoke :read nil\nINFO util - 0 :okay :read 1\n", "2:15: ", ":okay is no"),
-        ("0 :invoke :read nil\n0 okay :read 1\n", "2:1: ", "is no event"),
+        ("0 :invoke :read nil\n0 :okay :read 1\n", "2:3: ", ":okay is not an event type"),
+        (
+            "INFO util - 0 :invoke :read nil\nINFO util - 0 :okay :read 1\n",
+            "2:15: ",
+            ":okay is not",
+        ),
+        ("0 :invoke :read nil\n0 okay :read 1\n", "2:1: ", "is not an event"),
         ("0 :invoke read nil\n0 :ok :read 1\n", "1:11: ", "as :read"),
-        ("{:process 0, :type :okay, :f :read}", "1:1: ", ":okay is no type"),
+        ("{:process 0, :type :okay, :f :read}", "1:1: ", ":okay is not an event type"),
         ("{:process 0, :f :read}", "1:1: ", "has no type"),
         ("{:process 0, :process 1, :type :ok}", "1:1: ", "process twice"),
         ("{\"process\":0,\"type\":\"ok\",\"f\":\"read\"}", "1: ", "has no value"),
-        ("{\"process\":0,\"type\":\"invoke\"}\n{\"process\":0,,}\n", "2: ", "no JSON"),
+        ("{\"process\":0,\"type\":\"invoke\"}\n{\"process\":0,,}\n", "2: ", "invalid JSON"),
     ] {
-        let said = wrong(text);
-        assert!(said.starts_with(place) && said.contains(what), "{text:?}: {said}");
+        let message = parse_error(text);
+        assert!(message.starts_with(position) && message.contains(fragment), "{text:?}: {message}");
     }
     let json = "{\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":1}\n";
     let line = "0 :ok :read 1\n";
     for (first, second) in
         [(event, line), (event, json), (json, line), (json, event), (line, event), (line, json)]
     {
-        let said = wrong(&format!("{first}{second}"));
-        assert!(said.starts_with('2') && said.contains("one kind"), "{first}{second}: {said}");
+        let message = parse_error(&format!("{first}{second}"));
+        assert!(
+            message.starts_with('2') && message.contains("one format"),
+            "{first}{second}: {message}"
+        );
     }
     assert_eq!(events(&json.replace('\n', ",\n").repeat(2)).len(), 2);
-    let nemesis = good(":nemesis\t:info\t:start\tnil\n");
-    assert_eq!((nemesis.events.len(), nemesis.others), (0, 1));
+    let nemesis = parse_ok(":nemesis\t:info\t:start\tnil\n");
+    assert_eq!((nemesis.events.len(), nemesis.non_client_events), (0, 1));
 }
 
 #[test]
-fn a_sentence_about_something_long_is_short() {
+fn errors_about_long_values_are_abbreviated() {
     let long = "é".repeat(1_000_000);
     for text in [
         format!("{{:process 0, :type \"{long}\"}}"),
@@ -389,25 +399,25 @@ fn a_sentence_about_something_long_is_short() {
         format!("{long}\n"),
     ] {
         let shortest = 20;
-        assert!((shortest..500).contains(&wrong(&text).len()));
+        assert!((shortest..500).contains(&parse_error(&text).len()));
     }
 }
 
 #[test]
-fn a_format_that_is_named_is_not_guessed() {
+fn explicit_format_disables_detection() {
     let text = "0 :invoke :read nil\n";
-    for format in Format::ALL {
+    for format in HistoryFormat::ALL {
         assert_eq!(
-            recording(text, Some(format)).is_ok(),
-            format == Format::JepsenLog,
+            parse_events(text, Some(format)).is_ok(),
+            format == HistoryFormat::JepsenLog,
             "{format:?}"
         );
     }
-    let words = Format::ALL.map(Format::word);
+    let words = HistoryFormat::ALL.map(HistoryFormat::as_str);
     assert_eq!(words, ["jepsen-log", "edn", "json", "etcd-operations", "dbcop", "plume"]);
 }
 
-/// Texts that each format reads, to be damaged.
+/// Returns valid histories in various formats, as seeds for fuzzing.
 fn samples() -> [String; 5] {
     let json = r#"{"client":0,"f":"write","value":[1,{"a":"\u00e9"}],"call":1,"return":2.5}"#;
     [
@@ -416,28 +426,29 @@ fn samples() -> [String; 5] {
             .into(),
         format!("{{\"ops\":[{json},{json}]}}\n"),
         format!("{json}\n{json}\n"),
-        crate::etcd::WRITER.into(),
+        crate::etcd_records::WRITER.into(),
     ]
 }
 
 #[test]
-fn no_damage_makes_a_reader_of_formats_panic() {
-    let mut draw = Draw(11);
+fn parsers_never_panic_on_corrupted_input() {
+    let mut rng = Xorshift(11);
     for round in 0..20_000 {
-        let mut letters: Vec<char> = samples()[round % 5].chars().collect();
-        for _ in 0..=draw.below(4) {
-            let at = draw.below(letters.len() as u64) as usize;
-            match draw.below(8) {
-                0 => drop(letters.drain(..at)),
-                1 => letters.truncate(at + 1),
+        let mut characters: Vec<char> = samples()[round % 5].chars().collect();
+        for _ in 0..=rng.below(4) {
+            let at = rng.below(characters.len() as u64) as usize;
+            match rng.below(8) {
+                0 => drop(characters.drain(..at)),
+                1 => characters.truncate(at + 1),
                 _ => {
-                    letters[at] = ['{', '"', '\\', 'é', '#', ':', '[', '\n'][draw.below(8) as usize]
+                    characters[at] =
+                        ['{', '"', '\\', 'é', '#', ':', '[', '\n'][rng.below(8) as usize]
                 }
             }
         }
-        let damaged: String = letters.into_iter().collect();
-        for format in [None, Some(Format::ALL[round % 4])] {
-            if let Err(bad) = recording(&damaged, format) {
+        let damaged: String = characters.into_iter().collect();
+        for format in [None, Some(HistoryFormat::ALL[round % 4])] {
+            if let Err(bad) = parse_events(&damaged, format) {
                 assert!(bad.line >= 1 && bad.column != Some(0), "{damaged:?}");
             }
         }
@@ -445,7 +456,7 @@ fn no_damage_makes_a_reader_of_formats_panic() {
 }
 
 #[test]
-fn hostile_texts_take_time_in_proportion_to_their_length() {
+fn adversarial_input_parses_in_linear_time() {
     let size = 300_000;
     let event = "0 :invoke :write 1\n";
     for text in [
@@ -465,24 +476,24 @@ fn hostile_texts_take_time_in_proportion_to_their_length() {
             text
         }),
     ] {
-        let read = recording(&text, None);
+        let read = parse_events(&text, None);
         assert!(read.is_ok_and(|read| read.events.len() < size) || text.len() >= size);
     }
 }
 
 #[test]
 #[ignore = "needs recorded histories"]
-fn recorded_histories_are_read_whole() {
+fn recorded_histories_parse_without_losing_events() {
     for name in ["etcd", "kv", "reports"] {
         for file in recorded::folder(name) {
             let text = recorded::text(&file);
             if file.extension().is_some_and(|extension| extension == "md") {
                 continue;
             }
-            let read = recording(&text, None).unwrap_or_else(|bad| panic!("{file:?}: {bad}"));
+            let read = parse_events(&text, None).unwrap_or_else(|bad| panic!("{file:?}: {bad}"));
             let marks = [":invoke", ":ok", ":fail", ":info", "\"invoke\"", "\"ok\"", "\"info\""];
             let marked: usize = marks.iter().map(|mark| text.matches(mark).count()).sum();
-            assert_eq!(read.events.len() + read.others as usize, marked, "{file:?}");
+            assert_eq!(read.events.len() + read.non_client_events as usize, marked, "{file:?}");
             assert!(read.notes.is_empty(), "{file:?}: {:?}", read.notes);
         }
     }

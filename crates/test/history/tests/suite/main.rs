@@ -1,72 +1,83 @@
-//! Tests of the judge for histories.
+//! Integration tests of the history checker.
 
-mod brute;
-mod drawing;
-mod etcd;
+mod brute_force;
+mod consistency;
+mod etcd_model;
+mod etcd_records;
 mod formats;
-mod levels;
-mod limits;
-mod mistakes;
+mod invalid_histories;
 mod objects;
-mod questions;
-mod random;
+mod operation_notations;
+mod queries;
+mod random_linearizability;
 mod recorded;
-mod revisions;
+mod resource_limits;
 mod search;
-mod spellings;
+mod timeline_drawing;
 mod transactions;
 mod witnesses;
 mod workloads;
 
-use quorate_history::{BadHistory, History, Judgement, Limits, Object, Verdict, Witness};
-use quorate_history::{Operation, judge, recording};
+use quorate_history::{
+    ConsistencyCheckResult, History, HistoryError, Limits, ObjectType, Verdict, ViolationWitness,
+};
+use quorate_history::{Operation, check_linearizability, parse_events};
 
-fn read(text: &str, object: Option<Object>) -> Result<History, BadHistory> {
-    History::new(recording(text, None)?, object)
+fn read(text: &str, object: Option<ObjectType>) -> Result<History, HistoryError> {
+    History::new(parse_events(text, None)?, object)
 }
 
-/// Reads a history, which must be good.
+/// Parses a history, and panics if it is invalid.
 fn history(text: &str) -> History {
-    read(text, None).unwrap_or_else(|bad| panic!("{bad}"))
+    read(text, None).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// Judges without limits.
-fn judged(text: &str, object: Option<Object>) -> Judgement {
-    judge(&read(text, object).unwrap_or_else(|bad| panic!("{bad}")), Limits::NONE)
+/// Checks the history in `text` for linearizability, without limits.
+fn check_text(text: &str, object: Option<ObjectType>) -> ConsistencyCheckResult {
+    check_linearizability(
+        &read(text, object).unwrap_or_else(|error| panic!("{error}")),
+        Limits::NONE,
+    )
 }
 
-fn holds(text: &str) -> bool {
-    judged(text, None).verdict == Verdict::Holds
+fn is_linearizable(text: &str) -> bool {
+    check_text(text, None).verdict == Verdict::Holds
 }
 
-fn witness(history: &History) -> Option<Witness> {
-    match judge(history, Limits::NONE).verdict {
+fn witness(history: &History) -> Option<ViolationWitness> {
+    match check_linearizability(history, Limits::NONE).verdict {
         Verdict::Violated(witness) => Some(witness),
         Verdict::Holds => None,
-        Verdict::Inconclusive(spent) => panic!("no limit was set, and {spent:?} was spent"),
+        Verdict::Inconclusive(reason) => panic!("no limit was set, and {reason:?} was spent"),
     }
 }
 
-/// The states that an operation can lead to from a state, with the answer that it gave.
-type Next<'n, S> = &'n dyn Fn(&S, &Operation) -> Vec<S>;
+/// A sequential specification: the states that an operation, with its recorded result, can lead to
+/// from a state.
+type SequentialSpecFn<'n, S> = &'n dyn Fn(&S, &Operation) -> Vec<S>;
 
-/// Tries out the definition of linearizability: true if some order explains every answer.
-fn has_order<S>(all: &[Operation], start: &S, next: Next<'_, S>) -> bool {
-    completes(all, start, next, &mut vec![false; all.len()])
+/// Decides linearizability by trying every order of the operations.
+fn has_linearization<S>(all: &[Operation], start: &S, next: SequentialSpecFn<'_, S>) -> bool {
+    extends_to_linearization(all, start, next, &mut vec![false; all.len()])
 }
 
-fn completes<S>(all: &[Operation], state: &S, next: Next<'_, S>, done: &mut [bool]) -> bool {
-    let owed = |at: usize, done: &[bool]| !done[at] && all[at].returned.is_some();
-    if !(0..all.len()).any(|at| owed(at, done)) {
+fn extends_to_linearization<S>(
+    all: &[Operation],
+    state: &S,
+    next: SequentialSpecFn<'_, S>,
+    done: &mut [bool],
+) -> bool {
+    let is_pending = |at: usize, done: &[bool]| !done[at] && all[at].returned.is_some();
+    if !(0..all.len()).any(|at| is_pending(at, done)) {
         return true;
     }
     for (at, one) in all.iter().enumerate() {
-        let waits = |other| owed(other, done) && all[other].returned < Some(one.invoked);
+        let waits = |other| is_pending(other, done) && all[other].returned < Some(one.invoked);
         if done[at] || (0..all.len()).any(waits) {
             continue;
         }
         done[at] = true;
-        if next(state, one).iter().any(|after| completes(all, after, next, done)) {
+        if next(state, one).iter().any(|after| extends_to_linearization(all, after, next, done)) {
             return true;
         }
         done[at] = false;

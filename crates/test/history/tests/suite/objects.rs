@@ -1,28 +1,29 @@
-//! Locks, containers, counters and versions are judged as their definitions say, on small histories
-//! drawn at random.
+//! Compares the models of locks, containers, counters and versioned registers with brute force on
+//! small random histories.
 
-use quorate_history::transactions::{self, Level, Transactions};
+use quorate_history::transactions::{self, IsolationLevel, Transactions};
 use quorate_history::{
-    Call, History, Initial, Limits, Object, Operation, Value, Verdict, judge, judge_from,
+    History, InitialValue, Limits, ObjectType, Operation, OperationCall, Value, Verdict,
+    check_from, check_linearizability,
 };
 
-use crate::random::Draw;
-use crate::{has_order, witness};
+use crate::random_linearizability::Xorshift;
+use crate::{has_linearization, witness};
 
 const SEEDS: u64 = 3000;
 
-const OBJECTS: [Object; 11] = [
-    Object::OwnedLock,
-    Object::ReentrantLock,
-    Object::FencedLock,
-    Object::Semaphore,
-    Object::Queue,
-    Object::Bag,
-    Object::Stack,
-    Object::Set,
-    Object::Counter,
-    Object::Versioned,
-    Object::Registers,
+const OBJECTS: [ObjectType; 11] = [
+    ObjectType::OwnedLock,
+    ObjectType::ReentrantLock,
+    ObjectType::FencedLock,
+    ObjectType::Semaphore,
+    ObjectType::Queue,
+    ObjectType::Bag,
+    ObjectType::Stack,
+    ObjectType::Set,
+    ObjectType::Counter,
+    ObjectType::Versioned,
+    ObjectType::Registers,
 ];
 
 fn list(parts: &[Value]) -> Value {
@@ -33,68 +34,69 @@ fn int(number: u64) -> Value {
     Value::Int(number as i64)
 }
 
-/// A state: some values, whatever they mean for an object.
-type State = Vec<Value>;
+/// The state of any object, as a list of values whose meaning depends on the object type.
+type ObjectState = Vec<Value>;
 
-/// All states that an operation can lead to, by the words of its definition.
-fn next(object: Object, state: &State, one: &Operation) -> Vec<State> {
+/// Returns all states that an operation can lead to, directly from the definition of the object
+/// type.
+fn next(object: ObjectType, state: &ObjectState, one: &Operation) -> Vec<ObjectState> {
     let output = one.call.output.as_ref().filter(|_| one.returned.is_some());
-    let says = |value: &Value| output.is_none_or(|output| output == value);
-    let only = |fits: bool, next: State| if fits { vec![next] } else { Vec::new() };
+    let returned = |value: &Value| output.is_none_or(|output| output == value);
+    let only = |fits: bool, next: ObjectState| if fits { vec![next] } else { Vec::new() };
     let input = &one.call.input;
     match (object, &*one.call.name) {
-        // The holds of a lock, each by its owner, and behind them the last token.
-        (Object::OwnedLock | Object::ReentrantLock, "acquire") => {
-            let again = object == Object::ReentrantLock && state.contains(&one.process);
+        // The state lists the owner once for each time that it holds the lock.
+        (ObjectType::OwnedLock | ObjectType::ReentrantLock, "acquire") => {
+            let again = object == ObjectType::ReentrantLock && state.contains(&one.process);
             only(
                 state.is_empty() || again,
                 [&state[..], std::slice::from_ref(&one.process)].concat(),
             )
         }
-        (Object::OwnedLock | Object::ReentrantLock, _) => {
+        (ObjectType::OwnedLock | ObjectType::ReentrantLock, _) => {
             only(state.last() == Some(&one.process), state[..state.len().max(1) - 1].to_vec())
         }
-        (Object::FencedLock, name) => {
+        (ObjectType::FencedLock, name) => {
             let [held, token] = [0, 1].map(|at| state.get(at).cloned().unwrap_or(Value::Int(0)));
             let given = output.filter(|_| name == "acquire").cloned();
             let greater = given.as_ref().is_none_or(|given| *given > token);
             let is_held = int(u64::from(name == "acquire"));
             only(held != is_held && greater, vec![is_held, given.unwrap_or(token)])
         }
-        // One permit, and those that were released in excess.
-        (Object::Semaphore, name) => {
+        // The state is the number of free permits, initially 1.
+        (ObjectType::Semaphore, name) => {
             let left = state.first().and_then(Value::as_int).unwrap_or(1);
             let left = if name == "acquire" { left - 1 } else { left + 1 };
             only(left >= 0, vec![Value::Int(left)])
         }
-        (Object::Counter, name) => {
+        (ObjectType::Counter, name) => {
             let sum = state.first().and_then(Value::as_int).unwrap_or(0);
             match name {
                 "add" => vec![vec![Value::Int(sum + input.as_int().unwrap_or(0))]],
-                _ => only(says(&Value::Int(sum)), state.clone()),
+                _ => only(returned(&Value::Int(sum)), state.clone()),
             }
         }
-        (Object::Versioned, _) => versioned(state, one, output),
-        (Object::Registers, _) => registers(state, one, output),
-        (Object::Set, _) => set(state, one, output),
+        (ObjectType::Versioned, _) => versioned(state, one, output),
+        (ObjectType::Registers, _) => registers(state, one, output),
+        (ObjectType::Set, _) => set(state, one, output),
         (_, "enqueue" | "push") => vec![[&state[..], std::slice::from_ref(input)].concat()],
-        _ if state.is_empty() => only(says(&Value::Nil), Vec::new()),
+        _ if state.is_empty() => only(returned(&Value::Nil), Vec::new()),
         _ => {
-            let places = match object {
-                Object::Queue => 0..1,
-                Object::Stack => state.len() - 1..state.len(),
+            let candidates = match object {
+                ObjectType::Queue => 0..1,
+                ObjectType::Stack => state.len() - 1..state.len(),
                 _ => 0..state.len(),
             };
             let without = |at: usize| [&state[..at], &state[at + 1..]].concat();
-            places.filter(|at| says(&state[*at])).map(without).collect()
+            candidates.filter(|at| returned(&state[*at])).map(without).collect()
         }
     }
 }
 
-fn set(state: &State, one: &Operation, output: Option<&Value>) -> Vec<State> {
+fn set(state: &ObjectState, one: &Operation, output: Option<&Value>) -> Vec<ObjectState> {
     let input = &one.call.input;
     let is_in = state.contains(input);
-    let says = |value: &Value| output.is_none_or(|output| output == value);
+    let returned = |value: &Value| output.is_none_or(|output| output == value);
     let mut next = state.clone();
     next.retain(|value| value != input);
     let fits = match &*one.call.name {
@@ -103,36 +105,38 @@ fn set(state: &State, one: &Operation, output: Option<&Value>) -> Vec<State> {
             next.sort();
             true
         }
-        "remove" => says(&Value::Bool(is_in)) || says(&Value::Nil),
+        "remove" => returned(&Value::Bool(is_in)) || returned(&Value::Nil),
         "contains" => {
             next.clone_from(state);
-            says(&Value::Bool(is_in))
+            returned(&Value::Bool(is_in))
         }
         _ => {
             next.clone_from(state);
-            says(&Value::List(state.clone()))
+            returned(&Value::List(state.clone()))
         }
     };
     if fits { vec![next] } else { Vec::new() }
 }
 
-/// A version and a value. Each write adds one to the version.
-fn versioned(state: &State, one: &Operation, output: Option<&Value>) -> Vec<State> {
+/// Returns the states of a versioned register after the operation `one`, or none if its result is
+/// illegal. The state is a version and a value, and each write increments the version.
+fn versioned(state: &ObjectState, one: &Operation, output: Option<&Value>) -> Vec<ObjectState> {
     let now = if state.is_empty() { vec![int(0), Value::Nil] } else { state.clone() };
     let next = int(now[0].as_int().unwrap_or(0) as u64 + 1);
-    let asked = &one.call.input.as_list().expect("a pair")[1];
-    let (fits, after) = match (&*one.call.name, asked.as_list()) {
+    let argument = &one.call.input.as_list().expect("a pair")[1];
+    let (fits, after) = match (&*one.call.name, argument.as_list()) {
         ("read", _) => (output.is_none_or(|output| *output == list(&now)), now),
         ("cas", Some([old, new])) => (*old == now[1], vec![next.clone(), new.clone()]),
-        _ => (true, vec![next.clone(), asked.clone()]),
+        _ => (true, vec![next.clone(), argument.clone()]),
     };
     let version = output.and_then(|output| Some(&output.as_list()?[0]));
     let is_right = one.call.name == "read" || version.is_none_or(|version| *version == next);
     if fits && is_right { vec![after] } else { Vec::new() }
 }
 
-/// The values of the registers 0 and 1.
-fn registers(state: &State, one: &Operation, output: Option<&Value>) -> Vec<State> {
+/// Returns the values of two registers after the transaction `one`, or no state if one of its reads
+/// is illegal.
+fn registers(state: &ObjectState, one: &Operation, output: Option<&Value>) -> Vec<ObjectState> {
     let mut now = if state.is_empty() { vec![Value::Nil, Value::Nil] } else { state.clone() };
     for step in output.unwrap_or(&one.call.input).as_list().expect("steps") {
         let [name, key, value] = step.as_list().expect("a step") else { panic!("{step}") };
@@ -146,111 +150,118 @@ fn registers(state: &State, one: &Operation, output: Option<&Value>) -> Vec<Stat
     vec![now]
 }
 
-fn call(draw: &mut Draw, object: Object, fresh: u64) -> Call {
-    let (first, small) = (draw.below(2) == 0, draw.below(3));
-    let call = |name, input, output| Call { output: Some(output), ..Call::new(name, input) };
+fn call(rng: &mut Xorshift, object: ObjectType, fresh: u64) -> OperationCall {
+    let (first, small) = (rng.below(2) == 0, rng.below(3));
+    let call = |name, input, output| OperationCall {
+        output: Some(output),
+        ..OperationCall::new(name, input)
+    };
     match object {
-        Object::OwnedLock | Object::ReentrantLock | Object::FencedLock | Object::Semaphore => {
+        ObjectType::OwnedLock
+        | ObjectType::ReentrantLock
+        | ObjectType::FencedLock
+        | ObjectType::Semaphore => {
             let token =
-                if object == Object::FencedLock { int(1 + draw.below(4)) } else { Value::Nil };
+                if object == ObjectType::FencedLock { int(1 + rng.below(4)) } else { Value::Nil };
             match first {
                 true => call("acquire", Value::Nil, token),
                 false => call("release", Value::Nil, Value::Nil),
             }
         }
-        Object::Queue | Object::Bag | Object::Stack => {
-            let is_stack = object == Object::Stack;
-            // Half of the histories have each value once.
-            let found = if small == 0 { Value::Nil } else { int(draw.below(4)) };
+        ObjectType::Queue | ObjectType::Bag | ObjectType::Stack => {
+            let is_stack = object == ObjectType::Stack;
+            // In half of the histories, `fresh` is unique.
+            let found = if small == 0 { Value::Nil } else { int(rng.below(4)) };
             match first {
                 true => call(if is_stack { "push" } else { "enqueue" }, int(fresh), Value::Nil),
                 false => call(if is_stack { "pop" } else { "dequeue" }, Value::Nil, found),
             }
         }
-        Object::Set => match draw.below(5) {
+        ObjectType::Set => match rng.below(5) {
             0 | 1 => call("add", int(fresh % 3), Value::Nil),
             2 => call("remove", int(small), Value::Bool(first)),
             3 => call("contains", int(small), Value::Bool(first)),
             _ => {
-                let all = (0..3).filter(|_| draw.below(2) == 0).map(int);
+                let all = (0..3).filter(|_| rng.below(2) == 0).map(int);
                 call("read", Value::Nil, Value::List(all.collect()))
             }
         },
-        Object::Counter if first => call("add", Value::Int(small as i64 - 1), Value::Nil),
-        Object::Counter => call("read", Value::Nil, Value::Int(draw.below(4) as i64 - 1)),
-        Object::Versioned => {
-            let version = int(draw.below(3) + u64::from(!first));
+        ObjectType::Counter if first => call("add", Value::Int(small as i64 - 1), Value::Nil),
+        ObjectType::Counter => call("read", Value::Nil, Value::Int(rng.below(4) as i64 - 1)),
+        ObjectType::Versioned => {
+            let version = int(rng.below(3) + u64::from(!first));
             let pair =
                 |value: &Value| [Value::Nil, version.clone()].map(|it| list(&[it, value.clone()]));
             let (name, value) = match small {
-                0 => ("write", int(draw.below(2))),
-                1 => ("cas", list(&[int(draw.below(2)), int(draw.below(2))])),
-                _ => ("read", if version == int(0) { Value::Nil } else { int(draw.below(2)) }),
+                0 => ("write", int(rng.below(2))),
+                1 => ("cas", list(&[int(rng.below(2)), int(rng.below(2))])),
+                _ => ("read", if version == int(0) { Value::Nil } else { int(rng.below(2)) }),
             };
             let [input, output] = pair(&value);
             let input = if name == "read" { list(&[Value::Nil, Value::Nil]) } else { input };
             call(name, input, output)
         }
         _ => {
-            let (mut asked, mut told) = (Vec::new(), Vec::new());
-            for _ in 0..1 + draw.below(2) {
-                let (key, value) = (int(draw.below(2)), int(draw.below(2)));
-                let is_read = draw.below(2) == 0;
+            let (mut argument, mut results) = (Vec::new(), Vec::new());
+            for _ in 0..1 + rng.below(2) {
+                let (key, value) = (int(rng.below(2)), int(rng.below(2)));
+                let is_read = rng.below(2) == 0;
                 let name = Value::Keyword(if is_read { "r" } else { "w" }.into());
-                let found = if is_read && draw.below(3) == 0 { Value::Nil } else { value.clone() };
+                let found = if is_read && rng.below(3) == 0 { Value::Nil } else { value.clone() };
                 let input = if is_read { Value::Nil } else { value };
-                asked.push(list(&[name.clone(), key.clone(), input]));
-                told.push(list(&[name, key, found]));
+                argument.push(list(&[name.clone(), key.clone(), input]));
+                results.push(list(&[name, key, found]));
             }
-            call("txn", Value::List(asked), Value::List(told))
+            call("txn", Value::List(argument), Value::List(results))
         }
     }
 }
 
-/// A history of three processes. A process whose request is not answered asks nothing more.
-fn drawn(seed: u64, object: Object, longest: u64) -> History {
-    let mut draw = Draw::spread(seed);
-    let count = 2 + draw.below(longest - 1) as usize;
-    let (is_unique, mode) = (draw.below(2) == 0, draw.below(3));
+/// Generates a history of three clients. After an indeterminate operation, a client continues as a
+/// new process.
+fn random_history(seed: u64, object: ObjectType, max_operations: u64) -> History {
+    let mut rng = Xorshift::from_seed(seed);
+    let count = 2 + rng.below(max_operations - 1) as usize;
+    let (is_unique, mode) = (rng.below(2) == 0, rng.below(3));
     let mut operations: Vec<Operation> = Vec::new();
     let mut open: [Option<usize>; 3] = [None; 3];
     let mut processes = [0, 1, 2];
     let mut puts = 0;
-    let mut place = 0;
+    let mut position = 0;
     while operations.len() < count || open.iter().any(Option::is_some) {
-        let slot = draw.below(3) as usize;
+        let slot = rng.below(3) as usize;
         if let Some(at) = open[slot].take() {
-            if draw.below(6) > 0 {
-                operations[at].returned = Some(place);
+            if rng.below(6) > 0 {
+                operations[at].returned = Some(position);
             } else {
                 operations[at].call.output = None;
                 processes[slot] += 3;
             }
         } else if operations.len() < count {
             open[slot] = Some(operations.len());
-            let fresh = if is_unique { puts } else { draw.below(2) };
-            // Some sets only grow, and some are not read as a whole.
-            let fits = |call: &Call| match (object, mode) {
-                (Object::Set, 0) => matches!(&*call.name, "add" | "read"),
-                (Object::Set, 1) => call.name != "read",
+            let fresh = if is_unique { puts } else { rng.below(2) };
+            // To cover both fast paths, some sets are grow-only and some are never read as a whole.
+            let fits = |call: &OperationCall| match (object, mode) {
+                (ObjectType::Set, 0) => matches!(&*call.name, "add" | "read"),
+                (ObjectType::Set, 1) => call.name != "read",
                 _ => true,
             };
-            let mut call = || call(&mut draw, object, fresh);
+            let mut call = || call(&mut rng, object, fresh);
             let call = std::iter::repeat_with(&mut call).find(fits).expect("it goes on");
             puts += u64::from(matches!(&*call.name, "enqueue" | "push" | "add"));
             let (process, key) = (Value::Int(processes[slot]), None);
-            let (invoked, returned, line) = (place, None, place + 1);
+            let (invoked, returned, line) = (position, None, position + 1);
             operations.push(Operation { process, key, call, invoked, returned, line });
         }
-        place += 1;
+        position += 1;
     }
     History { object, operations, failed: Vec::new() }
 }
 
 fn is_strictly_serializable(history: &History) -> bool {
     let all = Transactions::of(history).expect("these are transactions");
-    let initial = Initial::Value(Value::Nil);
-    match transactions::judge(&all, Level::STRICT_SERIALIZABLE, &initial, Limits::NONE) {
+    let initial = InitialValue::Value(Value::Nil);
+    match transactions::check(&all, IsolationLevel::STRICT_SERIALIZABLE, &initial, Limits::NONE) {
         transactions::Verdict::Holds(_) => true,
         transactions::Verdict::Violated(_) => false,
         other => panic!("{other:?}"),
@@ -258,39 +269,48 @@ fn is_strictly_serializable(history: &History) -> bool {
 }
 
 #[test]
-fn locks_containers_and_counters_are_judged_by_their_definitions() {
+fn built_in_models_match_brute_force() {
     for object in OBJECTS {
         let mut violated = 0;
         for seed in 1..=SEEDS {
-            let longest = if object == Object::Versioned { 4 } else { 7 };
-            let history = drawn(seed, object, longest);
+            let max_operations = if object == ObjectType::Versioned { 4 } else { 7 };
+            let history = random_history(seed, object, max_operations);
             let all = &history.operations;
-            let explained = has_order(all, &Vec::new(), &|state, one| next(object, state, one));
+            let is_expected_to_hold =
+                has_linearization(all, &Vec::new(), &|state, one| next(object, state, one));
             let holds = match object {
-                Object::Registers => is_strictly_serializable(&history),
+                ObjectType::Registers => is_strictly_serializable(&history),
                 _ => witness(&history).is_none(),
             };
-            assert_eq!(holds, explained, "{object:?} {seed}: {all:#?}");
-            violated += u32::from(!explained);
+            assert_eq!(holds, is_expected_to_hold, "{object:?} {seed}: {all:#?}");
+            violated += u32::from(!is_expected_to_hold);
         }
-        let few = SEEDS as u32 / 20;
-        let some = few..SEEDS as u32 - few;
+        let witness_size = SEEDS as u32 / 20;
+        let some = witness_size..SEEDS as u32 - witness_size;
         assert!(some.contains(&violated), "{object:?}: {violated} of {SEEDS} are violated");
     }
 }
 
 #[test]
-fn containers_are_judged_by_their_values_as_by_a_search() {
-    for object in [Object::Queue, Object::Bag, Object::Stack, Object::Set] {
+fn container_fast_paths_agree_with_the_search() {
+    for object in [ObjectType::Queue, ObjectType::Bag, ObjectType::Stack, ObjectType::Set] {
         for seed in 1..=SEEDS {
-            let history = drawn(seed, object, 16);
-            let holds = judge(&history, Limits::NONE).verdict == Verdict::Holds;
-            // With an element at first, which is taken out at once, only the search is left.
-            let (put, first) = (Value::Int(-1), Initial::Value(Value::List(vec![Value::Int(-1)])));
+            let history = random_history(seed, object, 16);
+            let holds = check_linearizability(&history, Limits::NONE).verdict == Verdict::Holds;
+            // An initial element, removed at once, disables the fast paths and forces the search.
+            let (put, first) =
+                (Value::Int(-1), InitialValue::Value(Value::List(vec![Value::Int(-1)])));
             let call = match object {
-                Object::Set => Call { output: Some(Value::Bool(true)), ..Call::new("remove", put) },
-                Object::Stack => Call { output: Some(put), ..Call::new("pop", Value::Nil) },
-                _ => Call { output: Some(put), ..Call::new("dequeue", Value::Nil) },
+                ObjectType::Set => OperationCall {
+                    output: Some(Value::Bool(true)),
+                    ..OperationCall::new("remove", put)
+                },
+                ObjectType::Stack => {
+                    OperationCall { output: Some(put), ..OperationCall::new("pop", Value::Nil) }
+                }
+                _ => {
+                    OperationCall { output: Some(put), ..OperationCall::new("dequeue", Value::Nil) }
+                }
             };
             let take = Operation {
                 process: Value::Nil,
@@ -308,7 +328,7 @@ fn containers_are_judged_by_their_values_as_by_a_search() {
             let operations =
                 [take].into_iter().chain(history.operations.iter().map(later)).collect();
             let searched =
-                judge_from(&History { operations, ..history.clone() }, &first, Limits::NONE);
+                check_from(&History { operations, ..history.clone() }, &first, Limits::NONE);
             assert_eq!(searched.defect, None);
             let found = searched.verdict == Verdict::Holds;
             assert_eq!(holds, found, "{object:?} {seed}: {:#?}", history.operations);
@@ -316,13 +336,17 @@ fn containers_are_judged_by_their_values_as_by_a_search() {
     }
 }
 
-/// 50,000 values that go in, and come out in this order.
-fn long(object: Object, out: impl Iterator<Item = u64>) -> History {
+/// Builds a queue or stack history that inserts 50,000 values in ascending order and then removes
+/// those in `out`.
+fn long_history(object: ObjectType, out: impl Iterator<Item = u64>) -> History {
     let [put, take] =
-        if object == Object::Stack { ["push", "pop"] } else { ["enqueue", "dequeue"] };
-    let puts = (0..MANY).map(|value| Call::new(put, int(value)));
-    let takes = out.map(|value| Call { output: Some(int(value)), ..Call::new(take, Value::Nil) });
-    let operation = |(at, call): (u32, Call)| Operation {
+        if object == ObjectType::Stack { ["push", "pop"] } else { ["enqueue", "dequeue"] };
+    let puts = (0..LONG_HISTORY_VALUES).map(|value| OperationCall::new(put, int(value)));
+    let takes = out.map(|value| OperationCall {
+        output: Some(int(value)),
+        ..OperationCall::new(take, Value::Nil)
+    });
+    let operation = |(at, call): (u32, OperationCall)| Operation {
         process: Value::Int(0),
         key: None,
         call,
@@ -334,22 +358,48 @@ fn long(object: Object, out: impl Iterator<Item = u64>) -> History {
     History { object, operations, failed: Vec::new() }
 }
 
-const MANY: u64 = 50_000;
+const LONG_HISTORY_VALUES: u64 = 50_000;
 
 #[test]
-fn long_queues_and_stacks_are_judged_without_a_search() {
+fn long_queues_and_stacks_need_no_search() {
     let limits = Limits { configurations: 1000, ..Limits::NONE };
-    let judged = |history: &History| judge(history, limits).verdict;
-    assert_eq!(judged(&long(Object::Queue, 0..MANY)), Verdict::Holds);
-    assert_eq!(judged(&long(Object::Stack, (0..MANY).rev())), Verdict::Holds);
-    let few = |history: &History| match judged(history) {
+    let verdict_of = |history: &History| check_linearizability(history, limits).verdict;
+    assert_eq!(
+        verdict_of(&long_history(ObjectType::Queue, 0..LONG_HISTORY_VALUES)),
+        Verdict::Holds
+    );
+    assert_eq!(
+        verdict_of(&long_history(ObjectType::Stack, (0..LONG_HISTORY_VALUES).rev())),
+        Verdict::Holds
+    );
+    let witness_size = |history: &History| match verdict_of(history) {
         Verdict::Violated(witness) => witness.operations.len(),
         verdict => panic!("{verdict:?}"),
     };
     let lost = |value: &u64| *value != 7;
-    assert_eq!(few(&long(Object::Queue, (0..MANY).filter(lost))), 3, "a lost element");
-    assert_eq!(few(&long(Object::Queue, (0..MANY).rev())), 4, "a wrong order");
-    assert_eq!(few(&long(Object::Stack, 0..MANY)), 4, "a wrong order");
-    assert_eq!(few(&long(Object::Bag, (0..MANY).chain([7]))), 2, "an element twice");
-    assert_eq!(few(&long(Object::Bag, MANY..=MANY)), 1, "an element that nobody added");
+    assert_eq!(
+        witness_size(&long_history(ObjectType::Queue, (0..LONG_HISTORY_VALUES).filter(lost))),
+        3,
+        "a lost element"
+    );
+    assert_eq!(
+        witness_size(&long_history(ObjectType::Queue, (0..LONG_HISTORY_VALUES).rev())),
+        4,
+        "a wrong order"
+    );
+    assert_eq!(
+        witness_size(&long_history(ObjectType::Stack, 0..LONG_HISTORY_VALUES)),
+        4,
+        "a wrong order"
+    );
+    assert_eq!(
+        witness_size(&long_history(ObjectType::Bag, (0..LONG_HISTORY_VALUES).chain([7]))),
+        2,
+        "an element twice"
+    );
+    assert_eq!(
+        witness_size(&long_history(ObjectType::Bag, LONG_HISTORY_VALUES..=LONG_HISTORY_VALUES)),
+        1,
+        "an element that nobody added"
+    );
 }

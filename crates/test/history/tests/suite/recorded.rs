@@ -1,16 +1,21 @@
-//! Histories that were recorded, with the verdicts that are known of them.
+//! Tests on recorded histories with known verdicts.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use quorate_history::{Doubt, Initial, Limits, Object, Promise, Question, Shows, Value, Verdict};
+use quorate_history::{
+    ConsistencyModel, HistoryQuery, InconclusiveReason, InitialValue, Limits, ObjectType, Value,
+    Verdict, WitnessMinimality,
+};
 
-use crate::{history, judged, witness};
+use crate::{check_text, history, witness};
 
-/// Of the even ones.
-const LINEARIZABLE: [u32; 11] = [2, 18, 38, 48, 56, 76, 80, 92, 98, 100, 102];
+/// The numbers in the names of those recorded etcd history files that are linearizable. Only
+/// even-numbered files are in the collection.
+const LINEARIZABLE_ETCD_FILES: [u32; 11] = [2, 18, 38, 48, 56, 76, 80, 92, 98, 100, 102];
 
-/// The files of one collection. They are kept outside the repository.
+/// Returns the files of one collection of histories. The collections are stored outside the
+/// repository.
 pub(crate) fn folder(name: &str) -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let found = root.join("../../../../shared/data/histories").join(name);
@@ -28,18 +33,21 @@ pub(crate) fn text(file: &Path) -> String {
 
 #[test]
 #[ignore = "needs recorded histories"]
-fn registers_of_etcd_are_judged_as_is_known() {
+fn etcd_register_histories_get_their_known_verdicts() {
     let files = folder("etcd");
     for file in &files {
         let name = file.file_stem().expect("a name").to_string_lossy();
         let number: u32 = name.trim_start_matches("etcd_").parse().expect("a number");
         let history = history(&text(file));
-        assert_eq!(history.object, Object::Cas, "{name}");
+        assert_eq!(history.object, ObjectType::Cas, "{name}");
         let witness = witness(&history);
-        assert_eq!(witness.is_none(), LINEARIZABLE.contains(&number), "{name}");
+        assert_eq!(witness.is_none(), LINEARIZABLE_ETCD_FILES.contains(&number), "{name}");
         if let Some(witness) = witness {
             let few = witness.operations.len() <= 12;
-            let shows = matches!(witness.shows, Shows::Least | Shows::Since(_));
+            let shows = matches!(
+                witness.minimality,
+                WitnessMinimality::Minimal | WitnessMinimality::SufficientSince(_)
+            );
             assert!(few && shows, "{name}: {witness:?}");
         }
     }
@@ -48,16 +56,16 @@ fn registers_of_etcd_are_judged_as_is_known() {
 
 #[test]
 #[ignore = "needs recorded histories"]
-fn stores_are_judged_as_their_names_say() {
+fn key_value_histories_get_the_verdict_in_their_file_name() {
     let files = folder("kv");
     for file in &files {
         let name = file.file_stem().expect("a name").to_string_lossy();
-        let judgement = judged(&text(file), None);
+        let result = check_text(&text(file), None);
         let ok = name.ends_with("-ok");
-        assert_eq!(judgement.verdict == Verdict::Holds, ok, "{name}: {judgement:?}");
-        if let Verdict::Violated(witness) = judgement.verdict {
+        assert_eq!(result.verdict == Verdict::Holds, ok, "{name}: {result:?}");
+        if let Verdict::Violated(witness) = result.verdict {
             assert!(
-                witness.shows == Shows::Least && witness.operations.len() <= 3,
+                witness.minimality == WitnessMinimality::Minimal && witness.operations.len() <= 3,
                 "{name}: {witness:?}"
             );
         }
@@ -65,14 +73,18 @@ fn stores_are_judged_as_their_names_say() {
     assert!(!files.is_empty());
 }
 
-/// The answer to a history, as a word.
-fn answer(text: &str, initial: Initial) -> &'static str {
-    let question =
-        Question { initial, promise: Promise::default(), is_named: false, limits: Limits::NONE };
-    let answer = question.ask(&history(text)).expect("it is a history");
-    match (&answer.doubt, answer.is_violated()) {
-        (Some(Doubt::NoEvidence(_)), _) => "no evidence",
-        (Some(Doubt::Initial(..)), _) => "begins unknown",
+/// Checks a history and returns a short label for the outcome.
+fn verdict_label(text: &str, initial: InitialValue) -> &'static str {
+    let query = HistoryQuery {
+        initial,
+        consistency: ConsistencyModel::default(),
+        is_object_given: false,
+        limits: Limits::NONE,
+    };
+    let result = query.check(&history(text)).expect("it is a history");
+    match (&result.inconclusive, result.is_violated()) {
+        (Some(InconclusiveReason::Vacuous(_)), _) => "no evidence",
+        (Some(InconclusiveReason::UnwrittenInitial(..)), _) => "begins unknown",
         (Some(doubt), _) => panic!("{doubt:?}"),
         (None, true) => "violated",
         (None, false) => "holds",
@@ -81,7 +93,7 @@ fn answer(text: &str, initial: Initial) -> &'static str {
 
 #[test]
 #[ignore = "needs recorded histories"]
-fn histories_that_testers_bring_have_their_right_answers() {
+fn user_reported_histories_get_their_known_verdicts() {
     let files = folder("reports");
     let known = [
         ("01-canonical-raft-begins-at-0.edn", "begins unknown"),
@@ -110,9 +122,13 @@ fn histories_that_testers_bring_have_their_right_answers() {
     for file in files.iter().filter(|file| !file.ends_with("README.md")) {
         let right = known.iter().find(|(name, _)| file.ends_with(name));
         let Some((name, right)) = right else { continue };
-        assert_eq!(answer(&text(file), Initial::Usual), *right, "{name}");
+        assert_eq!(verdict_label(&text(file), InitialValue::Default), *right, "{name}");
         if zero.contains(name) {
-            assert_eq!(answer(&text(file), Initial::Value(Value::Int(0))), "holds", "{name}");
+            assert_eq!(
+                verdict_label(&text(file), InitialValue::Value(Value::Int(0))),
+                "holds",
+                "{name}"
+            );
         }
     }
 }

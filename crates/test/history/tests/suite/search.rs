@@ -1,13 +1,16 @@
-//! The search on an object that is not one of the built-in models: a bag that hands out anything.
+//! Tests the linearizability search on a custom non-deterministic specification: a bag that may
+//! return any item.
 
-use quorate_history::{Limits, Outcome, Span, Specification, search};
+use quorate_history::{
+    Limits, LinearizationOutcome, RealTimeInterval, SequentialSpecification, search,
+};
 
-/// A bag of up to 32 items. `Ok` puts an item in, `Err` takes any item and says only whether it is
-/// an even one. So a step has several outcomes.
-struct Bag(Vec<Result<u32, bool>>);
+/// A bag of up to 32 items. `Ok` inserts an item, and `Err` removes any item and reports only
+/// whether it is even, so a step can have several outcomes.
+struct ParityBag(Vec<Result<u32, bool>>);
 
-impl Specification for Bag {
-    fn start(&self) -> u32 {
+impl SequentialSpecification for ParityBag {
+    fn initial_state(&self) -> u32 {
         0
     }
 
@@ -21,7 +24,7 @@ impl Specification for Bag {
         }
     }
 
-    fn observes(&self, _: u32) -> bool {
+    fn is_read_only(&self, _: u32) -> bool {
         false
     }
 
@@ -37,25 +40,30 @@ impl Specification for Bag {
     }
 }
 
-/// Operations one after the other.
-fn spans(count: u32) -> Vec<Span> {
-    (0..count).map(|at| Span { invoked: 2 * at, returned: Some(2 * at + 1) }).collect()
+/// Returns `count` intervals that do not overlap.
+fn serial_intervals(count: u32) -> Vec<RealTimeInterval> {
+    (0..count).map(|at| RealTimeInterval { invoked: 2 * at, returned: Some(2 * at + 1) }).collect()
 }
 
-fn run(operations: &[Result<u32, bool>], spans: &[Span]) -> Outcome {
-    search(&mut Bag(operations.to_vec()), spans, Limits::NONE, &mut 0)
+fn run(operations: &[Result<u32, bool>], spans: &[RealTimeInterval]) -> LinearizationOutcome {
+    search(&mut ParityBag(operations.to_vec()), spans, Limits::NONE, &mut 0)
 }
 
 #[test]
-fn an_object_may_choose() {
+fn non_deterministic_specifications_are_searched() {
     let all = [Ok(2), Ok(4), Ok(3), Err(true), Err(false), Err(true)];
-    assert_eq!(run(&all, &spans(6)), Outcome::Linearizable((0..6).collect()));
+    assert_eq!(
+        run(&all, &serial_intervals(6)),
+        LinearizationOutcome::Linearizable((0..6).collect())
+    );
     let more = [&all[..], &[Err(true)]].concat();
-    let Outcome::Not(stuck) = run(&more, &spans(7)) else { panic!("there is no second even item") };
-    assert_eq!(stuck.place, 13);
-    // A put that was never answered may come between.
-    let asked = [&[Ok(6)], &more[..]].concat();
-    let mut spans = spans(8);
+    let LinearizationOutcome::NotLinearizable(failure) = run(&more, &serial_intervals(7)) else {
+        panic!("there is no second even item")
+    };
+    assert_eq!(failure.position, 13);
+    // An indeterminate insertion can supply the missing item.
+    let with_put = [&[Ok(6)], &more[..]].concat();
+    let mut spans = serial_intervals(8);
     spans[0].returned = None;
-    assert!(matches!(run(&asked, &spans), Outcome::Linearizable(_)));
+    assert!(matches!(run(&with_put, &spans), LinearizationOutcome::Linearizable(_)));
 }

@@ -1,52 +1,54 @@
-//! Workloads with invariants, and answers that only some objects have: right ones and their
-//! neighbours.
+//! Tests of workloads with invariants and of object-specific results, on valid histories and small
+//! invalid variants.
 
-use quorate_history::{Initial, Limits, Object, Promise, Question};
+use quorate_history::{ConsistencyModel, HistoryQuery, InitialValue, Limits, ObjectType};
 
 use crate::read;
 
-/// The verdict on operations `process name request => answer`, one after the other, with the reason
-/// for it or with what was not checked. An answer `fail` or `info` is the type of the last event.
-fn verdict(object: Option<Object>, operations: &[&str]) -> String {
+/// Checks a serial history of operations written `process name argument => result`. Returns the
+/// verdict with its reason, or with the unchecked aspects. A result of `fail` or `info` sets the
+/// type of the completion, and a `!` after the name marks the operation as final.
+fn verdict(object: Option<ObjectType>, operations: &[&str]) -> String {
     let events = |operation: &&str| {
-        let (asked, answer) = operation.split_once(" => ").expect("it has an answer");
-        let [process, name, request] = asked.splitn(3, ' ').collect::<Vec<_>>()[..] else {
-            panic!("{asked}")
+        let (invocation, result) = operation.split_once(" => ").expect("it has an answer");
+        let [process, name, request] = invocation.splitn(3, ' ').collect::<Vec<_>>()[..] else {
+            panic!("{invocation}")
         };
-        let (kind, answer) =
-            if matches!(answer, "fail" | "info") { (answer, request) } else { ("ok", answer) };
+        let (kind, result) =
+            if matches!(result, "fail" | "info") { (result, request) } else { ("ok", result) };
         let (name, is_final) = name.strip_suffix('!').map_or((name, false), |name| (name, true));
         let event = |kind, value| {
             format!(
                 "{{:process {process} :type :{kind} :f :{name} :value {value} :final? {is_final}}}\n"
             )
         };
-        event("invoke", request) + &event(kind, answer)
+        event("invoke", request) + &event(kind, result)
     };
     let history =
         read(&operations.iter().map(events).collect::<String>(), object).expect("it is a history");
-    let (initial, promise, limits) = (Initial::Usual, Promise::default(), Limits::NONE);
-    let question = Question { initial, promise, is_named: object.is_some(), limits };
-    let answer = question.ask(&history).expect("the question fits");
-    match (&answer.doubt, answer.is_violated()) {
+    let (initial, consistency, limits) =
+        (InitialValue::Default, ConsistencyModel::default(), Limits::NONE);
+    let query = HistoryQuery { initial, consistency, is_object_given: object.is_some(), limits };
+    let result = query.check(&history).expect("the question fits");
+    match (&result.inconclusive, result.is_violated()) {
         (Some(doubt), _) => format!("inconclusive: {doubt:?}"),
-        (None, true) => format!("violated: {}", answer.reason.unwrap_or_default()),
-        (None, false) => format!("holds: {}", answer.unchecked.join(", ")),
+        (None, true) => format!("violated: {}", result.reason.unwrap_or_default()),
+        (None, false) => format!("holds: {}", result.unchecked.join(", ")),
     }
 }
 
-/// Checks the verdict and a part of its reason, for each of several ends of a history.
+/// Appends each of `ends` to `start`, and asserts the verdict and a fragment of its reason.
 #[track_caller]
-fn check(start: &[&str], ends: &[(&[&str], &str, &str)]) {
-    for (end, word, part) in ends {
-        let said = verdict(None, &[start, end].concat());
-        assert!(said.starts_with(word) && said.contains(part), "{end:?}: {said}");
+fn assert_verdicts(start: &[&str], ends: &[(&[&str], &str, &str)]) {
+    for (end, expected, fragment) in ends {
+        let actual = verdict(None, &[start, end].concat());
+        assert!(actual.starts_with(expected) && actual.contains(fragment), "{end:?}: {actual}");
     }
 }
 
 #[test]
-fn a_broadcast_may_be_late_and_must_arrive() {
-    check(
+fn broadcast_may_be_delayed_but_not_lost() {
+    assert_verdicts(
         &[
             "0 broadcast 1 => 1",
             "1 broadcast 2 => info",
@@ -70,11 +72,11 @@ fn a_broadcast_may_be_late_and_must_arrive() {
 #[test]
 fn final_reads_make_sets_and_counters_eventually_consistent() {
     let stale = ["0 add 1 => 1", "1 read nil => []"];
-    check(
+    assert_verdicts(
         &stale,
         &[(&["1 read! nil => [1]"], "holds", ""), (&["1 read nil => [1]"], "violated", "")],
     );
-    check(
+    assert_verdicts(
         &["0 add 5 => 5", "1 add -2 => info", "2 read nil => 0"],
         &[
             (&["2 read! nil => 3", "0 read! nil => 5"], "holds", ""),
@@ -85,30 +87,30 @@ fn final_reads_make_sets_and_counters_eventually_consistent() {
 }
 
 #[test]
-fn a_bank_keeps_its_total() {
+fn bank_total_must_be_conserved() {
     let start = ["0 read nil => {0 10, 1 10}", "1 transfer {:from 0, :to 1, :amount 13} => info"];
-    check(
+    assert_verdicts(
         &start,
         &[
             (&["0 read nil => {0 7, 1 13}"], "holds", "which transfers"),
             (&["0 read nil => {0 7, 1 10}"], "violated", "a total of 17"),
-            (&["0 read nil => {0 20, 1 nil}"], "violated", "no integer"),
+            (&["0 read nil => {0 20, 1 nil}"], "violated", "non-integer"),
             (&["0 read nil => {0 -3, 1 23}"], "violated", "overdraft-bank"),
             (&[], "inconclusive", "--initial"),
         ],
     );
     let overdrawn = [start[0], start[1], "0 read nil => {0 -3, 1 23}"];
-    assert!(verdict(Some(Object::OverdraftBank), &overdrawn).starts_with("holds"));
+    assert!(verdict(Some(ObjectType::OverdraftBank), &overdrawn).starts_with("holds"));
 }
 
 #[test]
-fn logs_lose_skip_and_repeat_nothing() {
+fn kafka_logs_must_not_lose_skip_or_duplicate() {
     let (first, second) = (
         "1 poll [[:poll]] => [[:poll {7 [[0 :a]]}]]",
         "1 poll [[:poll]] => [[:poll {7 [[2 :b]]}]]",
     );
     let assign = "1 assign [7] => [7]";
-    check(
+    assert_verdicts(
         &[
             "0 send [[:send 7 :a]] => [[:send 7 [0 :a]]]",
             "0 send [[:send 7 :b]] => [[:send 7 [2 :b]]]",
@@ -135,8 +137,8 @@ fn logs_lose_skip_and_repeat_nothing() {
 }
 
 #[test]
-fn a_guess_at_the_meaning_of_an_answer_violates_nothing() {
-    check(
+fn ambiguous_results_cause_no_false_violations() {
+    assert_verdicts(
         &[],
         &[
             (&["0 incr nil => 1", "1 incr nil => 2"], "holds", ""),
@@ -155,7 +157,7 @@ fn a_guess_at_the_meaning_of_an_answer_violates_nothing() {
                 "holds",
                 "refusals of enqueue",
             ),
-            (&["0 append 1 => 7", "1 read nil => [1]"], "holds", "answers to append"),
+            (&["0 append 1 => 7", "1 read nil => [1]"], "holds", "results of append"),
         ],
     );
 }

@@ -1,49 +1,54 @@
-//! The clients of a run: each has one node, and one request at a time.
+//! The simulated clients: each talks to one node and has at most one request outstanding.
 //!
-//! Client k asks node k mod n. Only the first client of a node greets it and makes the last reads.
+//! Client k talks to node k mod n. Only a node's first client initialises it and makes the final
+//! reads.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use super::{INTERVAL, Item, NEAR, Phase, Run, SETTLING};
-use crate::moment::{Happened, spoken};
-use crate::process::Node;
-use crate::workload::answer::{Answer, Asked};
-use crate::workload::{Workload, advance, event};
+use super::{
+    CLIENT_DELAY, CONVERGENCE_TIMEOUT, MaelstromSimulation, RETRY_INTERVAL, ScheduledEvent,
+    SimulationPhase,
+};
+use crate::diagram_events::{NodeTraceEventKind, summarise_body};
+use crate::node_process::NodeProcess;
+use crate::workload::outcome::{CompletedRequest, RequestOutcome};
+use crate::workload::{Workload, advance_offsets, event};
 
-/// The time after which a client gives up, in microseconds.
+/// The timeout of a client request other than `init`, in microseconds.
 const TIMEOUT: u64 = 1_000_000;
 
-impl Run<'_> {
-    /// Tells each node who it is, and who its neighbours are.
-    pub(super) fn greet(&mut self) -> Result<(), String> {
+impl MaelstromSimulation<'_> {
+    /// Sends each node its `init` message and, for the broadcast workload, the `topology`.
+    pub(super) fn initialise_nodes(&mut self) -> Result<(), String> {
         let all: Vec<Json> = (0..self.plan.nodes).map(|at| self.init(at)).collect();
-        self.ask_all(|at| all[at].clone())?;
+        self.request_all(|at| all[at].clone())?;
         if let Some(topology) = self.topology() {
-            self.ask_all(|_| topology.clone())?;
+            self.request_all(|_| topology.clone())?;
         }
-        let Some(silent) = self.asked.iter().find(|one| one.reply().is_none()) else {
+        let Some(silent) = self.completed.iter().find(|one| one.reply().is_none()) else {
             return Ok(());
         };
         let (at, request) = (silent.node, silent.body["type"].as_str().unwrap_or_default());
         Err(format!(
             "n{at} does not answer `{request}`. It must print `{request}_ok` with `in_reply_to` \
              on one line, and flush its output{}",
-            self.nodes[at].as_ref().map(Node::last_errors).unwrap_or_default()
+            self.nodes[at].as_ref().map(NodeProcess::stderr_tail).unwrap_or_default()
         ))
     }
 
-    /// Waits until a store serves reads: its nodes may have to elect a leader first.
+    /// For `lin-kv`, waits until a read is served or `CONVERGENCE_TIMEOUT` has passed, because the
+    /// nodes may have to elect a leader first.
     pub(super) fn await_service(&mut self) -> Result<(), String> {
-        let end = self.now + SETTLING;
+        let end = self.now + CONVERGENCE_TIMEOUT;
         while self.plan.workload == Workload::LinKv && self.now < end {
-            self.asked.clear();
-            self.ask_all(|_| json!({"type": "read", "key": 0}))?;
-            if self.asked.iter().any(|one| one.answer.is_served()) {
+            self.completed.clear();
+            self.request_all(|_| json!({"type": "read", "key": 0}))?;
+            if self.completed.iter().any(|one| one.outcome.is_served()) {
                 break;
             }
-            self.idle(INTERVAL)?;
+            self.idle(RETRY_INTERVAL)?;
         }
         Ok(())
     }
@@ -53,32 +58,33 @@ impl Run<'_> {
         json!({"type": "init", "node_id": names[at], "node_ids": names})
     }
 
-    /// The message that arranges the nodes of a broadcast in a grid.
+    /// Returns the `topology` message, which arranges the nodes in a grid; `None` unless the
+    /// workload is broadcast.
     pub(super) fn topology(&self) -> Option<Json> {
         let n = self.plan.nodes;
         let width = (n - 1).isqrt() + 1;
         let neighbours = |at: usize| {
-            let is_near = |to: &usize| {
+            let is_adjacent = |to: &usize| {
                 (at / width).abs_diff(to / width) + (at % width).abs_diff(to % width) == 1
             };
-            (format!("n{at}"), (0..n).filter(is_near).map(|to| format!("n{to}")).collect())
+            (format!("n{at}"), (0..n).filter(is_adjacent).map(|to| format!("n{to}")).collect())
         };
         let grid: BTreeMap<String, Vec<String>> = (0..n).map(neighbours).collect();
         let is_wanted = self.plan.workload == Workload::Broadcast;
         is_wanted.then(|| json!({"type": "topology", "topology": grid}))
     }
 
-    /// Lets each client ask its node, and waits until all are answered or give up.
-    pub(super) fn ask_all(&mut self, request: impl Fn(usize) -> Json) -> Result<(), String> {
-        (0..self.plan.nodes).for_each(|at| self.ask(at, request(at)));
-        while self.clients.iter().any(|client| client.open.is_some()) {
-            self.step(self.now + INTERVAL)?;
+    /// Sends one request to each node, and waits until all are answered or time out.
+    pub(super) fn request_all(&mut self, request: impl Fn(usize) -> Json) -> Result<(), String> {
+        (0..self.plan.nodes).for_each(|at| self.send_request(at, request(at)));
+        while self.clients.iter().any(|client| client.pending.is_some()) {
+            self.step(self.now + RETRY_INTERVAL)?;
         }
         Ok(())
     }
 
-    /// Makes a message from a client to its node, with the next number.
-    pub(super) fn envelop(&mut self, client: usize, mut body: Json) -> Json {
+    /// Wraps `body` in a message from a client to its node, with a fresh `msg_id`.
+    pub(super) fn envelope(&mut self, client: usize, mut body: Json) -> Json {
         self.count += 1;
         body["msg_id"] = self.count.into();
         let node = self.node_of(client);
@@ -89,90 +95,96 @@ impl Run<'_> {
         client % self.plan.nodes
     }
 
-    /// The clients of a node.
+    /// Returns the clients of a node.
     pub(super) fn clients_of(&self, node: usize) -> impl Iterator<Item = usize> + use<> {
         (node..self.clients.len()).step_by(self.plan.nodes)
     }
 
-    fn ask(&mut self, client: usize, body: Json) {
-        self.note(client, &body, None);
-        let message = self.envelop(client, body.clone());
+    fn send_request(&mut self, client: usize, body: Json) {
+        self.record_history(client, &body, None);
+        let message = self.envelope(client, body.clone());
         let id = self.count;
-        let timeout = if body["type"] == "init" { SETTLING } else { TIMEOUT };
-        self.clients[client].open = Some((id, body));
-        self.push(NEAR, Item::Deliver(self.node_of(client), message, None));
-        self.push(timeout, Item::Expire(client, id));
+        let timeout = if body["type"] == "init" { CONVERGENCE_TIMEOUT } else { TIMEOUT };
+        self.clients[client].pending = Some((id, body));
+        self.push(CLIENT_DELAY, ScheduledEvent::Deliver(self.node_of(client), message, None));
+        self.push(timeout, ScheduledEvent::Timeout(client, id));
     }
 
-    /// Lets a client ask its next request, if it is time.
-    pub(super) fn next(&mut self, client: usize) {
-        if self.clients[client].open.is_some() || self.nodes[self.node_of(client)].is_none() {
+    /// Sends a client's next request, or schedules it if it is not yet due. Does nothing while the
+    /// client awaits a reply or its node is crashed.
+    pub(super) fn next_request(&mut self, client: usize) {
+        if self.clients[client].pending.is_some() || self.nodes[self.node_of(client)].is_none() {
             return;
         }
         let now = self.elapsed();
         let own = &mut self.clients[client];
         let Some(request) = own.requests.front().copied() else { return };
         if request.at > now {
-            return self.push(request.at - now, Item::Ask(client));
+            return self.push(request.at - now, ScheduledEvent::NextRequest(client));
         }
         own.requests.pop_front();
         own.request = request.number;
         let body = self.plan.workload.request(self.seed, request.number, &own.polled);
-        self.happens(self.node_of(client), Happened::Asked(spoken(&body)));
-        self.ask(client, body);
+        self.record_event(self.node_of(client), NodeTraceEventKind::Request(summarise_body(&body)));
+        self.send_request(client, body);
     }
 
-    pub(super) fn hear(&mut self, client: usize, body: Json) {
-        let is_this = |(id, _): &(u64, Json)| body["in_reply_to"] == *id;
-        if self.clients[client].open.as_ref().is_some_and(is_this) {
-            advance(&mut self.clients[client].polled, &body);
-            if self.phase != Phase::Start {
-                self.happens(self.node_of(client), Happened::Answered(spoken(&body)));
+    pub(super) fn receive_reply(&mut self, client: usize, body: Json) {
+        let is_reply = |(id, _): &(u64, Json)| body["in_reply_to"] == *id;
+        if self.clients[client].pending.as_ref().is_some_and(is_reply) {
+            advance_offsets(&mut self.clients[client].polled, &body);
+            if self.phase != SimulationPhase::Start {
+                self.record_event(
+                    self.node_of(client),
+                    NodeTraceEventKind::Response(summarise_body(&body)),
+                );
             }
-            self.close(client, Answer::of(body));
+            self.complete_request(client, RequestOutcome::from_reply(body));
         }
     }
 
-    /// Ends a client's request, and lets it go on.
-    pub(super) fn close(&mut self, client: usize, answer: Answer) {
-        let Some((_, body)) = self.clients[client].open.take() else { return };
-        self.note(client, &body, Some(&answer));
-        if answer == Answer::Unknown && self.phase != Phase::Start {
+    /// Completes a client's pending request, if any, with `answer`. In the workload phase, also
+    /// schedules its next one.
+    pub(super) fn complete_request(&mut self, client: usize, answer: RequestOutcome) {
+        let Some((_, body)) = self.clients[client].pending.take() else { return };
+        self.record_history(client, &body, Some(&answer));
+        if answer == RequestOutcome::Unknown && self.phase != SimulationPhase::Start {
             self.clients[client].process += self.clients.len();
         }
-        if self.phase == Phase::Load {
-            self.push(0, Item::Ask(client));
+        if self.phase == SimulationPhase::Load {
+            self.push(0, ScheduledEvent::NextRequest(client));
         }
-        let (node, is_last) = (self.node_of(client), self.phase == Phase::End);
-        self.asked.push(Asked { node, body, answer, is_last });
+        let (node, is_final) = (self.node_of(client), self.phase == SimulationPhase::End);
+        self.completed.push(CompletedRequest { node, body, outcome: answer, is_final });
     }
 
-    /// Adds the invocation of a request to the history, or its answer.
-    fn note(&mut self, client: usize, body: &Json, answer: Option<&Answer>) {
+    /// Appends the invocation of a request to the history, or its completion if `answer` is given.
+    /// Requests during initialisation are not recorded.
+    fn record_history(&mut self, client: usize, body: &Json, answer: Option<&RequestOutcome>) {
         let mut event = event(self.plan.workload, body, answer);
         event["process"] = self.clients[client].process.into();
         event["node"] = format!("n{}", self.node_of(client)).into();
         match self.phase {
-            Phase::Start => return,
-            Phase::Load => event["number"] = self.clients[client].request.into(),
-            Phase::End => event["final?"] = true.into(),
+            SimulationPhase::Start => return,
+            SimulationPhase::Load => event["number"] = self.clients[client].request.into(),
+            SimulationPhase::End => event["final?"] = true.into(),
         }
         self.history.extend([&event.to_string(), "\n"]);
     }
 
-    /// Makes the reads after the last fault. Logs are polled from their beginnings to their ends.
-    pub(super) fn read_last(&mut self) -> Result<(), String> {
+    /// Makes the final reads, after the last fault. Kafka logs are polled from start to end.
+    pub(super) fn final_reads(&mut self) -> Result<(), String> {
         self.clients.iter_mut().for_each(|client| client.polled.clear());
         let mut before = Vec::new();
-        // Each poll that goes on has a message more, unless a node makes some up.
+        // Each further poll needs at least one more message, unless a node invents messages.
         for _ in 0..=self.plan.requests.len() {
             let firsts = self.clients.iter().take(self.plan.nodes);
             let requests: Vec<Json> =
-                firsts.filter_map(|one| self.plan.workload.last_request(&one.polled)).collect();
+                firsts.filter_map(|one| self.plan.workload.final_request(&one.polled)).collect();
             if requests == before {
                 break;
             }
-            self.ask_all(|node| requests[node].clone())?;
+            self.request_all(|node| requests[node].clone())?;
             before = requests;
         }
         Ok(())

@@ -1,17 +1,17 @@
-//! The requests of the workload `kafka`, and their events in a history.
+//! Generates the requests of the `kafka` workload, and converts them to history events.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use crate::draw::Seed;
+use crate::random::Seed;
 
 const KEYS: [&str; 3] = ["0", "1", "2"];
 
 /// For each key, the last offset that a client has polled.
-pub(crate) type Positions = BTreeMap<String, i64>;
+pub(crate) type PolledOffsets = BTreeMap<String, i64>;
 
-pub(super) fn request(seed: Seed, number: usize, polled: &Positions) -> Json {
+pub(super) fn request(seed: Seed, number: usize, polled: &PolledOffsets) -> Json {
     let key = KEYS[seed.below(KEYS.len() as u64, ("key", number)) as usize];
     match seed.below(10, ("op", number)) {
         0..5 => json!({"type": "send", "key": key, "msg": number}),
@@ -21,25 +21,25 @@ pub(super) fn request(seed: Seed, number: usize, polled: &Positions) -> Json {
     }
 }
 
-/// The request for the messages after these positions.
-pub(super) fn poll(polled: &Positions) -> Json {
+/// Returns a `poll` request for the messages after the offsets in `polled`.
+pub(super) fn poll(polled: &PolledOffsets) -> Json {
     let next = |key| (key, polled.get(key).map_or(0, |last| last.saturating_add(1)));
     json!({"type": "poll", "offsets": BTreeMap::from(KEYS.map(next))})
 }
 
-/// Moves the positions of a client over the messages of an answer.
-pub(crate) fn advance(polled: &mut Positions, reply: &Json) {
+/// Records in `polled`, for each key, the offset of the last message in the reply to a Kafka poll.
+pub(crate) fn advance_offsets(polled: &mut PolledOffsets, reply: &Json) {
     polled.extend(messages(reply).map(|(key, offset, _)| (key.to_owned(), offset)));
 }
 
-/// True if a value has a list of pairs of offset and message for each key.
-pub(super) fn is_polled(value: &Json) -> bool {
+/// Returns whether `value` maps each key to a list of offset and message pairs.
+pub(super) fn is_poll_result(value: &Json) -> bool {
     let are_pairs = |all: &Vec<Json>| all.iter().all(|one| one[0].is_i64() && one.get(1).is_some());
     let is_log = |log: &Json| log.is_null() || log.as_array().is_some_and(are_pairs);
     value.as_object().is_some_and(|logs| logs.values().all(is_log))
 }
 
-/// The keys, offsets and messages in the answer to a poll.
+/// Returns the key, offset and message of each entry in the reply to a poll.
 fn messages(reply: &Json) -> impl Iterator<Item = (&str, i64, &Json)> {
     reply["msgs"].as_object().into_iter().flatten().flat_map(|(key, log)| {
         let pairs = log.as_array().into_iter().flatten();
@@ -47,7 +47,8 @@ fn messages(reply: &Json) -> impl Iterator<Item = (&str, i64, &Json)> {
     })
 }
 
-/// The name and the value of a request's event, or of its reply's.
+/// Returns the `f` and `value` of the history event for a request, or for its reply if one is
+/// given.
 pub(super) fn event(body: &Json, reply: Option<&Json>) -> (&'static str, Json) {
     match (body["type"].as_str().unwrap_or_default(), reply) {
         ("send", None) => ("send", json!([["send", body["key"], body["msg"]]])),

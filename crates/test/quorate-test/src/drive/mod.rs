@@ -1,79 +1,100 @@
-//! Nodes of Maelstrom's exercises as they are, on a network that fails.
+//! The `drive` and `replay` commands: run unmodified Maelstrom nodes on a simulated faulty network.
 
 pub(crate) mod args;
-mod picture;
-mod shown;
+mod report;
+mod to_trace;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use quorate_cli::program;
-use quorate_maelstrom::{Options, Outcome, Plan, Program, Verdict, run, shrink};
+use quorate_cli::executables;
+use quorate_maelstrom::{
+    NodeLaunchCommand, PlanGenerationOptions, RequestAndFaultPlan, RunOutcome, Verdict, run, shrink,
+};
 use serde::{Deserialize, Serialize};
 
 use self::args::{DriveArgs, ReplayArgs};
-use self::shown::{Origin, Repeats, Shown};
-use quorate_cli::failure::{Failure, exit};
-use quorate_cli::files;
-use quorate_cli::output::{Format, OutputArgs};
+use self::report::{MaelstromRunReport, Reproducibility, RunSizeBeforeShrinking};
+use quorate_cli::command_error::{CommandError, exit};
+use quorate_cli::file_io;
+use quorate_cli::output::{OutputArgs, OutputFormat};
 use quorate_cli::output::{colour, print};
 use quorate_cli::units::read_time;
 
-/// A run that can be made again.
+/// A simulated run of Maelstrom nodes, as saved by `drive --trace`, which `replay` can repeat.
 #[derive(Serialize, Deserialize)]
-struct Saved {
+struct SavedMaelstromRun {
     schema: String,
     command: Vec<String>,
-    /// The result of [`seal`] for the command.
+    /// The hash of the node command and this machine's boot id, from [`seal`]. It shows that the
+    /// file was written on this machine since its last boot. It is `None` if the boot id could not
+    /// be read.
     seal: Option<String>,
-    plan: Plan,
-    /// True if its answers were wrong.
+    plan: RequestAndFaultPlan,
+    /// Whether the run violated its workload's guarantees.
     failed: bool,
 }
 
-/// The longest time of a run without a violation that is repeated, to see whether it repeats.
-const SHORT: Duration = Duration::from_secs(2);
+/// The time within which the first run must finish for a run without a violation to be repeated as
+/// a test of determinism.
+const MAX_RERUN_TIME: Duration = Duration::from_secs(2);
 
-/// Runs nodes, and returns the exit code.
-pub(crate) fn drive(args: &DriveArgs) -> Result<u8, Failure> {
+/// Runs the `drive` command, which tests Maelstrom nodes on a simulated faulty network and shrinks
+/// a failing run. Returns the exit code.
+pub(crate) fn drive(args: &DriveArgs) -> Result<u8, CommandError> {
     let [svg, html, trace] = [&args.svg, &args.html, &args.trace].map(Clone::clone);
     let output =
         OutputArgs { format: args.format, svg, html, trace, quiet: args.quiet, verbose: false };
-    files::check_outputs(&output, args.history.as_deref().as_slice())?;
+    file_io::check_outputs(&output, args.history.as_deref().as_slice())?;
     if let Some(path) = &args.history {
-        files::check_output(path, &[])?;
+        file_io::check_output(path, &[])?;
     }
     if let Some(folder) = args.log.as_ref().filter(|folder| !folder.is_dir()) {
-        return Err(Failure::file(format!("{} is no folder: make it first", folder.display())));
+        return Err(CommandError::file(format!(
+            "{} is not a folder: create it first",
+            folder.display()
+        )));
     }
     let budget = read_time(&args.budget)?;
-    let program = Program { command: args.command.clone(), log: args.log.clone() };
+    let program = NodeLaunchCommand { command: args.command.clone(), log: args.log.clone() };
     let mut options = options(args)?;
-    let (began, mut runs) = (Instant::now(), 1);
-    let mut outcome =
-        run(&program, &Plan::new(&options)).map_err(|why| Failure::file(why.to_string()))?;
-    let is_short = began.elapsed() < SHORT;
+    let (started, mut runs) = (Instant::now(), 1);
+    let mut outcome = run(&program, &RequestAndFaultPlan::new(&options))
+        .map_err(|error| CommandError::file(error.to_string()))?;
+    let is_short = started.elapsed() < MAX_RERUN_TIME;
     while runs < args.runs && outcome.verdict == Verdict::Holds {
         (runs, options.seed) = (runs + 1, options.seed.wrapping_add(1));
-        outcome = run(&program, &Plan::new(&options)).map_err(|why| {
-            Failure::file(format!("{why}\nreproduce: {}", shown::reproduce(args, options.seed)))
+        outcome = run(&program, &RequestAndFaultPlan::new(&options)).map_err(|error| {
+            CommandError::file(format!(
+                "{error}\nreproduce: {}",
+                report::reproduce(args, options.seed)
+            ))
         })?;
     }
-    let mut origin = None;
-    if outcome.wrong().is_some() {
+    let mut unshrunk = None;
+    if outcome.violation().is_some() {
         let (faults, found) = (outcome.plan.faults(), Instant::now());
         outcome = shrink(&program, outcome, budget);
         let is_cut_short = found.elapsed() >= budget;
-        origin = Some(Origin { requests: options.requests, faults, is_cut_short });
+        unshrunk =
+            Some(RunSizeBeforeShrinking { requests: options.requests, faults, is_cut_short });
     }
-    let repeats = repeats(&Program { log: None, ..program }, &outcome, is_short);
-    let reproduce = shown::reproduce(args, options.seed);
-    present(
-        &Shown { command: &args.command, outcome: &outcome, runs, repeats, origin, reproduce },
+    let reproducibility =
+        test_reproducibility(&NodeLaunchCommand { log: None, ..program }, &outcome, is_short);
+    let reproduce = report::reproduce(args, options.seed);
+    report_run(
+        &MaelstromRunReport {
+            command: &args.command,
+            outcome: &outcome,
+            runs,
+            reproducibility,
+            unshrunk,
+            reproduce,
+        },
         &output,
     )?;
     if let Some(path) = &args.history {
-        files::write(path, outcome.history.as_bytes())?;
+        file_io::write(path, outcome.history.as_bytes())?;
     }
     Ok(match outcome.verdict {
         Verdict::Holds => exit::AS_EXPECTED,
@@ -82,9 +103,10 @@ pub(crate) fn drive(args: &DriveArgs) -> Result<u8, Failure> {
     })
 }
 
-/// The options of the first run.
-fn options(args: &DriveArgs) -> Result<Options, Failure> {
-    Ok(Options {
+/// Converts the arguments of the `drive` command to the parameters from which the first run's
+/// requests and faults are generated.
+fn options(args: &DriveArgs) -> Result<PlanGenerationOptions, CommandError> {
+    Ok(PlanGenerationOptions {
         workload: args.workload,
         consistency: args.consistency,
         time: args.time.as_deref().map(read_time).transpose()?,
@@ -93,90 +115,105 @@ fn options(args: &DriveArgs) -> Result<Options, Failure> {
         requests: args.requests as usize,
         seed: args.seed,
         loss: f64::from(args.loss) / 100.0,
-        twice: f64::from(args.duplicates) / 100.0,
-        cuts: args.partitions.into(),
+        duplication: f64::from(args.duplicates) / 100.0,
+        partitions: args.partitions.into(),
         crashes: args.crashes.into(),
         wipes: args.wipes.into(),
         pauses: args.pauses.into(),
     })
 }
 
-/// Finds out whether the plan of a run decides all its messages.
-fn repeats(program: &Program, outcome: &Outcome, is_short: bool) -> Repeats {
+/// Repeats a run with the same requests and faults to test whether the same messages are delivered.
+/// Runs with timers, and long runs without a violation, are not repeated.
+fn test_reproducibility(
+    program: &NodeLaunchCommand,
+    outcome: &RunOutcome,
+    is_short: bool,
+) -> Reproducibility {
     if outcome.used_timers {
-        return Repeats::Timers;
+        return Reproducibility::UsesTimers;
     }
-    if !is_short && outcome.wrong().is_none() {
-        return Repeats::NotTried;
+    if !is_short && outcome.violation().is_none() {
+        return Reproducibility::NotTried;
     }
     let is_same = run(program, &outcome.plan).is_ok_and(|again| again.messages == outcome.messages);
-    if is_same { Repeats::Exactly } else { Repeats::Differently }
+    if is_same { Reproducibility::Deterministic } else { Reproducibility::Nondeterministic }
 }
 
-/// Prints the result, and writes the files that are asked for.
-fn present(shown: &Shown<'_>, output: &OutputArgs) -> Result<(), Failure> {
+/// Prints the result of a Maelstrom run, and writes its SVG diagram, web page and replay file if
+/// they were requested.
+fn report_run(report: &MaelstromRunReport<'_>, output: &OutputArgs) -> Result<(), CommandError> {
     print(&match output.format {
-        Format::Json => format!("{}\n", shown.json()),
-        Format::Text => shown.text(output.quiet, colour()),
+        OutputFormat::Json => format!("{}\n", report.json()),
+        OutputFormat::Text => report.text(output.quiet, colour()),
     })?;
     if let Some(path) = &output.svg {
-        files::write(path, quorate_diagram::svg(&picture::trace(shown)).as_bytes())?;
+        file_io::write(path, quorate_diagram::svg(&to_trace::trace(report)).as_bytes())?;
     }
     if let Some(path) = &output.html {
-        files::write(path, quorate_diagram::html(&picture::trace(shown)).as_bytes())?;
+        file_io::write(path, quorate_diagram::html(&to_trace::trace(report)).as_bytes())?;
     }
     let Some(path) = &output.trace else { return Ok(()) };
-    let saved = Saved {
-        schema: files::DRIVE_SCHEMA.into(),
-        command: shown.command.into(),
-        seal: seal(shown.command),
-        plan: shown.outcome.plan.clone(),
-        failed: shown.outcome.wrong().is_some(),
+    let saved = SavedMaelstromRun {
+        schema: file_io::DRIVE_SCHEMA.into(),
+        command: report.command.into(),
+        seal: seal(report.command),
+        plan: report.outcome.plan.clone(),
+        failed: report.outcome.violation().is_some(),
     };
     let text = serde_json::to_string(&saved).map_err(|error| {
-        Failure::internal(format!("the run cannot be written as JSON: {error}"))
+        CommandError::internal(format!("the run cannot be written as JSON: {error}"))
     })?;
-    files::write(path, format!("{text}\n").as_bytes())
+    file_io::write(path, format!("{text}\n").as_bytes())
 }
 
-/// A hash of a command and of a random number that this machine has until it boots again. A file
-/// from elsewhere cannot have it, and so cannot make `replay` start a program.
+/// Hashes a command with this machine's random boot id. A file from elsewhere cannot contain the
+/// right hash, so it cannot make `replay` execute a program.
 fn seal(command: &[String]) -> Option<String> {
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
     Some(blake3::hash(format!("{boot}{command:?}").as_bytes()).to_string())
 }
 
-/// Makes a saved run again. It is reproduced if its verdict is the same.
-pub(crate) fn replay(args: &ReplayArgs) -> Result<u8, Failure> {
-    let saved = read(&args.file)?;
-    files::check_outputs(&args.output, &[&args.file])?;
+/// Runs the `replay` command, which repeats a saved Maelstrom run, and returns the exit code. The
+/// run counts as reproduced if both runs show a violation or neither does.
+pub(crate) fn replay(args: &ReplayArgs) -> Result<u8, CommandError> {
+    let saved = load_run(&args.file)?;
+    file_io::check_outputs(&args.output, &[&args.file])?;
     if args.command.is_empty() && (saved.seal.is_none() || saved.seal != seal(&saved.command)) {
-        return Err(Failure::usage(format!(
+        return Err(CommandError::usage(format!(
             "this run was saved on another machine or before a reboot, so its command {:?} is \
              not started. Name the node: {} replay {} -- COMMAND",
             saved.command.join(" "),
-            program::name(),
+            executables::name(),
             args.file.display()
         )));
     }
     let command = if args.command.is_empty() { &saved.command } else { &args.command };
-    let program = Program { command: command.clone(), log: None };
-    let outcome = run(&program, &saved.plan).map_err(|why| Failure::file(why.to_string()))?;
-    let repeats = if outcome.used_timers { Repeats::Timers } else { Repeats::NotTried };
-    let (origin, reproduce) = (None, String::new());
-    let shown = Shown { command, outcome: &outcome, runs: 1, repeats, origin, reproduce };
-    present(&shown, &args.output)?;
-    let is_same = outcome.wrong().is_some() == saved.failed;
+    let program = NodeLaunchCommand { command: command.clone(), log: None };
+    let outcome =
+        run(&program, &saved.plan).map_err(|error| CommandError::file(error.to_string()))?;
+    let reproducibility =
+        if outcome.used_timers { Reproducibility::UsesTimers } else { Reproducibility::NotTried };
+    let (unshrunk, reproduce) = (None, String::new());
+    let report = MaelstromRunReport {
+        command,
+        outcome: &outcome,
+        runs: 1,
+        reproducibility,
+        unshrunk,
+        reproduce,
+    };
+    report_run(&report, &args.output)?;
+    let is_same = outcome.violation().is_some() == saved.failed;
     Ok(if is_same { exit::AS_EXPECTED } else { exit::NOT_AS_EXPECTED })
 }
 
-/// Reads a saved run.
-fn read(path: &Path) -> Result<Saved, Failure> {
-    let (text, shown) = (files::read_text(path)?, path.display());
-    if files::Kind::of(path) != files::Kind::Drive {
-        let what = "is no run of `drive`; `quorate replay` repeats the traces of protocols";
-        return Err(Failure::file(format!("{shown} {what}")));
+fn load_run(path: &Path) -> Result<SavedMaelstromRun, CommandError> {
+    let (text, file_name) = (file_io::read_text(path)?, path.display());
+    if file_io::InputFileFormat::of(path) != file_io::InputFileFormat::Drive {
+        let problem = "was not saved by `drive`; use `quorate replay` for protocol traces";
+        return Err(CommandError::file(format!("{file_name} {problem}")));
     }
     serde_json::from_str(&text)
-        .map_err(|error| Failure::file(format!("{shown} is damaged: {error}")))
+        .map_err(|error| CommandError::file(format!("{file_name} is damaged: {error}")))
 }

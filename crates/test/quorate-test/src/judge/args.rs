@@ -1,80 +1,84 @@
-//! The options of `judge`.
+//! The command-line options of `judge`, which checks recorded histories against a consistency
+//! model.
 
 use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use quorate_history::{Format as HistoryFormat, Object, Promise};
+use quorate_history::{ConsistencyModel, HistoryFormat, ObjectType};
 
-use quorate_cli::output::Format;
+use quorate_cli::output::OutputFormat;
 
-/// A parser of words that each mean one of `all`.
+/// Returns a command-line parser that accepts the name of any element of `all`.
 pub(crate) fn one_of<T: Copy + Send + Sync + 'static>(
     all: &'static [T],
-    word: fn(T) -> &'static str,
-    about: fn(T) -> &'static str,
+    name: fn(T) -> &'static str,
+    description: fn(T) -> &'static str,
 ) -> impl TypedValueParser<Value = T> {
     let possible = all.iter().map(move |one| {
-        let value = PossibleValue::new(word(*one));
-        if about(*one).is_empty() { value } else { value.help(about(*one)) }
+        let value = PossibleValue::new(name(*one));
+        if description(*one).is_empty() { value } else { value.help(description(*one)) }
     });
-    PossibleValuesParser::new(possible.collect::<Vec<_>>()).try_map(move |said| {
-        all.iter().copied().find(|one| word(*one) == said).ok_or("there is no such word")
+    PossibleValuesParser::new(possible.collect::<Vec<_>>()).try_map(move |given| {
+        all.iter().copied().find(|one| name(*one) == given).ok_or("unknown value")
     })
 }
 
-/// The options of `judge`.
+/// The command-line options of `judge`, which checks recorded histories against a consistency
+/// model.
 #[derive(Args, Debug)]
 pub(crate) struct JudgeArgs {
-    /// Recorded histories, or the trace of a run (one file, or one for each process)
+    /// Recorded histories, or the trace of a run (one file, or one per process)
     ///
-    /// Histories can be logs of Jepsen, EDN or JSON with one event a line or one list, the
-    /// records of etcd's robustness tests, and the sessions of dbcop and Plume. A folder stands for
-    /// the history that a test left in it.
+    /// A history can be a Jepsen log, EDN or JSON with one event per line or one list of events,
+    /// the records of etcd's robustness tests, or the sessions of dbcop or Plume. For a folder, the
+    /// history that a test wrote into it is used.
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
-    /// The object that the clients used [default: recognised by the operations]
+    /// Type of the object that the clients used [default: inferred from the operations]
     #[arg(long, value_name = "OBJECT",
-        value_parser = one_of(&Object::ALL, Object::word, Object::about))]
-    pub(crate) model: Option<Object>,
-    /// The format of the histories [default: recognised by content]
+        value_parser = one_of(&ObjectType::ALL, ObjectType::name, ObjectType::description))]
+    pub(crate) model: Option<ObjectType>,
+    /// Format of the histories [default: detected from the content]
     #[arg(long, value_name = "FORMAT",
-        value_parser = one_of(&HistoryFormat::ALL, HistoryFormat::word, |_| ""))]
+        value_parser = one_of(&HistoryFormat::ALL, HistoryFormat::as_str, |_| ""))]
     pub(crate) format_in: Option<HistoryFormat>,
-    /// The names of operations that the history has as numbers, from 0 on: get,put,append
+    /// Names for numeric operation codes, starting at 0: get,put,append
     #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
     pub(crate) operations: Vec<String>,
-    /// The value that the object has at first, as it stands in the history; or `unknown`
+    /// Initial value of the object, written as in the history, or `unknown`
     ///
     /// For a semaphore it is the number of permits, and for a bank the total of its accounts.
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub(crate) initial: Option<String>,
-    /// The consistency level that the clients were promised
+    /// Consistency model or isolation level to check
     ///
     /// The first three are for single operations. For transactions they mean strict-serializable,
     /// strong-session-serializable and causal consistency. The others are for transactions only.
     #[arg(long, value_name = "LEVEL",
-        value_parser = one_of(&Promise::ALL, Promise::word, Promise::about),
+        value_parser = one_of(
+            &ConsistencyModel::ALL, ConsistencyModel::as_str, ConsistencyModel::description,
+        ),
         default_value = "linearizable")]
-    pub(crate) consistency: Promise,
-    /// Show an order that explains the answers, if there is one
+    pub(crate) consistency: ConsistencyModel,
+    /// Print a linearization or other legal order, if there is one
     #[arg(long)]
     pub(crate) explain: bool,
-    /// Save what the verifier has checked, as JSON: an order, or the operations that have none
+    /// Save the verified evidence as JSON: a legal order, or a set of operations without one
     #[arg(long, value_name = "FILE")]
     pub(crate) certificate: Option<PathBuf>,
-    /// Longest time for each history
+    /// Time limit for each history
     #[arg(long, value_name = "TIME", default_value = "60s")]
     pub(crate) budget: String,
-    /// Most memory for each history
+    /// Memory limit for each history
     #[arg(long, value_name = "SIZE", default_value = "2G")]
     pub(crate) memory: String,
-    /// Draw the smallest set of operations that is not linearizable, as SVG
+    /// Draw a minimal set of operations that shows the violation, as SVG
     #[arg(long, value_name = "FILE")]
     pub(crate) svg: Option<PathBuf>,
-    /// Form of the result
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    pub(crate) format: Format,
+    /// Output format of the report: text or JSON
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    pub(crate) format: OutputFormat,
     /// Print only the verdict
     #[arg(short, long)]
     pub(crate) quiet: bool,

@@ -1,27 +1,30 @@
-//! The verdict on one history, for programs.
+//! Formats the verdict on one history as JSON.
 
-use quorate_history::transactions::{Edge, Transaction};
-use quorate_history::{Operation, Order, Shows};
+use quorate_history::transactions::{DependencyEdge, Transaction};
+use quorate_history::{Operation, WitnessMinimality, WitnessOrder};
 use serde_json::{Value as Json, json};
 
-use super::{One, Recorded};
+use super::{CheckedHistory, OperationsOrTransactions};
 use quorate_cli::output::Verdict;
 
-impl One {
+impl CheckedHistory {
     pub(super) fn json(&self) -> Json {
         let witness = self.witness().map(|(witness, operations)| {
             let operations: Vec<Json> = operations.into_iter().map(operation_json).collect();
             json!({
                 "key": witness.key.as_ref().map(ToString::to_string),
                 "operations": operations,
-                "minimal": matches!(witness.shows, Shows::Least | Shows::Since(_)),
-                "because": self.because(),
-                "broke": witness.broke.and_then(|at| self.operations().get(at))
+                "minimal": matches!(
+                    witness.minimality,
+                    WitnessMinimality::Minimal | WitnessMinimality::SufficientSince(_)
+                ),
+                "because": self.explanation(),
+                "broke": witness.first_failure.and_then(|at| self.operations().get(at))
                     .map(operation_json),
                 "states": witness.states,
             })
         });
-        let order = |order: &Order| {
+        let order = |order: &WitnessOrder| {
             let operations = order.operations.iter().map(|at| &self.operations()[*at]);
             json!({
                 "key": order.key.as_ref().map(ToString::to_string),
@@ -30,24 +33,24 @@ impl One {
         };
         let mut json = json!({
             "file": self.file,
-            "object": self.object.word(),
+            "object": self.object.name(),
             "verdict": self.verdict().word(),
             "operations": self.counts.operations,
             "failed": self.counts.failed,
-            "keys": self.answer.judgement.keys,
+            "keys": self.result.check_result.keys,
             "processes": self.processes(),
-            "states": self.answer.judgement.configurations,
+            "states": self.result.check_result.configurations,
             "seconds": self.seconds,
-            "because": self.because(),
-            "notes": self.answer.notes,
-            "unchecked": self.answer.unchecked,
-            "verified": self.verdict() != Verdict::Inconclusive && self.answer.is_verified(),
-            "witness": witness.or_else(|| self.anomaly()),
+            "because": self.explanation(),
+            "notes": self.result.notes,
+            "unchecked": self.result.unchecked,
+            "verified": self.verdict() != Verdict::Inconclusive && self.result.is_verified(),
+            "witness": witness.or_else(|| self.anomaly_json()),
         });
-        if self.explains && self.verdict() == Verdict::Holds {
-            json["explained"] = self.answer.judgement.orders.iter().map(order).collect();
-            if let (Recorded::Transactions(all), Some(found)) =
-                (&self.recorded, &self.answer.certificate)
+        if self.show_order && self.verdict() == Verdict::Holds {
+            json["explained"] = self.result.check_result.orders.iter().map(order).collect();
+            if let (OperationsOrTransactions::Transactions(all), Some(found)) =
+                (&self.data, &self.result.certificate)
             {
                 let order = found.order.iter().map(|at| transaction_json(&all.get(*at)));
                 json["explained"] = json!([{"key": null, "order": order.collect::<Vec<Json>>()}]);
@@ -56,19 +59,19 @@ impl One {
         json
     }
 
-    /// An anomaly of transactions, for programs.
-    fn anomaly(&self) -> Option<Json> {
-        let (anomaly, transactions) = self.answer.anomaly.as_ref()?;
-        let edge = |edge: &Edge| {
-            let Edge { from, to, is_assumed, .. } = edge;
+    /// Returns the transaction anomaly as JSON, if there is one.
+    fn anomaly_json(&self) -> Option<Json> {
+        let (anomaly, transactions) = self.result.anomaly.as_ref()?;
+        let edge = |edge: &DependencyEdge| {
+            let DependencyEdge { from, to, is_assumed, .. } = edge;
             json!({"from": from, "to": to, "is": edge.label(), "assumed": is_assumed})
         };
         Some(json!({
             "anomaly": anomaly.name,
-            "breaks": anomaly.breaks.word(),
+            "breaks": anomaly.violated_level.as_str(),
             "transactions": transactions.iter().map(transaction_json).collect::<Vec<Json>>(),
             "cycle": anomaly.edges.iter().map(edge).collect::<Vec<Json>>(),
-            "because": anomaly.because,
+            "because": anomaly.explanation,
         }))
     }
 }

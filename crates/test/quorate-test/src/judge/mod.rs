@@ -1,109 +1,116 @@
-//! Histories of operations that a real system left: whether they keep what was promised.
+//! The command `quorate-test judge`: checks histories recorded from a real system against a
+//! consistency model.
 
 pub(crate) mod args;
 mod certificate;
 mod json;
-mod picture;
-mod recordings;
+mod load;
+mod witness_svg;
 
 use std::collections::HashMap;
 use std::fmt::Write;
 use std::path::Path;
 use std::time::Instant;
 
-use quorate_diagram::{Arrow, Transaction as Drawn, cycle_svg};
-use quorate_history::transactions::{Anomaly, Edge, Outcome, Transaction};
+use quorate_diagram::{CycleTransaction as DrawnTransaction, DependencyArrow, cycle_svg};
+use quorate_history::transactions::{Anomaly, DependencyEdge, Transaction, TransactionOutcome};
 use quorate_history::{
-    Answer, BadHistory, Counts, Doubt, Format, Initial, Limits, Object, Operation, Order, Promise,
-    Question, Spent, Value, Verdict as Found, Witness, brief, draw,
+    ConsistencyModel, HistoryError, HistoryFormat, HistoryQuery, HistoryQueryResult,
+    InconclusiveReason, InitialValue, Limits, ObjectType, Operation, OperationCounts, StopReason,
+    Value, Verdict as CheckerVerdict, ViolationWitness, WitnessOrder, abbreviate, draw_timeline,
 };
 use serde_json::{Value as Json, json};
 
 use self::args::JudgeArgs;
-use self::picture::picture;
-use self::recordings::{Read, Recorded, recordings};
-use quorate_cli::failure::{Failure, exit};
-use quorate_cli::files::{Kind, check_output, write};
-use quorate_cli::output::Format as Output;
-use quorate_cli::output::{Verdict, painted};
+use self::load::{LoadedHistory, OperationsOrTransactions, load_histories};
+use self::witness_svg::witness_svg;
+use quorate_cli::command_error::{CommandError, exit};
+use quorate_cli::executables::{QUORATE, name};
+use quorate_cli::file_io::{InputFileFormat, check_output, write};
+use quorate_cli::output::OutputFormat as Output;
+use quorate_cli::output::{Verdict, coloured};
 use quorate_cli::output::{colour, print};
-use quorate_cli::program::{QUORATE, name};
 use quorate_cli::text::{grouped, plural, quoted};
 use quorate_cli::units::{read_bytes, read_time};
 
-/// One history, and the answer.
-struct One {
+/// One history with the result of checking it.
+struct CheckedHistory {
     file: String,
-    recorded: Recorded,
-    object: Object,
-    counts: Counts,
-    /// The name of the consistency level.
+    data: OperationsOrTransactions,
+    object: ObjectType,
+    counts: OperationCounts,
+    /// The name of the consistency model or invariant that was checked.
     level: &'static str,
-    answer: Answer,
-    /// True if the order that explains it is to be shown.
-    explains: bool,
+    result: HistoryQueryResult,
+    /// Whether to print the legal order of operations that proves the history consistent
+    /// (`--explain`).
+    show_order: bool,
     seconds: f64,
 }
 
-/// What came of all files.
-pub(crate) struct Judged {
-    files: Vec<One>,
+/// The results of checking all the history files named on the command line.
+pub(crate) struct HistoryReport {
+    files: Vec<CheckedHistory>,
     reproduce: String,
 }
 
-/// Judges histories and prints the result, or passes traces on to the program that has their
-/// protocols. Returns the exit code.
-pub(crate) fn command(args: &JudgeArgs) -> Result<u8, Failure> {
+/// Runs `quorate-test judge` and returns the exit code. Histories are checked here; protocol traces
+/// are passed on to the program `quorate`, which has the protocols.
+pub(crate) fn command(args: &JudgeArgs) -> Result<u8, CommandError> {
     let named: Vec<&Path> = args.files.iter().map(|file| file.as_path()).collect();
-    if named.iter().any(|file| Kind::of(file) == Kind::Trace) {
-        return QUORATE.pass_on();
+    if named.iter().any(|file| InputFileFormat::of(file) == InputFileFormat::Trace) {
+        return QUORATE.forward();
     }
     args.svg.as_ref().map_or(Ok(()), |path| check_output(path, &named))?;
-    let judged = judge(args)?;
+    let report = check_files(args)?;
     print(&match args.format {
-        Output::Json => format!("{}\n", judged.json()),
-        Output::Text => judged.text(args.quiet, colour()),
+        Output::Json => format!("{}\n", report.json()),
+        Output::Text => report.text(args.quiet, colour()),
     })?;
-    match args.svg.as_ref().map(|path| (path, judged.svg())) {
+    match args.svg.as_ref().map(|path| (path, report.svg())) {
         Some((path, Some(picture))) => write(path, picture.as_bytes())?,
-        Some((path, None)) if args.format == Output::Text => print(&format!(
-            "there are no operations to draw that show a violation: {} was not written\n",
-            path.display()
-        ))?,
+        Some((path, None)) if args.format == Output::Text => {
+            print(&format!("there is no violation to draw: {} was not written\n", path.display()))?
+        }
         _ => {}
     }
-    Ok(judged.exit_code())
+    Ok(report.exit_code())
 }
 
-/// Judges every file.
-fn judge(args: &JudgeArgs) -> Result<Judged, Failure> {
+/// Checks every history file against the consistency model, and writes the evidence for the
+/// verdicts to the `--certificate` file, if one is requested.
+fn check_files(args: &JudgeArgs) -> Result<HistoryReport, CommandError> {
     if let Some(path) = &args.certificate {
         let others = args.files.iter().chain(&args.svg).map(|file| file.as_path());
         check_output(path, &others.collect::<Vec<&Path>>())?;
     }
-    let files = recordings(args)?.into_iter().map(|read| judge_one(args, read));
-    let files = files.collect::<Result<Vec<One>, _>>()?;
+    let files = load_histories(args)?.into_iter().map(|loaded| check_history(args, loaded));
+    let files = files.collect::<Result<Vec<CheckedHistory>, _>>()?;
     if let Some(path) = &args.certificate {
         let failed =
-            |error| Failure::file(format!("{} cannot be written: {error}", path.display()));
+            |error| CommandError::file(format!("{} cannot be written: {error}", path.display()));
         certificate::write(path, &files).map_err(failed)?;
     }
-    Ok(Judged { files, reproduce: reproduce(args) })
+    Ok(HistoryReport { files, reproduce: reproduce(args) })
 }
 
-fn judge_one(args: &JudgeArgs, read: Read) -> Result<One, Failure> {
+fn check_history(args: &JudgeArgs, loaded: LoadedHistory) -> Result<CheckedHistory, CommandError> {
     let started = Instant::now();
-    let Read { file, recorded, mut notes, gap, is_untimed, has_ties, is_named, bytes } = read;
+    let LoadedHistory { file, data, mut notes, gap, is_untimed, has_ties, is_object_given, bytes } =
+        loaded;
     let limits = limits(args, started)?;
-    let question = Question {
-        initial: initial(args, &recorded)?,
-        promise: if is_untimed { args.consistency.for_sessions() } else { args.consistency },
-        is_named,
+    let query = HistoryQuery {
+        initial: initial(args, &data)?,
+        consistency: if is_untimed { args.consistency.for_sessions() } else { args.consistency },
+        is_object_given,
         limits: Limits {
-            bytes: match recorded {
-                // A list that grows has its old and its new room for a moment.
-                Recorded::Operations(_) => limits.bytes.saturating_sub(bytes as usize) / 2,
-                Recorded::Transactions(_) => limits.bytes,
+            bytes: match data {
+                // Halve the limit, because a growing vector briefly holds both its old and its new
+                // allocation.
+                OperationsOrTransactions::Operations(_) => {
+                    limits.bytes.saturating_sub(bytes as usize) / 2
+                }
+                OperationsOrTransactions::Transactions(_) => limits.bytes,
             },
             shrinks: !args.quiet
                 || args.format != Output::Text
@@ -112,46 +119,55 @@ fn judge_one(args: &JudgeArgs, read: Read) -> Result<One, Failure> {
             ..limits
         },
     };
-    let (object, counts, answer) = match &recorded {
-        Recorded::Operations(history) => {
-            (history.object, Counts::of(history), question.ask(history))
+    let (object, counts, result) = match &data {
+        OperationsOrTransactions::Operations(history) => {
+            (history.object, OperationCounts::of(history), query.check(history))
         }
-        Recorded::Transactions(all) => {
-            let object = if all.has_lists() { Object::Lists } else { Object::Registers };
-            (object, Counts::of_transactions(all), question.ask_of_transactions(all))
+        OperationsOrTransactions::Transactions(all) => {
+            let object = if all.has_lists() { ObjectType::Lists } else { ObjectType::Registers };
+            (object, OperationCounts::of_transactions(all), query.check_transactions(all))
         }
     };
-    let mut answer = answer.map_err(|bad| Failure::file(format!("{file}:{bad}")))?;
-    if let Some(defect) = &answer.judgement.defect {
-        return Err(Failure::internal(format!(
-            "Quorate has a defect, and gives no verdict on {file}: {defect}. Please report \
+    let mut result = result.map_err(|error| CommandError::file(format!("{file}:{error}")))?;
+    if let Some(defect) = &result.check_result.defect {
+        return Err(CommandError::internal(format!(
+            "an internal error prevents a verdict on {file}: {defect}. Please report \
                  this with the file and the command `{}`.",
             reproduce(args)
         )));
     }
-    if has_ties && !answer.is_violated() {
-        answer.unchecked.push("the order of a process's operations that touch in time".into());
+    if has_ties && !result.is_violated() {
+        result.unchecked.push("program order between operations with equal timestamps".into());
     }
     if is_untimed {
-        answer.notes.retain(|note| !note.contains("concurrent"));
+        result.notes.retain(|note| !note.contains("concurrent"));
         notes.push(
-            "the history has sessions and no times, so each level keeps the order of sessions"
+            "the history has sessions but no timestamps, so each level includes session order"
                 .into(),
         );
     }
-    if let Some(line) = gap.filter(|_| answer.is_violated()) {
-        answer.doubt = Some(Doubt::Undecided(format!(
-            "no order explains it, but events are left out at line {line}, and these may \
-                 explain it; if none are, remove that line"
+    if let Some(line) = gap.filter(|_| result.is_violated()) {
+        result.inconclusive = Some(InconclusiveReason::Undecided(format!(
+            "the history is inconsistent, but the events omitted at line {line} may explain \
+             that; if none are omitted, remove that line"
         )));
     }
-    answer.notes.splice(..0, notes);
-    let (level, seconds) = (question.promise.name(object), started.elapsed().as_secs_f64());
-    Ok(One { file, recorded, object, counts, level, answer, explains: args.explain, seconds })
+    result.notes.splice(..0, notes);
+    let (level, seconds) = (query.consistency.name(object), started.elapsed().as_secs_f64());
+    Ok(CheckedHistory {
+        file,
+        data,
+        object,
+        counts,
+        level,
+        result,
+        show_order: args.explain,
+        seconds,
+    })
 }
 
-/// What judging a history may take.
-fn limits(args: &JudgeArgs, started: Instant) -> Result<Limits, Failure> {
+/// Returns the time and memory limits for one history, from `--budget` and `--memory`.
+fn limits(args: &JudgeArgs, started: Instant) -> Result<Limits, CommandError> {
     Ok(Limits {
         deadline: started.checked_add(read_time(&args.budget)?),
         bytes: usize::try_from(read_bytes(&args.memory)?).unwrap_or(usize::MAX),
@@ -159,23 +175,30 @@ fn limits(args: &JudgeArgs, started: Instant) -> Result<Limits, Failure> {
     })
 }
 
-/// The value that the object has at first.
-fn initial(args: &JudgeArgs, recorded: &Recorded) -> Result<Initial, Failure> {
-    let Some(text) = &args.initial else { return Ok(Initial::Usual) };
+/// Parses `--initial` into the initial value of the object.
+fn initial(
+    args: &JudgeArgs,
+    data: &OperationsOrTransactions,
+) -> Result<InitialValue, CommandError> {
+    let Some(text) = &args.initial else { return Ok(InitialValue::Default) };
     if text == "unknown" {
-        return Ok(Initial::Unknown);
+        return Ok(InitialValue::Unknown);
     }
-    let value: Value = text.parse().map_err(|bad: BadHistory| {
-        Failure::usage(format!("--initial {text}: {}; write it as in the history", bad.what))
+    let value: Value = text.parse().map_err(|error: HistoryError| {
+        CommandError::usage(format!(
+            "--initial {text}: {}; write it as in the history",
+            error.message
+        ))
     })?;
-    // A shell takes the quote marks of a string away.
+    // The shell strips the quotes of a string, so treat a bare word as a string if the history has
+    // strings.
     let is_text = |one: &Operation| matches!(one.call.written(), Some(Value::Text(_)));
-    let has_texts = match recorded {
-        Recorded::Operations(history) => history.operations.iter().any(is_text),
-        Recorded::Transactions(all) => all.has_value(&Value::Text(text.clone())),
+    let has_texts = match data {
+        OperationsOrTransactions::Operations(history) => history.operations.iter().any(is_text),
+        OperationsOrTransactions::Transactions(all) => all.has_value(&Value::Text(text.clone())),
     };
-    Ok(Initial::Value(match value {
-        Value::Word(word) if has_texts => Value::Text(word),
+    Ok(InitialValue::Value(match value {
+        Value::Symbol(word) if has_texts => Value::Text(word),
         value => value,
     }))
 }
@@ -188,43 +211,47 @@ fn reproduce(args: &JudgeArgs) -> String {
             let _ = write!(line, " --{option} {}", quoted(value));
         }
     };
-    add("model", args.model.map(Object::word));
-    add("format-in", args.format_in.map(Format::word));
+    add("model", args.model.map(ObjectType::name));
+    add("format-in", args.format_in.map(HistoryFormat::as_str));
     add("operations", Some(&*args.operations.join(",")).filter(|names| !names.is_empty()));
     add("initial", args.initial.as_deref());
-    let asked = Some(args.consistency).filter(|asked| *asked != Promise::default());
-    add("consistency", asked.map(Promise::word));
+    let model = Some(args.consistency).filter(|model| *model != ConsistencyModel::default());
+    add("consistency", model.map(ConsistencyModel::as_str));
     add("budget", Some(&*args.budget).filter(|budget| *budget != "60s"));
     add("memory", Some(&*args.memory).filter(|memory| *memory != "2G"));
     line
 }
 
-impl One {
-    /// Its single operations; none if it has transactions.
+impl CheckedHistory {
+    /// Returns the single operations of the history, or an empty slice if it consists of
+    /// transactions.
     fn operations(&self) -> &[Operation] {
-        match &self.recorded {
-            Recorded::Operations(history) => &history.operations,
-            Recorded::Transactions(_) => &[],
+        match &self.data {
+            OperationsOrTransactions::Operations(history) => &history.operations,
+            OperationsOrTransactions::Transactions(_) => &[],
         }
     }
 
     fn verdict(&self) -> Verdict {
-        match (&self.answer.doubt, &self.answer.judgement.verdict) {
-            (Some(_), _) | (None, Found::Inconclusive(_)) => Verdict::Inconclusive,
-            _ if self.answer.is_violated() => Verdict::Violated,
+        match (&self.result.inconclusive, &self.result.check_result.verdict) {
+            (Some(_), _) | (None, CheckerVerdict::Inconclusive(_)) => Verdict::Inconclusive,
+            _ if self.result.is_violated() => Verdict::Violated,
             _ => Verdict::Holds,
         }
     }
 
-    /// The operations that show a violation, or what speaks for a doubt.
-    fn witness(&self) -> Option<(&Witness, Vec<&Operation>)> {
-        let Found::Violated(witness) = &self.answer.judgement.verdict else { return None };
+    /// Returns the counterexample that the history check found, with its operations, even if the
+    /// verdict was downgraded to inconclusive.
+    fn witness(&self) -> Option<(&ViolationWitness, Vec<&Operation>)> {
+        let CheckerVerdict::Violated(witness) = &self.result.check_result.verdict else {
+            return None;
+        };
         let operations = witness.operations.iter().filter_map(|at| self.operations().get(*at));
         Some((witness, operations.collect()))
     }
 
     fn processes(&self) -> usize {
-        if let Recorded::Transactions(all) = &self.recorded {
+        if let OperationsOrTransactions::Transactions(all) = &self.data {
             return all.processes();
         }
         let mut names: Vec<_> = self.operations().iter().map(|one| &one.process).collect();
@@ -233,105 +260,111 @@ impl One {
         names.len()
     }
 
-    fn because(&self) -> String {
-        if let Some(doubt) = &self.answer.doubt {
-            return because(doubt);
+    fn explanation(&self) -> String {
+        if let Some(inconclusive) = &self.result.inconclusive {
+            return describe_inconclusive(inconclusive);
         }
-        if let Some((anomaly, _)) = &self.answer.anomaly {
+        if let Some((anomaly, _)) = &self.result.anomaly {
             return anomaly.to_string();
         }
-        match &self.answer.judgement.verdict {
-            Found::Holds => String::new(),
-            Found::Violated(witness) => match (&self.answer.reason, &self.recorded) {
-                (None, Recorded::Operations(history)) => witness.reason(history),
+        match &self.result.check_result.verdict {
+            CheckerVerdict::Holds => String::new(),
+            CheckerVerdict::Violated(witness) => match (&self.result.reason, &self.data) {
+                (None, OperationsOrTransactions::Operations(history)) => witness.reason(history),
                 (reason, _) => reason.clone().unwrap_or_default(),
             },
-            Found::Inconclusive(Spent::Memory) => "stopped by --memory".into(),
-            Found::Inconclusive(_) => "stopped by --budget".into(),
+            CheckerVerdict::Inconclusive(StopReason::Memory) => "stopped by --memory".into(),
+            CheckerVerdict::Inconclusive(_) => "stopped by --budget".into(),
         }
     }
 
     fn text(&self, quiet: bool, colour: bool) -> String {
-        let (counts, judgement) = (self.counts, &self.answer.judgement);
+        let (counts, check_result) = (self.counts, &self.result.check_result);
         let verdict = self.verdict();
         let mut out = format!(
             "{}: {} ({}: {}, {}",
-            painted(verdict.word(), verdict, colour),
+            coloured(verdict.word(), verdict, colour),
             self.level,
             self.file,
-            self.object.word(),
+            self.object.name(),
             plural(counts.operations as u128, "operation"),
         );
-        if judgement.keys > 1 {
-            let _ = write!(out, ", {}", plural(judgement.keys as u128, "key"));
+        if check_result.keys > 1 {
+            let _ = write!(out, ", {}", plural(check_result.keys as u128, "key"));
         }
         if counts.failed > 0 {
             let _ = write!(out, "; {} failed and left out", grouped(counts.failed as u128));
         }
-        if verdict == Verdict::Holds && !self.answer.unchecked.is_empty() {
-            let _ = write!(out, "; not checked: {}", self.answer.unchecked.join(", "));
+        if verdict == Verdict::Holds && !self.result.unchecked.is_empty() {
+            let _ = write!(out, "; not checked: {}", self.result.unchecked.join(", "));
         }
         out.push_str(")\n");
         if quiet {
             return out;
         }
         if verdict != Verdict::Holds {
-            let _ = writeln!(out, "  {}", self.because());
+            let _ = writeln!(out, "  {}", self.explanation());
         }
-        for note in &self.answer.notes {
+        for note in &self.result.notes {
             let _ = writeln!(out, "  note: {note}");
         }
-        if verdict == Verdict::Violated && !self.answer.is_verified() {
+        if verdict == Verdict::Violated && !self.result.is_verified() {
             out.push_str("  note: the verifier could not confirm this by trying every order\n");
         }
         if verdict == Verdict::Violated
             && let Some((witness, operations)) = self.witness()
         {
-            let _ = writeln!(out, "\n{}", draw(&operations));
+            let _ = writeln!(out, "\n{}", draw_timeline(&operations));
             for operation in operations {
-                let _ = writeln!(out, "  {}", line_of(operation));
+                let _ = writeln!(out, "  {}", describe_operation(operation));
             }
-            match &self.recorded {
-                Recorded::Operations(history) if self.object.invariant().is_none() => {
-                    let _ = writeln!(out, "  ({})\n", witness.assumes(history));
+            match &self.data {
+                OperationsOrTransactions::Operations(history)
+                    if self.object.invariant().is_none() =>
+                {
+                    let _ = writeln!(out, "  ({})\n", witness.minimality_note(history));
                 }
                 _ => out.push('\n'),
             }
         }
-        if let Some((_, transactions)) = &self.answer.anomaly {
+        if let Some((_, transactions)) = &self.result.anomaly {
             out.push('\n');
             for (at, one) in (1..).zip(transactions) {
-                let _ = writeln!(out, "  T{at}, {}", line_of_transaction(one));
+                let _ = writeln!(out, "  T{at}, {}", describe_transaction(one));
             }
             out.push('\n');
         }
-        out + &self.explained()
+        out + &self.witness_order_text()
     }
 
-    /// The orders that explain every answer, if they are asked for.
-    fn explained(&self) -> String {
+    /// Formats the legal orders of operations that prove the history consistent, if `--explain` was
+    /// given.
+    fn witness_order_text(&self) -> String {
         let mut out = String::new();
         let mut add = |of: String, count: usize, line: &dyn Fn(usize) -> String| {
-            let _ = writeln!(out, "\n  this order explains every answer{of}:");
-            (0..count.min(ORDER_MAX)).for_each(|at| _ = writeln!(out, "    {}", line(at)));
-            if count > ORDER_MAX {
-                let rest = grouped((count - ORDER_MAX) as u128);
+            let _ = writeln!(out, "\n  this order explains every result{of}:");
+            (0..count.min(MAX_PRINTED_OPERATIONS))
+                .for_each(|at| _ = writeln!(out, "    {}", line(at)));
+            if count > MAX_PRINTED_OPERATIONS {
+                let rest = grouped((count - MAX_PRINTED_OPERATIONS) as u128);
                 let _ = writeln!(out, "    and {rest} more (--certificate FILE has all)");
             }
         };
-        if !self.explains || self.verdict() != Verdict::Holds {
+        if !self.show_order || self.verdict() != Verdict::Holds {
             return String::new();
         }
-        for Order { key, process, operations } in &self.answer.judgement.orders {
+        for WitnessOrder { key, process, operations } in &self.result.check_result.orders {
             let of_key = key.iter().map(|key| format!(" of key {key}"));
             let of = of_key.chain(process.iter().map(|process| format!(" of process {process}")));
-            add(of.collect(), operations.len(), &|at| line_of(&self.operations()[operations[at]]));
+            add(of.collect(), operations.len(), &|at| {
+                describe_operation(&self.operations()[operations[at]])
+            });
         }
-        if let (Recorded::Transactions(all), Some(found)) =
-            (&self.recorded, &self.answer.certificate)
+        if let (OperationsOrTransactions::Transactions(all), Some(found)) =
+            (&self.data, &self.result.certificate)
         {
             add(String::new(), found.order.len(), &|at| {
-                line_of_transaction(&all.get(found.order[at]))
+                describe_transaction(&all.get(found.order[at]))
             });
         }
         out
@@ -341,45 +374,48 @@ impl One {
         if self.verdict() != Verdict::Violated {
             return None;
         }
-        if let Some((anomaly, transactions)) = &self.answer.anomaly {
-            return Some(self.cycle(anomaly, transactions));
+        if let Some((anomaly, transactions)) = &self.result.anomaly {
+            return Some(self.anomaly_svg(anomaly, transactions));
         }
         let (witness, operations) = self.witness()?;
         let lines: HashMap<u32, String> = (self.operations().iter())
             .map(|one| (one.invoked, format!("line {}", one.line)))
             .collect();
         let when = |event: u32| lines.get(&event).cloned().unwrap_or_default();
-        let broke = witness.broke.and_then(|at| self.operations().get(at));
-        picture(&self.heading(), &self.because(), &operations, broke, &when)
+        let first_failure = witness.first_failure.and_then(|at| self.operations().get(at));
+        witness_svg(&self.heading(), &self.explanation(), &operations, first_failure, &when)
     }
 
     fn heading(&self) -> String {
         let name = Path::new(&self.file).file_name().map(|name| name.to_string_lossy());
-        format!("{} breaks {}", name.as_deref().unwrap_or(&self.file), self.level)
+        format!("{} violates {}", name.as_deref().unwrap_or(&self.file), self.level)
     }
 
-    /// An anomaly of transactions as a picture.
-    fn cycle(&self, anomaly: &Anomaly, transactions: &[Transaction]) -> String {
-        let shown = |(at, one): (usize, &Transaction)| Drawn {
+    /// Draws a transaction anomaly as SVG.
+    fn anomaly_svg(&self, anomaly: &Anomaly, transactions: &[Transaction]) -> String {
+        let to_box = |(at, one): (usize, &Transaction)| DrawnTransaction {
             name: format!("T{at}"),
-            about: format!("process {}, line {}", one.process, one.line),
+            origin: format!("process {}, line {}", one.process, one.line),
             steps: one.steps.iter().map(ToString::to_string).collect(),
         };
-        // Those that only bear witness to a cycle are not drawn.
+        // Transactions that only provide evidence for an edge are not drawn.
         let drawn = if anomaly.edges.is_empty() {
             transactions
         } else {
             &transactions[..anomaly.edges.len()]
         };
-        let all: Vec<Drawn> = (1..).zip(drawn).map(shown).collect();
-        let arrow = |edge: &Edge| Arrow { label: edge.label(), because: edge.because.clone() };
-        let arrows: Vec<Arrow> = anomaly.edges.iter().map(arrow).collect();
+        let all: Vec<DrawnTransaction> = (1..).zip(drawn).map(to_box).collect();
+        let arrow = |edge: &DependencyEdge| DependencyArrow {
+            label: edge.label(),
+            explanation: edge.explanation.clone(),
+        };
+        let arrows: Vec<DependencyArrow> = anomaly.edges.iter().map(arrow).collect();
         let heading = format!("{}: {}", self.heading(), anomaly.name);
-        cycle_svg(&heading, &anomaly.because, &all, &arrows)
+        cycle_svg(&heading, &anomaly.explanation, &all, &arrows)
     }
 }
 
-fn line_of_transaction(one: &Transaction) -> String {
+fn describe_transaction(one: &Transaction) -> String {
     let steps: Vec<String> = one.steps.iter().map(ToString::to_string).collect();
     let process = if one.process == Value::Nil {
         String::new()
@@ -387,66 +423,72 @@ fn line_of_transaction(one: &Transaction) -> String {
         format!("process {}, ", one.process)
     };
     let outcome = match one.outcome {
-        Outcome::Committed => "",
-        Outcome::Unknown => ", not answered",
-        Outcome::Aborted => ", failed",
+        TransactionOutcome::Committed => "",
+        TransactionOutcome::Indeterminate => ", indeterminate",
+        TransactionOutcome::Aborted => ", failed",
     };
-    format!("line {}: {process}{}{outcome}", one.line, brief(&steps.join("; "), OPERATION_MAX))
+    format!(
+        "line {}: {process}{}{outcome}",
+        one.line,
+        abbreviate(&steps.join("; "), MAX_OPERATION_CHARS)
+    )
 }
 
-/// The largest number of operations of an order that are printed as text.
-const ORDER_MAX: usize = 100;
+/// The maximum number of operations that are printed as text from the legal order that proves a
+/// history consistent.
+const MAX_PRINTED_OPERATIONS: usize = 100;
 
-/// The longest operation that is printed in a line, in characters.
-const OPERATION_MAX: usize = 100;
+/// The maximum length of a printed operation, in characters.
+const MAX_OPERATION_CHARS: usize = 100;
 
-fn line_of(one: &Operation) -> String {
-    let open = if one.returned.is_none() { ", not answered" } else { "" };
+fn describe_operation(one: &Operation) -> String {
+    let open = if one.returned.is_none() { ", indeterminate" } else { "" };
     let call = one.call.to_string();
-    let call = brief(&call, OPERATION_MAX);
+    let call = abbreviate(&call, MAX_OPERATION_CHARS);
     format!("line {}: process {}, {call}{open}", one.line, one.process)
 }
 
-/// The reason of a doubt, and the option that settles it.
-fn because(doubt: &Doubt) -> String {
-    match doubt {
-        Doubt::NoEvidence(reason) => format!("it shows nothing: {reason}"),
-        Doubt::Initial(Some(value), line) => format!(
-            "the operation of line {line} found {value} before anybody had asked to write it; if \
-             that was there at first, add --initial {}, and if not, --initial nil",
+/// Explains why a history got no verdict, and names the option that would settle it, if there is
+/// one.
+fn describe_inconclusive(inconclusive: &InconclusiveReason) -> String {
+    match inconclusive {
+        InconclusiveReason::Vacuous(reason) => format!("the history is vacuous: {reason}"),
+        InconclusiveReason::UnwrittenInitial(Some(value), line) => format!(
+            "the operation of line {line} read {value} before any write of it was invoked; if \
+             that is the initial value, add --initial {}, and if not, --initial nil",
             quoted(&value.to_string())
         ),
-        Doubt::Initial(None, line) => format!(
-            "the operation of line {line} found a value before anybody had asked to write it; if \
-             such values were there at first, add --initial unknown, and if not, --initial nil"
+        InconclusiveReason::UnwrittenInitial(None, line) => format!(
+            "the operation of line {line} read a value before any write of it was invoked; if \
+             such values are initial values, add --initial unknown, and if not, --initial nil"
         ),
-        Doubt::Undecided(why) => why.clone(),
-        Doubt::Permits(permits) => format!(
-            "with {permits} permits or more there is an order: give their number with --initial"
+        InconclusiveReason::Undecided(why) => why.clone(),
+        InconclusiveReason::Permits(permits) => format!(
+            "the history holds with {permits} or more permits: give their number with --initial"
         ),
-        Doubt::Object(object) => {
-            let guessed = if *object == Object::FetchAndAdd { "counter" } else { "lock" };
+        InconclusiveReason::Object(object) => {
+            let guessed = if *object == ObjectType::FetchAndAdd { "counter" } else { "lock" };
             format!(
                 "as a {} it holds, as a {guessed} it is violated: name one with --model ({}, \
                  {guessed})",
-                object.word().replace("-lock", " lock"),
-                object.word()
+                object.name().replace("-lock", " lock"),
+                object.name()
             )
         }
     }
 }
 
-impl Judged {
-    /// The worst of all files.
+impl HistoryReport {
+    /// Returns the worst verdict over all files.
     fn verdict(&self) -> Verdict {
         let has = |verdict| self.files.iter().any(|one| one.verdict() == verdict);
         let worst = [Verdict::Violated, Verdict::Inconclusive].into_iter().find(|one| has(*one));
         worst.unwrap_or(Verdict::Holds)
     }
 
-    /// The first violation as a picture.
+    /// Draws the first violation as SVG.
     pub(crate) fn svg(&self) -> Option<String> {
-        self.files.iter().find_map(One::svg)
+        self.files.iter().find_map(CheckedHistory::svg)
     }
 
     pub(crate) fn exit_code(&self) -> u8 {
@@ -482,7 +524,7 @@ impl Judged {
         });
         let level = self.files.first().map_or("linearizability", |one| one.level);
         let name = level.replace(' ', "-");
-        let states: u64 = self.files.iter().map(|one| one.answer.judgement.configurations).sum();
+        let states: u64 = self.files.iter().map(|one| one.result.check_result.configurations).sum();
         let seconds: f64 = self.files.iter().map(|one| one.seconds).sum();
         json!({
             "schema": "quorate/verdict",
@@ -494,7 +536,7 @@ impl Judged {
                 "runs": self.files.len(), "states": states, "transitions": 0, "depth": 0,
                 "seconds": seconds,
             },
-            "histories": self.files.iter().map(One::json).collect::<Vec<Json>>(),
+            "histories": self.files.iter().map(CheckedHistory::json).collect::<Vec<Json>>(),
             "reproduce": self.reproduce,
         })
     }

@@ -1,14 +1,14 @@
-//! The options of `trace`.
+//! The command-line options of `trace`, which checks the event log of a Raft implementation.
 
 use std::path::PathBuf;
 
 use clap::Args;
 
-use quorate_cli::output::Format;
+use quorate_cli::output::OutputFormat;
 
-/// The options of `trace`.
+/// The command-line options of `trace`, which checks the event log of a Raft implementation.
 #[derive(Args, Debug)]
-pub(crate) struct TraceArgs {
+pub(crate) struct RaftTraceCheckArgs {
     /// The log of a run, plain or compressed with gzip; several if each node wrote its own
     /// [default: standard input]
     #[arg(value_name = "LOG")]
@@ -16,9 +16,9 @@ pub(crate) struct TraceArgs {
     /// Draw the events that led to a violation, as SVG
     #[arg(long, value_name = "FILE")]
     pub(crate) svg: Option<PathBuf>,
-    /// Form of the result
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    pub(crate) format: Format,
+    /// Output format of the report: text or JSON
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    pub(crate) format: OutputFormat,
     /// Print only the verdict
     #[arg(short, long)]
     pub(crate) quiet: bool,

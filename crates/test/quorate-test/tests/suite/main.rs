@@ -1,11 +1,11 @@
-//! The program as its users meet it: words in, text and exit codes out.
+//! End-to-end tests of `quorate-test`: arguments in, output and exit codes out.
 
-mod drives;
-mod histories;
+mod drive_command;
+mod judge_command;
 #[allow(dead_code)]
 #[path = "../../../../model/quorate/tests/suite/program.rs"]
 mod program;
-mod raft_logs;
+mod trace_command;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-test");
 

@@ -1,33 +1,35 @@
-//! The events that CCF writes if it is built with `CCF_RAFT_TRACING`.
+//! Parses the events that Microsoft's CCF logs when built with `CCF_RAFT_TRACING`.
 //!
-//! CCF differs from Raft in three ways that matter here. Only a signature commits the entries
-//! before it, and a node drops the entries after its last signature when it changes its role. A
-//! vote is logged by its receiver alone. And an event is logged before its effect.
+//! CCF differs from Raft in three relevant ways. Entries are committed only by a later signature
+//! entry, and a node drops those after its last signature when its role changes. A vote is logged
+//! only by its receiver. And an event is logged before it takes effect.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use crate::event::{Body, Event, Line, Message, Role, State, What};
-use crate::names::{Names, named};
+use crate::event::{
+    Message, MessageBody, RaftEvent, RaftEventKind, RaftState, Role, TraceLocation,
+};
+use crate::node_names::{NodeNames, intern_node};
 
 #[derive(Deserialize)]
-struct Raw {
+struct CcfTraceEvent {
     function: String,
-    state: RawState,
-    packet: Option<Packet>,
+    state: CcfNodeState,
+    packet: Option<CcfRaftMessage>,
     #[serde(default)]
     from_node_id: String,
     #[serde(default)]
     to_node_id: String,
     #[serde(default)]
-    configurations: Vec<Configuration>,
-    args: Option<Arguments>,
+    configurations: Vec<CcfMembershipConfiguration>,
+    args: Option<CcfEventArguments>,
 }
 
 #[derive(Deserialize)]
-struct RawState {
+struct CcfNodeState {
     node_id: String,
     leadership_state: String,
     current_view: u64,
@@ -38,18 +40,18 @@ struct RawState {
 }
 
 #[derive(Deserialize)]
-struct Configuration {
+struct CcfMembershipConfiguration {
     nodes: BTreeMap<String, IgnoredAny>,
 }
 
 #[derive(Deserialize)]
-struct Arguments {
+struct CcfEventArguments {
     idx: Option<u64>,
 }
 
 #[derive(Deserialize)]
 #[serde(tag = "msg")]
-enum Packet {
+enum CcfRaftMessage {
     #[serde(rename = "raft_append_entries")]
     Append { term: u64, idx: u64, prev_idx: u64, prev_term: u64, leader_commit_idx: u64 },
     #[serde(rename = "raft_append_entries_response")]
@@ -60,60 +62,74 @@ enum Packet {
         last_committable_idx: u64,
         term_of_last_committable_idx: u64,
         #[serde(default)]
-        election_type: Election,
+        election_type: CcfElectionType,
     },
     #[serde(rename = "raft_request_vote_response")]
     Vote {
         term: u64,
         vote_granted: bool,
         #[serde(default)]
-        election_type: Election,
+        election_type: CcfElectionType,
     },
     #[serde(other)]
     Other,
 }
 
-/// The kind of an election. No rule is about the others, which only ask whether it could be won.
+/// The type of an election in a CCF trace. The checker considers only regular votes, and ignores
+/// others such as PreVote.
 #[derive(Deserialize, Default)]
-enum Election {
+enum CcfElectionType {
     #[default]
     RegularVote,
     #[serde(other)]
     Other,
 }
 
-impl Packet {
-    /// The term and the content, if the rules are about such messages.
-    fn read(self) -> Option<(u64, Body)> {
+impl CcfRaftMessage {
+    /// Returns the term and body of a Raft message from a CCF trace, or `None` if the checker
+    /// ignores such messages.
+    fn read(self) -> Option<(u64, MessageBody)> {
         Some(match self {
             Self::Append { term, idx, prev_idx: before, prev_term, leader_commit_idx: commit } => {
                 let entries = idx.saturating_sub(before);
-                (term, Body::Append { before, before_term: prev_term, entries, commit })
+                (term, MessageBody::Append { prev_index: before, prev_term, entries, commit })
             }
-            Self::Response { term, last_log_idx: upto, success } => {
-                (term, if success == "OK" { Body::Stored { upto } } else { Body::Rejected })
-            }
+            Self::Response { term, last_log_idx: upto, success } => (
+                term,
+                if success == "OK" {
+                    MessageBody::AppendAccepted { match_index: upto }
+                } else {
+                    MessageBody::AppendRejected
+                },
+            ),
             Self::RequestVote {
                 term,
                 last_committable_idx: last,
                 term_of_last_committable_idx: last_term,
-                election_type: Election::RegularVote,
-            } => (term, Body::RequestVote { last, last_term }),
-            Self::Vote { term, vote_granted: granted, election_type: Election::RegularVote } => {
-                (term, Body::Vote { granted })
-            }
+                election_type: CcfElectionType::RegularVote,
+            } => (term, MessageBody::RequestVote { last, last_term }),
+            Self::Vote {
+                term,
+                vote_granted: granted,
+                election_type: CcfElectionType::RegularVote,
+            } => (term, MessageBody::Vote { granted }),
             _ => return None,
         })
     }
 }
 
-/// The event that a line has as the value of `msg`; `None` if it is in the middle of a step.
-pub(crate) fn read(text: &[u8], line: Line, names: &mut Names) -> Result<Option<Event>, String> {
-    let raw: Raw = serde_json::from_slice(text).map_err(|error| {
+/// Parses the `msg` field of a line of a CCF trace into a Raft event. Returns `None` for an event
+/// that the checker ignores, such as one in the middle of a step.
+pub(crate) fn read(
+    text: &[u8],
+    line: TraceLocation,
+    names: &mut NodeNames,
+) -> Result<Option<RaftEvent>, String> {
+    let raw: CcfTraceEvent = serde_json::from_slice(text).map_err(|error| {
         let why = error.to_string();
         format!("this is no event of CCF: {}", why.split(" at line ").next().unwrap_or_default())
     })?;
-    let mut name = |text: &str| named(names, text.as_bytes());
+    let mut name = |text: &str| intern_node(names, text.as_bytes());
     let (node, own) = (name(&raw.state.node_id)?, raw.state);
     let role = match own.leadership_state.as_str() {
         "Leader" => Role::Leader,
@@ -121,15 +137,15 @@ pub(crate) fn read(text: &[u8], line: Line, names: &mut Names) -> Result<Option<
         _ => Role::Follower,
     };
     let verb = raw.function.split('_').next().unwrap_or_default();
-    let what = match (verb, raw.packet.and_then(Packet::read)) {
+    let what = match (verb, raw.packet.and_then(CcfRaftMessage::read)) {
         ("send", Some((term, body))) => {
-            What::Send(Message { from: node, to: name(&raw.to_node_id)?, term, body })
+            RaftEventKind::Send(Message { from: node, to: name(&raw.to_node_id)?, term, body })
         }
         ("recv", Some((term, body))) => {
-            What::Receive(Message { from: name(&raw.from_node_id)?, to: node, term, body })
+            RaftEventKind::Receive(Message { from: name(&raw.from_node_id)?, to: node, term, body })
         }
-        ("become", _) => What::Step,
-        ("replicate" | "commit" | "bootstrap", _) if role == Role::Leader => What::Step,
+        ("become", _) => RaftEventKind::Step,
+        ("replicate" | "commit" | "bootstrap", _) if role == Role::Leader => RaftEventKind::Step,
         _ => return Ok(None),
     };
     // Each configuration needs a majority. Of more than two, the oldest and the newest are checked.
@@ -137,10 +153,10 @@ pub(crate) fn read(text: &[u8], line: Line, names: &mut Names) -> Result<Option<
     let ends = [raw.configurations.first(), raw.configurations.iter().skip(1).next_back()];
     for (set, configuration) in voters.iter_mut().zip(ends.into_iter().flatten()) {
         for voter in configuration.nodes.keys() {
-            *set |= name(voter)?.alone();
+            *set |= name(voter)?.singleton();
         }
     }
-    let state = State {
+    let state = RaftState {
         term: own.current_view,
         vote: None,
         commit: raw.args.and_then(|args| args.idx).unwrap_or(own.commit_idx),
@@ -149,5 +165,5 @@ pub(crate) fn read(text: &[u8], line: Line, names: &mut Names) -> Result<Option<
         role,
         voters,
     };
-    Ok(Some(Event { line, node, what, state }))
+    Ok(Some(RaftEvent { line, node, kind: what, state }))
 }

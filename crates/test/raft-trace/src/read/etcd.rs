@@ -1,16 +1,18 @@
-//! The events that etcd-io/raft writes if it is built with the tag `with_tla`.
+//! Parses the events that etcd-io/raft logs when built with the tag `with_tla`.
 //!
-//! Its log shows what a node is about to send, not what has left: whatever nobody has received may
-//! be forgotten in a crash.
+//! The trace shows messages when they are queued, not when they leave, so a crash may undo any that
+//! nobody has received.
 
-use crate::event::{Body, Event, Line, Message, Nodes, Role, State, What};
-use crate::names::{Names, named};
-use crate::read::scan::Scan;
-use crate::read::voters::Voters;
+use crate::event::{
+    Message, MessageBody, NodeBitSet, RaftEvent, RaftEventKind, RaftState, Role, TraceLocation,
+};
+use crate::node_names::{NodeNames, intern_node};
+use crate::read::json_scanner::JsonScanner;
+use crate::read::voters::ParsedVoterSetCache;
 
-/// The fields that are read of an event.
+/// The fields of an etcd trace event that the rules need.
 #[derive(Default)]
-struct Raw<'a> {
+struct EtcdTraceEventFields<'a> {
     name: &'a [u8],
     node: &'a [u8],
     term: u64,
@@ -19,11 +21,11 @@ struct Raw<'a> {
     role: &'a [u8],
     last: u64,
     voters: &'a [u8],
-    message: Option<RawMessage<'a>>,
+    message: Option<EtcdMessageFields<'a>>,
 }
 
 #[derive(Default)]
-struct RawMessage<'a> {
+struct EtcdMessageFields<'a> {
     kind: &'a [u8],
     term: u64,
     from: &'a [u8],
@@ -35,31 +37,32 @@ struct RawMessage<'a> {
     is_rejected: bool,
 }
 
-/// The state that is kept from line to line.
+/// A parser of etcd's trace events, with the state that it keeps between lines.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Etcd {
-    /// The nodes that are being created: their state is not loaded yet.
-    starting: Nodes,
-    /// The nodes that have had a line.
-    seen: Nodes,
+pub(crate) struct EtcdRaftTraceParser {
+    /// The nodes that are starting and have not loaded their state yet.
+    starting: NodeBitSet,
+    /// The nodes that have appeared in the trace.
+    seen: NodeBitSet,
 }
 
-impl Etcd {
-    /// The event that a line has as the value of `event`; `None` if it says nothing new.
+impl EtcdRaftTraceParser {
+    /// Parses the `event` field of a line of an etcd trace into a Raft event. Returns `None` for an
+    /// event that should be skipped, such as one during a node's start.
     pub(crate) fn read(
         &mut self,
-        scan: &mut Scan<'_>,
-        line: Line,
-        names: &mut Names,
-        voters: &mut Voters,
-    ) -> Result<Option<Event>, String> {
+        scan: &mut JsonScanner<'_>,
+        line: TraceLocation,
+        names: &mut NodeNames,
+        voters: &mut ParsedVoterSetCache,
+    ) -> Result<Option<RaftEvent>, String> {
         let Some(raw) = event(scan) else {
             return Err(format!("the value of `{}` is not one of etcd's events", scan.field()));
         };
-        let node = named(names, raw.node)?;
-        let state = State {
+        let node = intern_node(names, raw.node)?;
+        let state = RaftState {
             term: raw.term,
-            vote: if raw.vote == b"0" { None } else { Some(named(names, raw.vote)?) },
+            vote: if raw.vote == b"0" { None } else { Some(intern_node(names, raw.vote)?) },
             commit: raw.commit,
             last: raw.last,
             signed: None,
@@ -74,35 +77,35 @@ impl Etcd {
             },
             voters: voters.read(raw.voters, names)?,
         };
-        let is_first = self.seen & node.alone() == 0;
-        self.seen |= node.alone();
+        let is_first = self.seen & node.singleton() == 0;
+        self.seen |= node.singleton();
         let what = match (raw.name, raw.message) {
-            // The log begins during a restart, before the term and the commit index are loaded.
+            // The trace starts during a restart, before the term and the commit index are loaded.
             (b"ApplyConfChange", _) if is_first && raw.term == 0 => return Ok(None),
             (b"InitState", _) => {
-                self.starting |= node.alone();
+                self.starting |= node.singleton();
                 return Ok(None);
             }
-            (b"BecomeFollower", _) if self.starting & node.alone() != 0 => {
-                self.starting &= !node.alone();
-                What::Start
+            (b"BecomeFollower", _) if self.starting & node.singleton() != 0 => {
+                self.starting &= !node.singleton();
+                RaftEventKind::Start
             }
-            _ if self.starting & node.alone() != 0 => return Ok(None),
-            // The log begins within a step. Its cause is not shown, and its effects are to come.
+            _ if self.starting & node.singleton() != 0 => return Ok(None),
+            // The trace starts within a step, whose cause is missing and whose effects follow.
             (b"BecomeFollower", _) if is_first && raw.term > 0 => return Ok(None),
             (name, Some(message)) => match message.read(names)? {
-                Some(message) if name.starts_with(b"Send") => What::Send(message),
-                Some(message) if name.starts_with(b"Receive") => What::Receive(message),
-                _ => What::Step,
+                Some(message) if name.starts_with(b"Send") => RaftEventKind::Send(message),
+                Some(message) if name.starts_with(b"Receive") => RaftEventKind::Receive(message),
+                _ => RaftEventKind::Step,
             },
-            _ => What::Step,
+            _ => RaftEventKind::Step,
         };
-        Ok(Some(Event { line, node, what, state }))
+        Ok(Some(RaftEvent { line, node, kind: what, state }))
     }
 }
 
-fn event<'a>(scan: &mut Scan<'a>) -> Option<Raw<'a>> {
-    let mut raw = Raw::default();
+fn event<'a>(scan: &mut JsonScanner<'a>) -> Option<EtcdTraceEventFields<'a>> {
+    let mut raw = EtcdTraceEventFields::default();
     scan.object(|scan, name| {
         match name {
             b"name" => raw.name = scan.string()?,
@@ -127,8 +130,8 @@ fn event<'a>(scan: &mut Scan<'a>) -> Option<Raw<'a>> {
     Some(raw)
 }
 
-fn message<'a>(scan: &mut Scan<'a>) -> Option<RawMessage<'a>> {
-    let mut raw = RawMessage::default();
+fn message<'a>(scan: &mut JsonScanner<'a>) -> Option<EtcdMessageFields<'a>> {
+    let mut raw = EtcdMessageFields::default();
     scan.object(|scan, name| {
         match name {
             b"type" => raw.kind = scan.string()?,
@@ -139,7 +142,7 @@ fn message<'a>(scan: &mut Scan<'a>) -> Option<RawMessage<'a>> {
             b"logTerm" => raw.log_term = scan.number()?,
             b"index" => raw.index = scan.number()?,
             b"commit" => raw.commit = scan.number()?,
-            b"reject" => raw.is_rejected = scan.truth()?,
+            b"reject" => raw.is_rejected = scan.boolean()?,
             _ => drop(scan.skip()?),
         }
         Some(())
@@ -147,27 +150,28 @@ fn message<'a>(scan: &mut Scan<'a>) -> Option<RawMessage<'a>> {
     Some(raw)
 }
 
-impl RawMessage<'_> {
-    /// The message, if it is one of those that the rules are about.
-    fn read(&self, names: &mut Names) -> Result<Option<Message>, String> {
+impl EtcdMessageFields<'_> {
+    /// Converts the fields of a message in an etcd trace to a Raft message, or returns `None` if
+    /// the checker ignores its type.
+    fn read(&self, names: &mut NodeNames) -> Result<Option<Message>, String> {
         let body = match self.kind {
-            b"MsgVote" => Body::RequestVote { last: self.index, last_term: self.log_term },
-            b"MsgVoteResp" => Body::Vote { granted: !self.is_rejected },
-            b"MsgApp" => Body::Append {
-                before: self.index,
-                before_term: self.log_term,
+            b"MsgVote" => MessageBody::RequestVote { last: self.index, last_term: self.log_term },
+            b"MsgVoteResp" => MessageBody::Vote { granted: !self.is_rejected },
+            b"MsgApp" => MessageBody::Append {
+                prev_index: self.index,
+                prev_term: self.log_term,
                 entries: self.entries,
                 commit: self.commit,
             },
-            b"MsgHeartbeat" => Body::Heartbeat { commit: self.commit },
-            // Its entries are the index up to which it reaches.
-            b"MsgSnap" => Body::Snapshot { last: self.entries },
-            b"MsgAppResp" if self.is_rejected => Body::Rejected,
-            b"MsgAppResp" => Body::Stored { upto: self.index },
-            b"MsgHeartbeatResp" => Body::Alive,
+            b"MsgHeartbeat" => MessageBody::Heartbeat { commit: self.commit },
+            // For a snapshot, the `entries` field holds its last index.
+            b"MsgSnap" => MessageBody::Snapshot { last: self.entries },
+            b"MsgAppResp" if self.is_rejected => MessageBody::AppendRejected,
+            b"MsgAppResp" => MessageBody::AppendAccepted { match_index: self.index },
+            b"MsgHeartbeatResp" => MessageBody::HeartbeatResponse,
             _ => return Ok(None),
         };
-        let (from, to) = (named(names, self.from)?, named(names, self.to)?);
+        let (from, to) = (intern_node(names, self.from)?, intern_node(names, self.to)?);
         Ok(Some(Message { from, to, term: self.term, body }))
     }
 }

@@ -1,56 +1,56 @@
-//! A line of a log.
+//! Parses one line of a trace, detecting its format: etcd, CCF or the generic one.
 
 use serde::de::IgnoredAny;
 
-use crate::event::{Event, Line};
-use crate::names::Names;
-use crate::read::etcd::Etcd;
-use crate::read::scan::Scan;
-use crate::read::voters::Voters;
-use crate::read::{ccf, plain};
+use crate::event::{RaftEvent, TraceLocation};
+use crate::node_names::NodeNames;
+use crate::read::etcd::EtcdRaftTraceParser;
+use crate::read::json_scanner::JsonScanner;
+use crate::read::voters::ParsedVoterSetCache;
+use crate::read::{ccf, generic_format};
 
-/// A file that cannot be judged.
+/// An error in reading or parsing a trace.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("line {}: {why}", line.number)]
-pub struct Bad {
-    /// The file and the line.
-    pub line: Line,
-    /// The reason.
-    pub why: String,
+#[error("line {}: {reason}", line.number)]
+pub struct TraceReadError {
+    /// The trace file and line at which the error occurred.
+    pub line: TraceLocation,
+    /// A description of why the trace could not be read or parsed.
+    pub reason: String,
 }
 
-/// Reads the lines of one log, in order.
+/// A parser for the successive lines of one trace.
 #[derive(Clone, Debug, Default)]
-pub struct Lines {
-    etcd: Etcd,
-    voters: Voters,
+pub struct TraceLineParser {
+    etcd: EtcdRaftTraceParser,
+    voters: ParsedVoterSetCache,
 }
 
-impl Lines {
-    /// The event of a line; `None` if it has none, as other lines of a program's log.
+impl TraceLineParser {
+    /// Parses a line. Returns `None` if it holds no event, like the program's other log output.
     ///
     /// # Errors
     ///
-    /// The reason why the line is damaged.
+    /// If the line is malformed.
     pub fn read(
         &mut self,
         text: &[u8],
-        line: Line,
-        names: &mut Names,
-    ) -> Result<Option<Event>, Bad> {
-        self.event(text, line, names).map_err(|why| Bad { line, why })
+        line: TraceLocation,
+        names: &mut NodeNames,
+    ) -> Result<Option<RaftEvent>, TraceReadError> {
+        self.event(text, line, names).map_err(|reason| TraceReadError { line, reason })
     }
 
     fn event(
         &mut self,
         text: &[u8],
-        line: Line,
-        names: &mut Names,
-    ) -> Result<Option<Event>, String> {
+        line: TraceLocation,
+        names: &mut NodeNames,
+    ) -> Result<Option<RaftEvent>, String> {
         if !text.starts_with(b"{") {
             return Ok(None);
         }
-        let mut scan = Scan::new(text);
+        let mut scan = JsonScanner::new(text);
         let mut event = Ok(None);
         let (mut is_plain, mut is_ccf, mut content) = (false, false, None);
         let read = scan.object(|scan, name| {
@@ -65,22 +65,22 @@ impl Lines {
             Some(())
         });
         let is_whole = read.is_some() && scan.is_done();
-        // The words of who knows JSON best.
+        // Let serde_json describe the syntax error.
         if !is_whole && let Err(error) = serde_json::from_slice::<IgnoredAny>(text) {
-            return Err(wrong(&error));
+            return Err(json_error(&error));
         }
         if let Some(content) = content.filter(|_| is_ccf) {
             return ccf::read(content, line, names);
         }
         if is_plain {
-            return plain::read(text, line, names, &mut self.voters).map(Some);
+            return generic_format::read(text, line, names, &mut self.voters).map(Some);
         }
         event
     }
 }
 
-/// The reason why a line is no JSON, without the number of the line: here that is always 1.
-fn wrong(error: &serde_json::Error) -> String {
+/// Formats a JSON syntax error without its line number, which is always 1.
+fn json_error(error: &serde_json::Error) -> String {
     let text = error.to_string();
     match (error.is_eof(), text.rsplit_once(" at line ")) {
         (true, _) => "the line is cut off".into(),

@@ -1,13 +1,15 @@
-//! The rules of messages: what a node may say, and what it learns from others.
+//! Checks the Raft messages that a node sends in a trace, and records what received messages reveal
+//! about their senders.
 
-use crate::event::{Body, Event, Message, Role};
-use crate::known::facts::{Facts, Received};
-use crate::violation::{Checked, Rule, broken, range};
+use crate::event::{Message, MessageBody, RaftEvent, Role};
+use crate::knowledge::reconstructed_state::{ReceivedLeaderMessage, ReconstructedClusterState};
+use crate::violation::{CheckResult, RaftRule, entry_range, violation};
 
-impl Facts {
-    /// True if a message may have been sent, as far as its sender's events were read.
+impl ReconstructedClusterState {
+    /// Returns whether the sender's trace events so far are consistent with its having sent
+    /// `message`.
     pub(crate) fn was_sent(&self, message: &Message) -> bool {
-        let Some(sender) = self.members.get(message.from.at()) else { return false };
+        let Some(sender) = self.members.get(message.from.index()) else { return false };
         if sender.latest.is_none() {
             return false;
         }
@@ -17,98 +19,123 @@ impl Facts {
             return true;
         }
         let Some(term) = self.terms.get(message.term) else {
-            return matches!(message.body, Body::Alive | Body::Rejected | Body::Vote { .. })
-                && sender.reached >= message.term
-                && message.body != (Body::Vote { granted: true });
+            return matches!(
+                message.body,
+                MessageBody::HeartbeatResponse
+                    | MessageBody::AppendRejected
+                    | MessageBody::Vote { .. }
+            ) && sender.reached >= message.term
+                && message.body != (MessageBody::Vote { granted: true });
         };
         let is_past = past == Some(message.term);
-        let part = term.part(message.from);
-        if message.body.is_leaders() && !(term.is_shown && term.is_led_by(message.from)) {
+        let record = term.record(message.from);
+        if message.body.is_from_leader() && !(term.is_shown && term.is_led_by(message.from)) {
             return is_past && !term.is_shown;
         }
         match message.body {
-            Body::RequestVote { .. } => {
-                past.is_some() || term.candidates & message.from.alone() != 0
+            MessageBody::RequestVote { .. } => {
+                past.is_some() || term.candidates & message.from.singleton() != 0
             }
-            Body::Vote { granted: true } => {
-                part.and_then(|part| part.vote).is_some_and(|(vote, _)| vote == message.to)
-            }
-            Body::Append { before, entries, commit, .. } => {
+            MessageBody::Vote { granted: true } => record
+                .and_then(|record| record.vote)
+                .is_some_and(|(candidate, _)| candidate == message.to),
+            MessageBody::Append { prev_index: before, entries, commit, .. } => {
                 term.log.last() >= before.saturating_add(entries) && term.commit >= commit
             }
-            Body::Heartbeat { commit } => term.commit >= commit,
-            Body::Snapshot { last } => term.commit >= last,
-            Body::Stored { upto: 0 } => sender.reached >= message.term,
-            Body::Stored { upto } => part.is_some_and(|part| part.stored >= upto),
-            Body::Vote { granted: false } | Body::Rejected | Body::Alive => {
-                sender.reached >= message.term
+            MessageBody::Heartbeat { commit } => term.commit >= commit,
+            MessageBody::Snapshot { last } => term.commit >= last,
+            MessageBody::AppendAccepted { match_index: 0 } => sender.reached >= message.term,
+            MessageBody::AppendAccepted { match_index: upto } => {
+                record.is_some_and(|record| record.stored >= upto)
             }
+            MessageBody::Vote { granted: false }
+            | MessageBody::AppendRejected
+            | MessageBody::HeartbeatResponse => sender.reached >= message.term,
         }
     }
 
-    /// Checks a message that a node is about to send, and notes what it promises.
-    pub(crate) fn send(&mut self, event: &Event, message: &Message) -> Checked {
+    /// Checks a message that a node is about to send against the rules of Raft, and records any
+    /// vote or log acknowledgement in it.
+    pub(crate) fn send(&mut self, event: &RaftEvent, message: &Message) -> CheckResult {
         let (state, node) = (event.state, event.node);
         if message.term > state.term {
-            let says = format!(
+            let description = format!(
                 "{} is in term {} and sends a message of term {}",
-                self.called(node),
+                self.node_label(node),
                 state.term,
                 message.term
             );
-            return broken(Rule::Term, event, says, [self.members[node.at()].latest]);
+            return violation(
+                RaftRule::Term,
+                event,
+                description,
+                [self.members[node.index()].latest],
+            );
         }
-        if message.body.is_leaders() && state.role != Role::Leader {
-            let says = format!(
+        if message.body.is_from_leader() && state.role != Role::Leader {
+            let description = format!(
                 "{} does not lead in term {}, but sends what only a leader sends",
-                self.called(node),
+                self.node_label(node),
                 state.term
             );
-            return broken(Rule::Lead, event, says, [self.members[node.at()].latest]);
+            return violation(
+                RaftRule::Lead,
+                event,
+                description,
+                [self.members[node.index()].latest],
+            );
         }
         match message.body {
-            Body::RequestVote { last, last_term } => self.ask(event, last, last_term),
-            Body::Vote { granted: true } => self.vote(event, message),
-            Body::Append { before, before_term, entries, commit } => {
+            MessageBody::RequestVote { last, last_term } => {
+                self.check_vote_request(event, last, last_term)
+            }
+            MessageBody::Vote { granted: true } => self.check_granted_vote(event, message),
+            MessageBody::Append { prev_index: before, prev_term: before_term, entries, commit } => {
                 let last = before.saturating_add(entries);
                 self.check_entry(event, before, before_term)?;
                 self.check_sent(event, last, commit)
             }
-            Body::Heartbeat { commit } => self.check_sent(event, 0, commit),
-            Body::Snapshot { last } => self.check_sent(event, last, last),
-            Body::Stored { upto } => self.acknowledge(event, message, upto),
-            Body::Vote { granted: false } | Body::Rejected | Body::Alive => Ok(()),
+            MessageBody::Heartbeat { commit } => self.check_sent(event, 0, commit),
+            MessageBody::Snapshot { last } => self.check_sent(event, last, last),
+            MessageBody::AppendAccepted { match_index: upto } => {
+                self.check_acknowledgement(event, message, upto)
+            }
+            MessageBody::Vote { granted: false }
+            | MessageBody::AppendRejected
+            | MessageBody::HeartbeatResponse => Ok(()),
         }
     }
 
-    fn ask(&mut self, event: &Event, last: u64, last_term: u64) -> Checked {
+    fn check_vote_request(&mut self, event: &RaftEvent, last: u64, last_term: u64) -> CheckResult {
         let state = event.state;
-        let who = self.called(event.node);
-        let latest = self.members[event.node.at()].latest;
+        let who = self.node_label(event.node);
+        let latest = self.members[event.node.index()].latest;
         if state.role != Role::Candidate {
-            let says = format!("{who} is no candidate in term {}, but asks for a vote", state.term);
-            return broken(Rule::Stand, event, says, [latest]);
+            let description =
+                format!("{who} is no candidate in term {}, but asks for a vote", state.term);
+            return violation(RaftRule::Campaign, event, description, [latest]);
         }
         let end = state.signed.unwrap_or(state.last);
         if last != end {
-            let says =
+            let description =
                 format!("{who} asks for a vote with last entry {last}, but its log ends at {end}");
-            return broken(Rule::UpToDate, event, says, [latest]);
+            return violation(RaftRule::UpToDate, event, description, [latest]);
         }
         self.check_entry(event, last, last_term)
     }
 
-    /// Checks what a node says of the term of one of its entries.
-    fn check_entry(&mut self, event: &Event, index: u64, term: u64) -> Checked {
+    /// Checks that the term that a node's message states for its log entry `index` matches the
+    /// known term, or records it if it was unknown.
+    fn check_entry(&mut self, event: &RaftEvent, index: u64, term: u64) -> CheckResult {
         let member = self.member(event.node);
         match member.log.term(index) {
             Some(known) if known != term => {
                 let latest = member.latest;
-                let says = format!(
+                let description = format!(
                     "{} says that its entry {index} is of term {term}, but it is of term {known}",
-                    self.called(event.node)
+                    self.node_label(event.node)
                 );
-                broken(Rule::Append, event, says, [latest])
+                violation(RaftRule::Append, event, description, [latest])
             }
             Some(_) => Ok(()),
             None => {
@@ -118,113 +145,125 @@ impl Facts {
         }
     }
 
-    /// Checks that a leader sends no more than it has.
-    fn check_sent(&mut self, event: &Event, last: u64, commit: u64) -> Checked {
+    /// Checks that a leader sends no index beyond its log or its commit index.
+    fn check_sent(&mut self, event: &RaftEvent, last: u64, commit: u64) -> CheckResult {
         let state = event.state;
-        let latest = self.members[event.node.at()].latest;
-        let who = self.called(event.node);
+        let latest = self.members[event.node.index()].latest;
+        let who = self.node_label(event.node);
         if last > state.last {
-            let says = format!("{who} sends entry {last}, but its log ends at {}", state.last);
-            return broken(Rule::Append, event, says, [latest]);
+            let description =
+                format!("{who} sends entry {last}, but its log ends at {}", state.last);
+            return violation(RaftRule::Append, event, description, [latest]);
         }
         if commit > state.commit {
-            let says = format!(
+            let description = format!(
                 "{who} says that entry {commit} is committed, but has committed up to {}",
                 state.commit
             );
-            return broken(Rule::Heard, event, says, [latest]);
+            return violation(RaftRule::FollowerCommit, event, description, [latest]);
         }
         Ok(())
     }
 
-    fn vote(&mut self, event: &Event, message: &Message) -> Checked {
+    fn check_granted_vote(&mut self, event: &RaftEvent, message: &Message) -> CheckResult {
         let (node, to) = (event.node, message.to);
-        let log = &self.members[node.at()].log;
+        let log = &self.members[node.index()].log;
         let (own_term, own_last) = (log.least_last_term(), log.last());
         let or_later = if log.term(own_last).is_some() { "" } else { " or later" };
         let term = self.terms.get_mut(message.term);
-        let is_second = term.part(node).and_then(|part| part.vote);
-        if let Some((vote, cause)) = is_second.filter(|(vote, _)| *vote != to) {
-            let says = self.second_vote(node, to, vote, message.term);
-            return broken(Rule::Vote, event, says, [Some(cause)]);
+        let is_second = term.record(node).and_then(|record| record.vote);
+        if let Some((earlier_vote, cause)) =
+            is_second.filter(|(earlier_vote, _)| *earlier_vote != to)
+        {
+            let description = self.describe_double_vote(node, to, earlier_vote, message.term);
+            return violation(RaftRule::Vote, event, description, [Some(cause)]);
         }
-        term.part_mut(node).vote.get_or_insert((to, *event));
-        let asked = self.members[node.at()].asked.filter(|(request, _)| request.from == to);
+        term.record_mut(node).vote.get_or_insert((to, *event));
+        let asked =
+            self.members[node.index()].vote_request.filter(|(request, _)| request.from == to);
         let Some((request, cause)) = asked else { return Ok(()) };
-        let Body::RequestVote { last, last_term } = request.body else { return Ok(()) };
+        let MessageBody::RequestVote { last, last_term } = request.body else { return Ok(()) };
         if request.term != message.term || (last_term, last) >= (own_term, own_last) {
             return Ok(());
         }
-        let says = format!(
+        let description = format!(
             "{} votes for {}, whose last entry is {last} of term {last_term}; its own is \
              {own_last} of term {own_term}{or_later}",
-            self.called(node),
+            self.node_label(node),
             self.names.name(to)
         );
-        broken(Rule::UpToDate, event, says, [Some(cause)])
+        violation(RaftRule::UpToDate, event, description, [Some(cause)])
     }
 
-    fn acknowledge(&mut self, event: &Event, message: &Message, upto: u64) -> Checked {
+    fn check_acknowledgement(
+        &mut self,
+        event: &RaftEvent,
+        message: &Message,
+        upto: u64,
+    ) -> CheckResult {
         let (state, node) = (event.state, event.node);
         let member = self.member(node);
         let latest = member.latest;
         let received = member.received.filter(|one| one.is_done && one.message.from == message.to);
         if message.to == node {
-            member.tells_itself = true;
+            member.acks_itself = true;
         }
         if upto > state.last {
-            let says = format!(
+            let description = format!(
                 "{} acknowledges entry {upto}, but its log ends at {}",
-                self.called(node),
+                self.node_label(node),
                 state.last
             );
-            return broken(Rule::Store, event, says, [latest]);
+            return violation(RaftRule::Store, event, description, [latest]);
         }
-        // An answer to a leader of an earlier term only has the term.
-        let same = received.map(|one| one.same.max(state.commit));
+        // A response to the leader of an earlier term conveys only the term.
+        let same = received.map(|one| one.matched.max(state.commit));
         if let Some((same, one)) = same.zip(received).filter(|(same, _)| upto > *same) {
-            let says = format!(
+            let description = format!(
                 "{} acknowledges {}, which it was not sent",
-                self.called(node),
-                range(same + 1, upto)
+                self.node_label(node),
+                entry_range(same + 1, upto)
             );
-            return broken(Rule::Store, event, says, [Some(one.event)]);
+            return violation(RaftRule::Store, event, description, [Some(one.event)]);
         }
-        // What is not known to be the leader's is not committed by its word.
-        if let Some(received) = &mut self.members[node.at()].received {
+        // The leader's commit index applies only to entries known to match its log.
+        if let Some(received) = &mut self.members[node.index()].received {
             received.commit = received.commit.min(upto.max(state.commit));
         }
-        let part = self.terms.get_mut(message.term).part_mut(node);
-        if upto >= part.stored {
-            part.stored = upto;
-            part.stored_at = Some(*event);
+        let record = self.terms.get_mut(message.term).record_mut(node);
+        if upto >= record.stored {
+            record.stored = upto;
+            record.stored_at = Some(*event);
         }
         Ok(())
     }
 
-    /// Checks a vote that only its receiver logs: it must be the only one of its sender.
-    fn check_hidden_vote(&mut self, event: &Event, message: &Message) -> Checked {
+    /// Checks that a vote logged only by its receiver is its sender's only vote in the term.
+    fn check_hidden_vote(&mut self, event: &RaftEvent, message: &Message) -> CheckResult {
         let (voter, term) = (message.from, self.terms.get_mut(message.term));
-        let heard = term.part(voter).and_then(|part| part.vote_heard);
-        let own = (term.candidates & voter.alone() != 0).then_some(voter);
-        let other = own.or(heard.map(|(vote, _)| vote)).filter(|vote| *vote != message.to);
+        let heard = term.record(voter).and_then(|record| record.vote_received);
+        let own = (term.candidates & voter.singleton() != 0).then_some(voter);
+        let other = own
+            .or(heard.map(|(candidate, _)| candidate))
+            .filter(|candidate| *candidate != message.to);
         let Some(other) = other else { return Ok(()) };
-        let says = self.second_vote(voter, message.to, other, message.term);
-        broken(Rule::Vote, event, says, [heard.map(|(_, cause)| cause)])
+        let description = self.describe_double_vote(voter, message.to, other, message.term);
+        violation(RaftRule::Vote, event, description, [heard.map(|(_, cause)| cause)])
     }
 
-    /// Notes what a node learns from a message.
-    pub(crate) fn receive(&mut self, event: &Event, message: &Message) -> Checked {
+    /// Updates the reconstructed Raft state for a received message, and checks that it reveals no
+    /// second leader or second vote in its term.
+    pub(crate) fn receive(&mut self, event: &RaftEvent, message: &Message) -> CheckResult {
         let node = event.node;
-        if event.state.hides_votes() && message.body == (Body::Vote { granted: true }) {
+        if event.state.hides_votes() && message.body == (MessageBody::Vote { granted: true }) {
             self.check_hidden_vote(event, message)?;
         }
         if !self.is_ahead {
-            self.note_answer(event, message);
+            self.note_response(event, message);
         }
-        if message.body.is_leaders() {
+        if message.body.is_from_leader() {
             self.check_only_leader(event, message.from, message.term)?;
-            self.note_heard(node, message);
+            self.confirm_by_leader_message(node, message);
         }
         let member = self.member(node);
         member.is_new = false;
@@ -233,26 +272,31 @@ impl Facts {
             return Ok(());
         }
         match message.body {
-            Body::RequestVote { .. } => member.asked = Some((*message, *event)),
-            Body::Vote { granted: true } => {
-                let part = self.terms.get_mut(message.term).part_mut(message.from);
-                part.vote_heard.get_or_insert((message.to, *event));
+            MessageBody::RequestVote { .. } => member.vote_request = Some((*message, *event)),
+            MessageBody::Vote { granted: true } => {
+                let record = self.terms.get_mut(message.term).record_mut(message.from);
+                record.vote_received.get_or_insert((message.to, *event));
             }
-            Body::Stored { upto } if event.state.role == Role::Leader => {
-                let part = self.terms.get_mut(message.term).part_mut(message.from);
-                if upto >= part.heard {
-                    part.heard = upto;
-                    part.heard_at = Some(*event);
+            MessageBody::AppendAccepted { match_index: upto }
+                if event.state.role == Role::Leader =>
+            {
+                let record = self.terms.get_mut(message.term).record_mut(message.from);
+                if upto >= record.match_index {
+                    record.match_index = upto;
+                    record.match_event = Some(*event);
                 }
             }
-            Body::Append { .. } | Body::Heartbeat { .. } | Body::Snapshot { .. } => {
+            MessageBody::Append { .. }
+            | MessageBody::Heartbeat { .. }
+            | MessageBody::Snapshot { .. } => {
                 let commit = match message.body {
-                    Body::Heartbeat { commit } => commit,
+                    MessageBody::Heartbeat { commit } => commit,
                     _ => 0,
                 };
                 let (message, event) = (*message, *event);
-                let is_done = matches!(message.body, Body::Heartbeat { .. });
-                let received = Received { message, event, is_done, same: 0, commit };
+                let is_done = matches!(message.body, MessageBody::Heartbeat { .. });
+                let received =
+                    ReceivedLeaderMessage { message, event, is_done, matched: 0, commit };
                 member.received = Some(received);
             }
             _ => {}

@@ -1,11 +1,11 @@
-//! Logs in the form of CCF.
+//! Tests of the Raft trace checker on traces in the format of Microsoft's CCF.
 
 use std::io::Cursor;
 
-use quorate_raft_trace::{Checker, Outcome, Rule, Source, judge};
+use quorate_raft_trace::{Checker, RaftRule, TraceFile, TraceVerdict, check_traces};
 use serde_json::{Value, json};
 
-/// A line of a node with its term, last entry, last signature and commit index.
+/// Builds a trace line with a node's term, last index, last signature and commit index.
 fn line(
     who: &str,
     function: &str,
@@ -22,7 +22,8 @@ fn line(
     json!({"tag": "raft_trace", "msg": more})
 }
 
-/// Node a commits a signature, entry 2. Node b is elected, and drops entry 3, which has none.
+/// Returns the lines of a CCF trace in which node a commits the signature entry at index 2, and
+/// node b is then elected and drops the unsigned entry 3.
 fn run() -> Vec<Value> {
     let message =
         |from, to, packet| json!({"from_node_id": from, "to_node_id": to, "packet": packet});
@@ -50,38 +51,42 @@ fn run() -> Vec<Value> {
     ]
 }
 
-/// The rule that the run breaks after a change.
-fn broken(change: impl FnOnce(&mut Vec<Value>)) -> Option<Rule> {
+/// Applies `change` to the lines of the sample CCF trace, and returns the rule of Raft that it then
+/// violates, if any.
+fn violated_rule(change: impl FnOnce(&mut Vec<Value>)) -> Option<RaftRule> {
     let mut lines = run();
     change(&mut lines);
     let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
-    let source = Source::new(Cursor::new(text), 0).expect("it is in memory");
-    match judge(&mut Checker::default(), &mut [source]).expect("the lines are events") {
-        Outcome::Follows(_) => None,
-        Outcome::Departs(violation) => Some(violation.rule),
+    let source = TraceFile::new(Cursor::new(text), 0).expect("it is in memory");
+    match check_traces(&mut Checker::default(), &mut [source]).expect("the lines are events") {
+        TraceVerdict::Conforms(_) => None,
+        TraceVerdict::Violates(violation) => Some(violation.rule),
     }
 }
 
 #[test]
 fn only_entries_after_the_last_signature_may_be_dropped() {
-    assert_eq!(broken(|_| {}), None);
-    assert_eq!(broken(|run| run[10]["msg"]["state"]["last_idx"] = 1.into()), Some(Rule::Append));
+    assert_eq!(violated_rule(|_| {}), None);
+    assert_eq!(
+        violated_rule(|run| run[10]["msg"]["state"]["last_idx"] = 1.into()),
+        Some(RaftRule::Append)
+    );
 }
 
 #[test]
 fn commits_and_elections_need_majorities() {
-    assert_eq!(broken(|run| drop(run.remove(6))), Some(Rule::Commit));
-    assert_eq!(broken(|run| drop(run.remove(9))), Some(Rule::Lead));
+    assert_eq!(violated_rule(|run| drop(run.remove(6))), Some(RaftRule::Commit));
+    assert_eq!(violated_rule(|run| drop(run.remove(9))), Some(RaftRule::Lead));
     let pre_vote =
         |run: &mut Vec<Value>| run[9]["msg"]["packet"]["election_type"] = "PreVote".into();
-    assert_eq!(broken(pre_vote), Some(Rule::Lead));
+    assert_eq!(violated_rule(pre_vote), Some(RaftRule::Lead));
 }
 
 #[test]
-fn a_second_vote_is_found_where_it_arrives() {
+fn double_vote_is_detected_at_its_receiver() {
     let again = |run: &mut Vec<Value>| {
         let vote = run[9]["msg"].clone();
         run.push(line("a Candidate", "recv_request_vote_response", [3, 3, 2, 2], vote));
     };
-    assert_eq!(broken(again), Some(Rule::Vote));
+    assert_eq!(violated_rule(again), Some(RaftRule::Vote));
 }

@@ -1,11 +1,11 @@
-//! Short logs in the form of etcd-io/raft, each for one case that simulated runs have shown.
+//! Regression tests with short traces in the format of etcd-io/raft, for cases found by simulation.
 
 use std::io::Cursor;
 
-use quorate_raft_trace::{Checker, Outcome, Rule, Source, judge};
+use quorate_raft_trace::{Checker, RaftRule, TraceFile, TraceVerdict, check_traces};
 use serde_json::{Value, json};
 
-/// An event of follower 1 with its term, commit index and last entry.
+/// Builds an event of follower 1 with its term, commit index and last index.
 fn event(name: &str, [term, commit, last]: [u64; 3]) -> Value {
     json!({
         "name": name, "nid": "1", "state": {"term": term, "vote": "0", "commit": commit},
@@ -19,17 +19,18 @@ fn with_message(name: &str, state: [u64; 3], message: Value) -> Value {
     event
 }
 
-/// The rule that a run breaks.
-fn broken(events: &[Value]) -> Option<Rule> {
+/// Returns the rule that the events violate, if any.
+fn violated_rule(events: &[Value]) -> Option<RaftRule> {
     let text: String = events.iter().map(|one| format!("{}\n", json!({"event": one}))).collect();
-    let source = Source::new(Cursor::new(text), 0).expect("it is in memory");
-    match judge(&mut Checker::default(), &mut [source]).expect("the lines are events") {
-        Outcome::Follows(_) => None,
-        Outcome::Departs(violation) => Some(violation.rule),
+    let source = TraceFile::new(Cursor::new(text), 0).expect("it is in memory");
+    match check_traces(&mut Checker::default(), &mut [source]).expect("the lines are events") {
+        TraceVerdict::Conforms(_) => None,
+        TraceVerdict::Violates(violation) => Some(violation.rule),
     }
 }
 
-/// The log lacks `InitState`. The commit index that the node then loads needs no leader.
+/// Checks that an etcd trace may start in the middle of a restart, after `InitState`: the commit
+/// index that the node loads from disk needs no leader's message.
 #[test]
 fn a_log_may_begin_during_a_restart() {
     let mut run = vec![
@@ -37,13 +38,13 @@ fn a_log_may_begin_during_a_restart() {
         event("BecomeFollower", [4, 8, 9]),
         event("Ready", [4, 8, 9]),
     ];
-    assert_eq!(broken(&run), None);
+    assert_eq!(violated_rule(&run), None);
     run.push(event("Ready", [4, 9, 9]));
-    assert_eq!(broken(&run), Some(Rule::Heard));
+    assert_eq!(violated_rule(&run), Some(RaftRule::FollowerCommit));
 }
 
-/// A new leader's request makes the node a follower and gives it an entry. The log lacks only the
-/// line in which the request is received.
+/// Checks that a trace may start just after a node received a new leader's request, which makes it
+/// a follower and appends an entry.
 #[test]
 fn a_log_may_begin_between_a_request_and_its_answer() {
     let answer = json!({"type": "MsgAppResp", "term": 4, "from": "1", "to": "2", "index": 10});
@@ -51,13 +52,14 @@ fn a_log_may_begin_between_a_request_and_its_answer() {
         event("BecomeFollower", [4, 8, 9]),
         with_message("SendAppendEntriesResponse", [4, 8, 10], answer),
     ];
-    assert_eq!(broken(&run), None);
+    assert_eq!(violated_rule(&run), None);
     run.push(event("Ready", [4, 8, 11]));
-    assert_eq!(broken(&run), Some(Rule::Store));
+    assert_eq!(violated_rule(&run), Some(RaftRule::Store));
 }
 
-/// The node led in term 3 and acknowledged entry 12 to itself. Before the log begins, the leader of
-/// term 4 replaced that entry. The late acknowledgement does not prove that it is on the disk.
+/// Checks that a late acknowledgement from an earlier term does not prove an entry durable. The
+/// node led term 3 and acknowledged entry 12 to itself, but before the trace starts, the leader of
+/// term 4 overwrote that entry.
 #[test]
 fn entries_may_have_been_replaced_before_a_log_begins() {
     let run = |term: u64, index: u64, loaded: u64| {
@@ -69,12 +71,13 @@ fn entries_may_have_been_replaced_before_a_log_begins() {
             event("BecomeFollower", [4, 8, loaded]),
         ]
     };
-    assert_eq!(broken(&run(3, 12, 10)), None);
-    assert_eq!(broken(&run(4, 10, 9)), Some(Rule::Durability));
+    assert_eq!(violated_rule(&run(3, 12, 10)), None);
+    assert_eq!(violated_rule(&run(4, 10, 9)), Some(RaftRule::Durability));
 }
 
-/// The term of the voter's last entry is not known, as also happens after a restart. But its entry
-/// 7 is of term 3, so its entry 9 is of term 3 or later.
+/// Checks that a vote for a candidate with an outdated log is detected even if the term of the
+/// voter's last entry is unknown, as also happens after a restart. The voter's entry 7 is of term
+/// 3, so its entry 9 is of term 3 or later.
 #[test]
 fn an_earlier_entry_shows_that_a_candidate_is_behind() {
     let run = |last_term: u64, last: u64| {
@@ -95,13 +98,14 @@ fn an_earlier_entry_shows_that_a_candidate_is_behind() {
             with_message("SendRequestVoteResponse", [5, 6, 9], vote),
         ]
     };
-    assert_eq!(broken(&run(2, 20)), Some(Rule::UpToDate));
-    assert_eq!(broken(&run(3, 8)), Some(Rule::UpToDate));
-    assert_eq!(broken(&run(3, 9)), None);
-    assert_eq!(broken(&run(4, 8)), None);
+    assert_eq!(violated_rule(&run(2, 20)), Some(RaftRule::UpToDate));
+    assert_eq!(violated_rule(&run(3, 8)), Some(RaftRule::UpToDate));
+    assert_eq!(violated_rule(&run(3, 9)), None);
+    assert_eq!(violated_rule(&run(4, 8)), None);
 }
 
-/// Before the log begins, entry 9 of term 3 was replaced by one of term 4, but not on the disk.
+/// Checks that a restart may bring back an overwritten log entry: before the trace starts, entry 9
+/// of term 3 was overwritten by one of term 4, but only in memory.
 #[test]
 fn a_restart_may_bring_back_an_entry_that_was_replaced_before_a_log_begins() {
     let ask = |last_term: u64| {
@@ -113,14 +117,15 @@ fn a_restart_may_bring_back_an_entry_that_was_replaced_before_a_log_begins() {
         event
     };
     let restart = [event("InitState", [0, 0, 9]), event("BecomeFollower", [4, 8, 9])];
-    assert_eq!(broken(&[&[ask(4)], &restart[..], &[ask(3)]].concat()), None);
-    assert_eq!(broken(&[ask(4), ask(3)]), Some(Rule::Append));
+    assert_eq!(violated_rule(&[&[ask(4)], &restart[..], &[ask(3)]].concat()), None);
+    assert_eq!(violated_rule(&[ask(4), ask(3)]), Some(RaftRule::Append));
 }
 
-/// The leader receives an answer, and the node restarts. Only then does the node hear what the
-/// leader sent after the answer. That proves that term 4 is on the disk at the next restart.
+/// Checks that a follower's response can be proved durable after a restart. The leader receives the
+/// response, and the follower restarts. Only then does it receive the leader's next message, which
+/// proves that term 4 must survive the next restart.
 #[test]
-fn an_answer_may_be_proved_after_a_restart() {
+fn response_may_be_confirmed_after_a_restart() {
     let leader = |name: &str, last: u64, message: &Value| {
         let mut event = with_message(name, [4, 8, last], message.clone());
         (event["nid"], event["role"]) = ("2".into(), "StateLeader".into());
@@ -142,11 +147,12 @@ fn an_answer_may_be_proved_after_a_restart() {
             event("BecomeFollower", [term, 8, 9]),
         ]
     };
-    assert_eq!(broken(&run(4)), None);
-    assert_eq!(broken(&run(3)), Some(Rule::Term));
+    assert_eq!(violated_rule(&run(4)), None);
+    assert_eq!(violated_rule(&run(3)), Some(RaftRule::Term));
 }
 
-/// A snapshot comes a second time, after the node has appended entry 9. The node must keep that.
+/// Checks that a follower must keep entry 9 when a duplicate snapshot of its committed entries up
+/// to 8 arrives.
 #[test]
 fn a_snapshot_of_committed_entries_removes_no_later_ones() {
     let run = |commit: u64, kept: u64| {
@@ -157,8 +163,8 @@ fn a_snapshot_of_committed_entries_removes_no_later_ones() {
             with_message("SendAppendEntriesResponse", [4, 8, kept], answer),
         ]
     };
-    assert_eq!(broken(&run(8, 9)), None);
-    assert_eq!(broken(&run(8, 8)), Some(Rule::Store));
+    assert_eq!(violated_rule(&run(8, 9)), None);
+    assert_eq!(violated_rule(&run(8, 8)), Some(RaftRule::Store));
     // An entry that is not committed may differ from the leader's.
-    assert_eq!(broken(&run(7, 8)), None);
+    assert_eq!(violated_rule(&run(7, 8)), None);
 }

@@ -1,10 +1,10 @@
-//! Logs of real and simulated systems: correct ones, and the same with small damage.
+//! Tests of the Raft trace checker on real and simulated traces, both correct and mutated.
 
 mod ccf;
-mod correct;
-mod damage;
 mod etcd;
-mod plain;
+mod generic_format;
+mod mutations;
+mod no_false_alarms;
 mod recorded;
 mod simulated;
 mod trace;

@@ -1,14 +1,14 @@
-//! The same checks on recorded runs of etcd-io/raft. All are correct.
+//! Runs the checker's tests on recorded traces of correct runs of etcd-io/raft.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::trace::Trace;
-use crate::{correct, damage};
+use crate::trace::EtcdRaftTrace;
+use crate::{mutations, no_false_alarms};
 
-/// The recorded runs, which are kept outside the repository. `QUORATE_TRACES` names another
-/// folder.
-fn traces() -> Vec<Trace> {
+/// Loads the recorded traces, which live outside the repository. `QUORATE_TRACES` overrides their
+/// directory.
+fn traces() -> Vec<EtcdRaftTrace> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let other = std::env::var_os("QUORATE_TRACES").map(PathBuf::from);
     let folder = other.unwrap_or_else(|| root.join("../../../../shared/data/traces"));
@@ -22,7 +22,7 @@ fn traces() -> Vec<Trace> {
     files.sort();
     assert!(!files.is_empty(), "{} has no log", folder.display());
     let read = |file: &PathBuf| {
-        Trace::new(file.display().to_string(), fs::read(file).expect("it can be read"))
+        EtcdRaftTrace::new(file.display().to_string(), fs::read(file).expect("it can be read"))
     };
     files.iter().map(read).collect()
 }
@@ -31,16 +31,16 @@ fn traces() -> Vec<Trace> {
 #[ignore = "needs recorded traces"]
 fn recorded_runs_pass_all_checks() {
     let traces = traces();
-    correct::check_whole(&traces);
-    correct::check_several_files(&traces);
-    correct::check_parts(&traces);
-    damage::check_damage(&traces, 11);
-    damage::check_majorities(&traces);
-    damage::check_election_restriction(&traces);
+    no_false_alarms::check_whole(&traces);
+    no_false_alarms::check_several_files(&traces);
+    no_false_alarms::check_parts(&traces);
+    mutations::check_damage(&traces, 11);
+    mutations::check_majorities(&traces);
+    mutations::check_election_restriction(&traces);
 }
 
 #[test]
 #[ignore = "slow: some 70,000 damaged runs, made from recorded ones; needs recorded traces"]
-fn each_damage_is_found_wherever_it_can_be() {
-    damage::check_damage(&traces(), 1);
+fn every_mutation_is_detected_at_every_site() {
+    mutations::check_damage(&traces(), 1);
 }

@@ -1,4 +1,5 @@
-//! A small Raft that writes the trace of etcd-io/raft. It shares no code with the checker.
+//! A small simulated Raft that writes traces in the format of etcd-io/raft. It shares no code with
+//! the checker.
 //!
 //! The network loses, delays, duplicates and partitions, and nodes crash and restart. As in
 //! etcd-io/raft, a message is logged when it is queued, and leaves once the state is on the disk.
@@ -9,15 +10,15 @@ use std::collections::BTreeMap;
 use fastrand::Rng;
 use serde_json::json;
 
-use crate::trace::Trace;
+use crate::trace::EtcdRaftTrace;
 
-/// A few runs of 3 and of 5 nodes.
-pub(crate) fn traces() -> Vec<Trace> {
+/// Returns the traces of a few runs with 3 and 5 nodes.
+pub(crate) fn traces() -> Vec<EtcdRaftTrace> {
     [(3, 1), (3, 2), (5, 3), (5, 4)].map(|(nodes, seed)| trace(nodes, seed)).into()
 }
 
-/// The run that a seed gives.
-pub(crate) fn trace(nodes: usize, seed: u64) -> Trace {
+/// Simulates the run that `seed` determines, and returns its trace.
+pub(crate) fn trace(nodes: usize, seed: u64) -> EtcdRaftTrace {
     let mut cluster = Cluster {
         rng: Rng::with_seed(seed),
         nodes: vec![Node::default(); nodes + 1],
@@ -28,7 +29,10 @@ pub(crate) fn trace(nodes: usize, seed: u64) -> Trace {
     while cluster.lines.len() < 1500 * nodes {
         cluster.step();
     }
-    Trace::new(format!("seed {seed} with {nodes} nodes"), cluster.lines.concat().into_bytes())
+    EtcdRaftTrace::new(
+        format!("seed {seed} with {nodes} nodes"),
+        cluster.lines.concat().into_bytes(),
+    )
 }
 
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
@@ -41,7 +45,7 @@ enum Role {
 
 /// The types of messages, with the names that etcd-io/raft gives them.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
-enum Kind {
+enum MessageType {
     #[default]
     Vote,
     VoteResp,
@@ -54,13 +58,13 @@ enum Kind {
 
 #[derive(Clone, Default)]
 struct Message {
-    kind: Kind,
+    kind: MessageType,
     term: usize,
     from: usize,
     to: usize,
     index: usize,
     log_term: usize,
-    /// The terms of the entries. A snapshot has all that it replaces.
+    /// The term of each log entry in the message. A snapshot lists all entries that it covers.
     entries: Vec<usize>,
     commit: usize,
     reject: bool,
@@ -68,27 +72,27 @@ struct Message {
 }
 
 impl Message {
-    fn new(kind: Kind, to: usize) -> Self {
+    fn new(kind: MessageType, to: usize) -> Self {
         Self { kind, to, ..Self::default() }
     }
 }
 
 /// The persistent state of a node.
 #[derive(Clone, Default)]
-struct State {
+struct HardState {
     term: usize,
     vote: usize,
     commit: usize,
-    /// The terms of the entries.
+    /// The node's Raft log, represented by the term of each entry.
     log: Vec<usize>,
 }
 
-impl State {
+impl HardState {
     fn term_at(&self, index: usize) -> Option<usize> {
         index.checked_sub(1).map_or(Some(0), |at| self.log.get(at).copied())
     }
 
-    /// The term and the index of the last entry.
+    /// Returns the term and the index of the last entry.
     fn last(&self) -> (usize, usize) {
         (self.log.last().copied().unwrap_or(0), self.log.len())
     }
@@ -96,15 +100,16 @@ impl State {
 
 #[derive(Clone, Default)]
 struct Node {
-    state: State,
-    disk: State,
+    state: HardState,
+    disk: HardState,
     role: Role,
-    /// The node knows the voters from 1 up to this one.
+    /// The number of voters in the node's configuration, which consists of the nodes with ids from
+    /// 1 to this number.
     voters: usize,
     votes: BTreeMap<usize, bool>,
     next_index: Vec<usize>,
     match_index: Vec<usize>,
-    /// The messages that wait for the disk.
+    /// The messages held until the node's state is persisted.
     queued: Vec<Message>,
     /// The side of the partition that the node is on.
     side: bool,
@@ -112,7 +117,7 @@ struct Node {
 
 struct Cluster {
     rng: Rng,
-    /// The nodes by id. The id 0 stands for nobody.
+    /// The nodes by id. The id 0 is unused and means no node.
     nodes: Vec<Node>,
     network: Vec<Message>,
     lines: Vec<String>,
@@ -131,7 +136,7 @@ impl Cluster {
         self.rng.u32(..100) < percent
     }
 
-    /// One of the numbers below `end`. It does not depend on the width of `usize`.
+    /// Returns a random number below `end`, independent of the width of `usize`.
     fn pick(&mut self, end: usize) -> usize {
         self.rng.u32(..end as u32) as usize
     }
@@ -158,7 +163,7 @@ impl Cluster {
         if self.network.is_empty() {
             return;
         }
-        // Most messages come nearly in order. The others are put back and come much later.
+        // Most messages arrive nearly in order. Some are requeued and arrive much later.
         let at = self.pick(self.network.len().min(3));
         let message = self.network.remove(at);
         let to = message.to;
@@ -177,7 +182,7 @@ impl Cluster {
         }
     }
 
-    /// Saves the state, and then lets the queued messages leave.
+    /// Persists the node's state, and then sends its queued messages.
     fn ready(&mut self, id: usize) {
         self.event(id, "Ready");
         if self.chance(2) {
@@ -190,10 +195,10 @@ impl Cluster {
         }
     }
 
-    /// Starts a node with what is on its disk.
+    /// Starts a node from its persisted state.
     fn load(&mut self, id: usize) {
         let Node { disk, side, .. } = std::mem::take(&mut self.nodes[id]);
-        let state = State { log: disk.log.clone(), ..State::default() };
+        let state = HardState { log: disk.log.clone(), ..HardState::default() };
         self.nodes[id] = Node { state, disk: disk.clone(), side, ..Node::default() };
         self.event(id, "InitState");
         self.event(id, "ApplyConfChange");
@@ -201,7 +206,8 @@ impl Cluster {
         self.event(id, "BecomeFollower");
     }
 
-    /// Applies the first entries, each of which adds a voter.
+    /// Simulates a node applying the initial configuration entries of its Raft log, each of which
+    /// adds one voter.
     fn add_voters(&mut self, id: usize) {
         for voter in self.ids() {
             self.event(id, "ApplyConfChange");
@@ -213,7 +219,7 @@ impl Cluster {
         self.load(id);
         self.become_follower(id, 1);
         let size = self.ids().len();
-        self.nodes[id].state = State { term: 1, vote: 0, commit: size, log: vec![1; size] };
+        self.nodes[id].state = HardState { term: 1, vote: 0, commit: size, log: vec![1; size] };
         self.add_voters(id);
         self.nodes[id].disk = self.nodes[id].state.clone();
         self.event(id, "Ready");
@@ -242,8 +248,8 @@ impl Cluster {
         let (log_term, index) = node.state.last();
         self.event(id, "BecomeCandidate");
         for to in self.ids() {
-            let request = Message { index, log_term, ..Message::new(Kind::Vote, to) };
-            self.send(id, if to == id { Message::new(Kind::VoteResp, id) } else { request });
+            let request = Message { index, log_term, ..Message::new(MessageType::Vote, to) };
+            self.send(id, if to == id { Message::new(MessageType::VoteResp, id) } else { request });
         }
     }
 
@@ -252,14 +258,14 @@ impl Cluster {
         let state = &mut self.nodes[id].state;
         state.log.push(state.term);
         let index = state.log.len();
-        self.send(id, Message { index, ..Message::new(Kind::AppResp, id) });
+        self.send(id, Message { index, ..Message::new(MessageType::AppResp, id) });
         self.ids().filter(|to| *to != id).for_each(|to| self.replicate(id, to));
     }
 
     fn heartbeat(&mut self, id: usize) {
         for to in self.ids().filter(|to| *to != id) {
             let commit = self.nodes[id].state.commit.min(self.nodes[id].match_index[to]);
-            self.send(id, Message { commit, ..Message::new(Kind::Heartbeat, to) });
+            self.send(id, Message { commit, ..Message::new(MessageType::Heartbeat, to) });
         }
     }
 
@@ -268,11 +274,11 @@ impl Cluster {
         let Node { state, next_index, .. } = &mut self.nodes[id];
         let (index, commit) = (next_index[to] - 1, state.commit);
         let message = if index + 5 < commit {
-            Message { entries: state.log[..commit].to_vec(), ..Message::new(Kind::Snap, to) }
+            Message { entries: state.log[..commit].to_vec(), ..Message::new(MessageType::Snap, to) }
         } else {
             let entries = state.log[index..].iter().take(3).copied().collect();
             let log_term = state.term_at(index).expect("the leader has the entry");
-            Message { index, log_term, entries, commit, ..Message::new(Kind::App, to) }
+            Message { index, log_term, entries, commit, ..Message::new(MessageType::App, to) }
         };
         next_index[to] = message.index + message.entries.len() + 1;
         self.send(id, message);
@@ -287,8 +293,9 @@ impl Cluster {
     fn receive(&mut self, message: &Message) {
         let (id, from) = (message.to, message.from);
         self.write(id, "Receive", Some(message));
-        let Node { state: State { term, .. }, role, .. } = self.nodes[id];
-        let is_leaders = matches!(message.kind, Kind::App | Kind::Heartbeat | Kind::Snap);
+        let Node { state: HardState { term, .. }, role, .. } = self.nodes[id];
+        let is_leaders =
+            matches!(message.kind, MessageType::App | MessageType::Heartbeat | MessageType::Snap);
         if message.term < term {
             return;
         }
@@ -297,16 +304,16 @@ impl Cluster {
         }
         let node = &mut self.nodes[id];
         match (message.kind, node.role) {
-            (Kind::Vote, _) => self.vote(id, message),
-            (Kind::VoteResp, Role::Candidate) => self.count_vote(id, message),
-            (Kind::App, _) => self.append(id, message),
-            (Kind::Snap, _) => self.install_snapshot(id, message),
-            (Kind::AppResp, Role::Leader) => self.count_acknowledgement(id, message),
-            (Kind::Heartbeat, _) => {
+            (MessageType::Vote, _) => self.vote(id, message),
+            (MessageType::VoteResp, Role::Candidate) => self.count_vote(id, message),
+            (MessageType::App, _) => self.append(id, message),
+            (MessageType::Snap, _) => self.install_snapshot(id, message),
+            (MessageType::AppResp, Role::Leader) => self.count_acknowledgement(id, message),
+            (MessageType::Heartbeat, _) => {
                 node.state.commit = node.state.commit.max(message.commit);
-                self.send(id, Message::new(Kind::HeartbeatResp, from));
+                self.send(id, Message::new(MessageType::HeartbeatResp, from));
             }
-            (Kind::HeartbeatResp, Role::Leader)
+            (MessageType::HeartbeatResp, Role::Leader)
                 if node.match_index[from] < node.state.log.len() =>
             {
                 self.replicate(id, from);
@@ -319,8 +326,8 @@ impl Cluster {
         let state = &self.nodes[id].state;
         let is_up_to_date = (request.log_term, request.index) >= state.last();
         let reject = !(is_up_to_date && [0, request.from].contains(&state.vote));
-        self.send(id, Message { reject, ..Message::new(Kind::VoteResp, request.from) });
-        // The trace shows the vote only after the answer.
+        self.send(id, Message { reject, ..Message::new(MessageType::VoteResp, request.from) });
+        // As in etcd, the trace shows the vote only after the response.
         if !reject {
             self.nodes[id].state.vote = request.from;
         }
@@ -344,7 +351,7 @@ impl Cluster {
 
     fn append(&mut self, id: usize, request: &Message) {
         let state = &mut self.nodes[id].state;
-        let mut answer = Message::new(Kind::AppResp, request.from);
+        let mut answer = Message::new(MessageType::AppResp, request.from);
         if request.index < state.commit {
             answer.index = state.commit;
         } else if state.term_at(request.index) == Some(request.log_term) {
@@ -373,7 +380,7 @@ impl Cluster {
             state.log.clone_from(&request.entries);
             self.event(id, "ApplyConfChange");
         }
-        self.send(id, Message { index, ..Message::new(Kind::AppResp, request.from) });
+        self.send(id, Message { index, ..Message::new(MessageType::AppResp, request.from) });
     }
 
     fn count_acknowledgement(&mut self, id: usize, answer: &Message) {
@@ -409,7 +416,8 @@ impl Cluster {
         self.write(id, name, None);
     }
 
-    /// Writes a line. The type of its message completes the name of the event.
+    /// Appends to the trace a line in etcd's format with the state of node `id`. If there is a
+    /// message, its type completes the event's `name`.
     fn write(&mut self, id: usize, name: &str, message: Option<&Message>) {
         let Node { state, role, voters, .. } = &self.nodes[id];
         let voters: Vec<String> = (1..=*voters).map(|voter| voter.to_string()).collect();
@@ -420,10 +428,12 @@ impl Cluster {
         });
         if let Some(message) = message {
             let rpc = match message.kind {
-                Kind::Vote => "RequestVoteRequest",
-                Kind::VoteResp => "RequestVoteResponse",
-                Kind::App | Kind::Heartbeat | Kind::Snap => "AppendEntriesRequest",
-                Kind::AppResp | Kind::HeartbeatResp => "AppendEntriesResponse",
+                MessageType::Vote => "RequestVoteRequest",
+                MessageType::VoteResp => "RequestVoteResponse",
+                MessageType::App | MessageType::Heartbeat | MessageType::Snap => {
+                    "AppendEntriesRequest"
+                }
+                MessageType::AppResp | MessageType::HeartbeatResp => "AppendEntriesResponse",
             };
             event["name"] = format!("{name}{rpc}").into();
             event["msg"] = json!({

@@ -5,15 +5,15 @@ use std::io::Read;
 use flate2::read::GzDecoder;
 
 /// A trace in the format of etcd-io/raft.
-pub(crate) struct Trace {
-    /// The name by which a test that fails calls it.
+pub(crate) struct EtcdRaftTrace {
+    /// The name of the trace, shown when a test fails on it.
     pub(crate) name: String,
-    /// The content of its file, which may be compressed.
+    /// The raw contents of the trace file, which may be compressed.
     pub(crate) bytes: Vec<u8>,
     pub(crate) text: String,
 }
 
-impl Trace {
+impl EtcdRaftTrace {
     pub(crate) fn new(name: String, bytes: Vec<u8>) -> Self {
         let mut text = String::new();
         let read = match name.ends_with(".gz") {

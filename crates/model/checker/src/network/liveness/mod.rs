@@ -1,9 +1,9 @@
-//! Runs without end: fair cycles, and runs that stay undecided.
+//! Liveness checking: fair-cycle detection, and construction of bivalent runs.
 
-mod chase;
-mod components;
-pub(crate) mod endless;
-mod fair;
-mod graph;
-mod rounds;
-pub(crate) mod valence;
+pub(crate) mod bivalence;
+mod fair_cycles;
+pub(crate) mod infinite_runs;
+mod lasso_dfs;
+mod round_normalisation;
+mod scc;
+mod state_graph;

@@ -1,13 +1,14 @@
-//! Local states, events and transitions by number, and the steps that are made of them.
+//! The interned transition system: local states, events and transitions as integer ids, with
+//! fingerprints and the visited set.
 
-pub(crate) mod calls;
-pub(crate) mod compound;
-pub(crate) mod hosts;
-pub(crate) mod print;
-pub(crate) mod seats;
-pub(crate) mod source;
+pub(crate) mod fingerprint;
+pub(crate) mod interner_calls;
+pub(crate) mod local_state_info;
+pub(crate) mod partial_order_moves;
+pub(crate) mod search_cluster;
 pub(crate) mod step;
-pub(crate) mod tables;
-pub(crate) mod taken;
+pub(crate) mod step_coverage;
 pub(crate) mod transition;
-pub(crate) mod visited;
+pub(crate) mod transition_system;
+pub(crate) mod visited_set;
+pub(crate) mod worker_tables;

@@ -1,48 +1,53 @@
-//! Steps of the system.
+//! Steps and paths in the global state graph.
 
-use super::transition::Root;
+use super::transition::InitialState;
 
-/// A step of one process, as the system takes it.
+/// One step of one process: an event and the choice of its transition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Step {
-    pub(crate) kind: Kind,
-    /// The process to which it happens.
+    pub(crate) kind: StepKind,
+    /// The process that takes the step.
     pub(crate) process: u16,
-    /// The event, cut short or not.
+    /// The interned id of the event that the step handles, which may be a variant in which a crash
+    /// interrupts the handler.
     pub(crate) event: u32,
-    /// The number of the transition among those of the event.
-    pub(crate) landing: u32,
+    /// The index of the transition among the event's possible transitions.
+    pub(crate) branch: u32,
 }
 
-/// The kind of a step.
+/// The kind of a step in the model checker's state graph: a delivery, request, timeout, fault or
+/// GST.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Kind {
-    /// A message arrives.
+pub(crate) enum StepKind {
+    /// A step in which a message is delivered to the process.
     Deliver,
-    /// A message arrives with a flipped bit.
-    Garble,
-    /// Something is asked.
+    /// A step in which a message is delivered with flipped bits.
+    DeliverCorrupted,
+    /// A step in which the process receives a client request.
     Request,
-    /// A timer goes off.
+    /// A step in which one of the process's timers fires.
     Timer,
-    /// A traitor's word arrives.
-    Word,
-    /// A crash between two steps.
+    /// A step in which the process receives an arbitrary message from a Byzantine process.
+    Lie,
+    /// The process crashes between two handler executions.
     Crash,
-    /// A restart.
+    /// A step in which a crashed process restarts.
     Restart,
-    /// A bit flips in a process or on its disk.
+    /// A bit flips in the process's memory or on its disk.
     Flip,
-    /// A message in flight is lost, where losses are counted.
+    /// A message in flight is lost. This is an explicit step only if the number of losses is
+    /// bounded.
     Lose,
-    /// From here on nothing fails.
-    Calm,
+    /// GST occurs; afterwards there are no crashes, bit flips or message losses, but Byzantine
+    /// processes can still lie.
+    Gst,
 }
 
-/// A way through the states.
-pub(crate) struct Way {
-    pub(crate) root: Root,
+/// A path through the global state graph: an initial state and the steps taken from it.
+pub(crate) struct PathFromInitialState {
+    pub(crate) root: InitialState,
     pub(crate) steps: Vec<Step>,
-    /// The deliveries after them that change nothing, if the run may end there.
-    pub(crate) last: Vec<Step>,
+    /// If the run may end after `steps`, the deliveries still due, none of which has a visible
+    /// effect.
+    pub(crate) final_deliveries: Vec<Step>,
 }

@@ -1,142 +1,156 @@
-//! Local transitions, and what else is numbered.
+//! Local transitions and the other interned values of the transition system.
 
-use super::print::{Fingerprint, Part, mix};
+use super::fingerprint::{Fingerprint, StateComponent, component_hash};
 
-/// Marks a message on its way that need not arrive.
-pub(crate) const WEAK: u32 = 1 << 31;
+/// The flag bit of an in-flight message that need not be delivered.
+pub(crate) const LOSABLE: u32 = 1 << 31;
 
 /// A fault that can happen to a process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Mishap {
+pub(crate) enum ProcessFault {
     Crash,
-    /// A crash after which no restart is left.
-    CrashForGood,
+    /// A crash from which the process never restarts, because the bound on restarts is used up.
+    PermanentCrash,
     Restart,
     Flip,
 }
 
-/// The process of an event, and the sender of a message.
+/// The process at which an event occurs (`to`) and, for a message, its sender (`from`).
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct EventInfo {
+pub(crate) struct EventEndpoints {
     pub(crate) from: u16,
     pub(crate) to: u16,
 }
 
-/// A transition: the result of an event in a local state.
+/// The result of one process handling an event in a local state: its next state, sent messages and
+/// outputs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Transition {
-    pub(crate) seat: u32,
-    /// The messages that are sent, as events.
+pub(crate) struct LocalTransition {
+    pub(crate) local_state: u32,
+    /// The messages that the transition sends, as the ids of their delivery events.
     pub(crate) sends: Box<[u32]>,
-    /// The entry for the ledger; 0 if there is none.
+    /// The interned id of the list of inputs, outputs and faults that this transition adds to the
+    /// run's history; 0 if there are none.
     pub(crate) entry: u32,
-    /// The tosses of the common coin that it needs to have fallen so.
+    /// The common-coin outcomes that this transition requires, as (toss number, outcome).
     pub(crate) tosses: Box<[(u64, bool)]>,
-    /// The rules that fired.
-    pub(crate) cited: u64,
+    /// The bit set of the protocol rules that fired in this transition.
+    pub(crate) fired_rules: u64,
     /// True if the process crashed in this step.
     pub(crate) crashed: bool,
-    /// True if nothing changed but what the process remembers.
+    /// True if only the process's volatile state changed: no sends, writes, outputs or timer
+    /// changes.
     pub(crate) silent: bool,
-    /// The choices that repeat exactly this step.
-    pub(crate) how: Box<How>,
+    /// The nondeterministic choices (random draws, flipped bits, crash point) needed to replay
+    /// exactly this transition.
+    pub(crate) details: Box<TransitionChoices>,
 }
 
-/// The choices that were made in a step.
+/// The nondeterministic choices made in a local transition.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct How {
-    /// The lots drawn, in order.
-    pub(crate) lots: Vec<u32>,
-    /// The probability of the random choices that lead here, without coins, as a fraction; 0 of 0
-    /// if it is not known.
-    pub(crate) chance: (u64, u64),
-    /// The flipped bits, with their record if they were on a disk.
+pub(crate) struct TransitionChoices {
+    /// The results of the process's local random choices in this transition, in order.
+    pub(crate) choices: Vec<u32>,
+    /// The probability of the local random choices as (numerator, denominator), excluding common
+    /// coins; (0, 0) if unknown.
+    pub(crate) probability: (u64, u64),
+    /// The positions of the bits that flip in this transition, with the index of the record if they
+    /// are on a disk.
     pub(crate) bits: Option<(Option<u32>, Vec<u32>)>,
-    /// The place at which a crash ended the step.
-    pub(crate) cut: Option<Cut>,
-    /// The number of records that a disk forgot.
-    pub(crate) forgotten: u32,
-    /// The timers that were set, as events, in order.
-    pub(crate) sets: Vec<u32>,
+    /// The point at which a crash interrupted the step.
+    pub(crate) crash_point: Option<CrashPoint>,
+    /// The number of trailing records that the disk lost in the crash.
+    pub(crate) lost_records: u32,
+    /// The timers that the transition set, in order, as the ids of their timeout events.
+    pub(crate) timers_set: Vec<u32>,
 }
 
-/// A crash within a step that goes on in steps of its own, one for each message to itself.
+/// The point at which a crash interrupts a step. A step consists of one handler plus one for each
+/// self-addressed message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Cut {
-    /// The number of these that were done that store or send anything.
-    pub(crate) passed: u32,
-    /// The number of records of the next were stored.
+pub(crate) struct CrashPoint {
+    /// The number of handlers of the step that completed before the crash and stored or sent
+    /// anything.
+    pub(crate) handlers_done: u32,
+    /// The number of disk records that the interrupted handler stored before the crash.
     pub(crate) stored: u32,
-    /// The receivers of its messages, as bits.
+    /// The bit set of processes that the interrupted handler's messages reached.
     pub(crate) reached: u64,
 }
 
-impl How {
-    /// The number of bits that flip.
+impl TransitionChoices {
+    /// Returns the number of bits that flip in this transition.
     pub(crate) fn flips(&self) -> u8 {
         self.bits.as_ref().map_or(0, |(_, bits)| bits.len() as u8)
     }
 }
 
-impl Transition {
-    /// True if it changes nothing at a process in this seat, and sends nothing.
+impl LocalTransition {
+    /// Returns true if the transition leaves this local state unchanged, and neither sends nor
+    /// records anything.
     #[inline]
-    pub(crate) fn is_still(&self, seat: u32) -> bool {
-        self.seat == seat && self.sends.is_empty() && self.entry == 0
+    pub(crate) fn is_no_op(&self, local_state: u32) -> bool {
+        self.local_state == local_state && self.sends.is_empty() && self.entry == 0
     }
 
-    /// The print of the messages that are sent, if each is one of a multiset.
-    pub(crate) fn print(&self, mark: u32) -> Fingerprint {
-        let prints = self.sends.iter().map(|event| mix(Part::Message, u64::from(event | mark)));
-        prints.fold(0, Fingerprint::wrapping_add)
+    /// Returns the fingerprint contribution of the sent messages, as members of a multiset.
+    pub(crate) fn sends_fingerprint(&self, loss_flag: u32) -> Fingerprint {
+        let fingerprints = self
+            .sends
+            .iter()
+            .map(|event| component_hash(StateComponent::Message, u64::from(event | loss_flag)));
+        fingerprints.fold(0, Fingerprint::wrapping_add)
     }
 }
 
-/// A numbered thing that has names in it.
+/// The kind of an interned value that symmetry permutations act on.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Thing {
+pub(crate) enum InternedKind {
     LocalState,
     Event,
-    Ledger,
+    Observations,
 }
 
-/// The images of a thing under the exchanges of names, and the places that processes have in it.
+/// The images of an interned value under each symmetry generator, and the role of each process in
+/// it up to permutation.
 #[derive(Clone, Debug)]
-pub(crate) struct Image {
-    pub(crate) thing: Thing,
-    pub(crate) number: u32,
+pub(crate) struct SymmetryImages {
+    pub(crate) kind: InternedKind,
+    pub(crate) id: u32,
     pub(crate) images: Box<[u32]>,
-    pub(crate) places: Box<[u32]>,
+    pub(crate) roles: Box<[u32]>,
 }
 
-/// The facts that a judge needs besides the ledger.
+/// The facts about a run that requirement monitors need besides its inputs and outputs: who is down
+/// or Byzantine, whether it is complete, and whether a message was lost.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Case {
-    /// The processes that are down, as bits.
+pub(crate) struct RunStatus {
+    /// The bit set of the processes that are down.
     pub(crate) down: u64,
-    /// The traitors, as bits.
+    /// The bit set of the Byzantine processes.
     pub(crate) traitors: u64,
-    /// True if all that is owed must be there.
-    pub(crate) settled: bool,
-    /// The number of messages between correct processes never arrived.
+    /// True if the run is complete, so that all liveness obligations are due.
+    pub(crate) complete: bool,
+    /// Non-zero if a message between correct processes was lost.
     pub(crate) lost: u32,
 }
 
-/// What the judge of one requirement says at the moments of a step, as sets of processes.
+/// The processes whose obligation under one liveness requirement is pending, and those whose
+/// obligation is met, during one step.
 #[derive(Clone, Copy, Default, Debug)]
-pub(crate) struct Waiting {
-    /// Those that wait at some moment.
-    pub(crate) witnesses: u64,
-    /// Those that are served at some moment.
+pub(crate) struct LivenessStatus {
+    /// The bit set of processes with a pending obligation at some point of the step.
+    pub(crate) waiting: u64,
+    /// The bit set of processes whose obligation is met at some point of the step.
     pub(crate) served: u64,
 }
 
-/// The beginning of a run.
+/// An initial global state, with the index of its initial configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Root {
-    pub(crate) beginning: usize,
+pub(crate) struct InitialState {
+    pub(crate) initial_config: usize,
     pub(crate) words: Vec<u32>,
 }
 
-/// A number that is not known yet.
+/// A placeholder for an id that has not been computed yet.
 pub(crate) const UNKNOWN: u32 = u32::MAX;

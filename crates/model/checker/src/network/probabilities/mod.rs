@@ -1,5 +1,6 @@
-//! The least and the greatest probability that all have decided by a round.
+//! Probabilistic model checking: the minimum and maximum probability that all correct processes
+//! have decided by a given round.
 
-mod backwards;
+pub(crate) mod decision_probability;
 pub(crate) mod fractions;
-pub(crate) mod odds;
+mod mdp;

@@ -1,178 +1,209 @@
-//! Whether exchanges of names map local steps to local steps, looked up as the search needs them.
+//! Checks on the fly that each symmetry generator commutes with local steps, with the recording of
+//! inputs and outputs, and with the evaluation of requirements (equivariance).
 
 use std::sync::Arc;
 
 use quorate_kernel::{Process, Protocol};
 
-use super::Interner;
-use super::mirrors::Ask;
-use crate::network::model::transition::{Case, Thing, Transition};
+use super::ProtocolInterner;
+use super::symmetry_tables::EquivarianceCheck;
+use crate::network::model::transition::{InternedKind, LocalTransition, RunStatus};
 
-impl<P: Protocol> Interner<'_, P> {
-    /// Checks the beginnings: what processes do when they boot, and the empty ledger.
-    pub(crate) fn check_boots(&mut self, open: u32) {
-        self.make_known(Thing::Ledger, open);
-        for swap in self.mirrors.in_use() {
-            if self.image(Thing::Ledger, open, swap) != open {
-                self.mirrors.refuse(swap);
+impl<P: Protocol> ProtocolInterner<'_, P> {
+    /// Checks that the boot transitions and the empty run history are invariant under each symmetry
+    /// generator, and rejects those that fail.
+    pub(crate) fn check_boots(&mut self, empty: u32) {
+        self.compute_all_images(InternedKind::Observations, empty);
+        for swap in self.symmetry_tables.in_use() {
+            if self.image(InternedKind::Observations, empty, swap) != empty {
+                self.symmetry_tables.reject(swap);
             }
         }
         let mut boots = Vec::new();
-        for beginning in 0..self.inquiry.beginnings.len() as u16 {
-            for who in (0..self.inquiry.seats() as u16).map(Process) {
-                boots.push((who, beginning, self.first(who, beginning)));
+        for initial_config in 0..self.question.initial_configs.len() as u16 {
+            for who in (0..self.question.slot_count() as u16).map(Process) {
+                boots.push((who, initial_config, self.first_boot(who, initial_config)));
             }
         }
-        let n = self.inquiry.seats();
-        for (who, beginning, landings) in &boots {
-            self.know(landings);
-            for swap in self.mirrors.in_use() {
-                let who = usize::from(self.mirrors.swapped(swap, who.0));
-                let beginning = self.mirrors.beginnings[swap][usize::from(*beginning)];
-                let image = &boots[usize::from(beginning) * n + who].2;
-                self.compare(landings, image, swap);
-            }
-        }
-    }
-
-    fn know(&mut self, landings: &[Transition]) {
-        for landing in landings {
-            self.make_known(Thing::LocalState, landing.seat);
-            for event in &landing.sends {
-                self.make_known(Thing::Event, *event);
+        let n = self.question.slot_count();
+        for (who, initial_config, transitions) in &boots {
+            self.compute_images(transitions);
+            for swap in self.symmetry_tables.in_use() {
+                let who = usize::from(self.symmetry_tables.swapped(swap, who.0));
+                let initial_config =
+                    self.symmetry_tables.initial_configs[swap][usize::from(*initial_config)];
+                let image = &boots[usize::from(initial_config) * n + who].2;
+                self.compare(transitions, image, swap);
             }
         }
     }
 
-    /// Compares the images of some landings with others.
-    fn compare(&mut self, landings: &[Transition], others: &[Transition], swap: usize) {
-        if let ([one], [other]) = (landings, others) {
-            if self.plain(one, Some(swap)) != self.plain(other, None) {
-                self.mirrors.refuse(swap);
+    fn compute_images(&mut self, transitions: &[LocalTransition]) {
+        for transition in transitions {
+            self.compute_all_images(InternedKind::LocalState, transition.local_state);
+            for event in &transition.sends {
+                self.compute_all_images(InternedKind::Event, *event);
+            }
+        }
+    }
+
+    /// Rejects the symmetry generator `swap` unless it maps the set `transitions` to the set
+    /// `others`.
+    fn compare(
+        &mut self,
+        transitions: &[LocalTransition],
+        others: &[LocalTransition],
+        swap: usize,
+    ) {
+        if let ([one], [other]) = (transitions, others) {
+            if self.comparable(one, Some(swap)) != self.comparable(other, None) {
+                self.symmetry_tables.reject(swap);
             }
             return;
         }
-        let mut images: Vec<_> = landings.iter().map(|one| self.plain(one, Some(swap))).collect();
-        let mut others: Vec<_> = others.iter().map(|one| self.plain(one, None)).collect();
+        let mut images: Vec<_> =
+            transitions.iter().map(|one| self.comparable(one, Some(swap))).collect();
+        let mut others: Vec<_> = others.iter().map(|one| self.comparable(one, None)).collect();
         images.sort_unstable();
         images.dedup();
         others.sort_unstable();
         others.dedup();
         if images != others {
-            self.mirrors.refuse(swap);
+            self.symmetry_tables.reject(swap);
         }
     }
 
-    /// What counts of a landing, or of its image.
-    fn plain(&mut self, one: &Transition, swap: Option<usize>) -> Plain {
-        let image = |roles: &mut Self, thing, number| match swap {
-            Some(swap) => roles.image(thing, number, swap),
+    /// Returns the key by which a transition, or its image under the symmetry generator `swap`, is
+    /// compared with others.
+    fn comparable(
+        &mut self,
+        one: &LocalTransition,
+        swap: Option<usize>,
+    ) -> TransitionComparisonKey {
+        let image = |interner: &mut Self, kind, number| match swap {
+            Some(swap) => interner.image(kind, number, swap),
             None => number,
         };
-        let seat = image(self, Thing::LocalState, one.seat);
+        let local_state = image(self, InternedKind::LocalState, one.local_state);
         let mut sends: Vec<u32> =
-            one.sends.iter().map(|event| image(self, Thing::Event, *event)).collect();
-        match self.inquiry.scope.fifo {
+            one.sends.iter().map(|event| image(self, InternedKind::Event, *event)).collect();
+        match self.question.scope.fifo {
             true => sends.sort_by_key(|event| self.receiver(*event)),
             false => sends.sort_unstable(),
         }
         let entry = swap.map_or(one.entry, |swap| self.entry_image(one.entry, swap));
         let flags = (one.crashed, one.silent);
-        (seat, sends, entry, one.tosses.to_vec(), one.cited, flags)
+        (local_state, sends, entry, one.tosses.to_vec(), one.fired_rules, flags)
     }
 
-    /// The landings of a local step, of which all images are asked for too.
-    pub(crate) fn mirrored_step(&mut self, seat: u32, event: u32) -> Arc<[Transition]> {
-        self.mirrors.ask(Ask::Step { seat, event });
-        self.settle();
-        let landings = self.landings(seat, event);
-        // No other step that may be asked for is an image of one of these.
-        self.mirrors.landings.clear();
-        landings
+    /// Returns the transitions of a local step, after checking equivariance on the step's whole
+    /// orbit.
+    pub(crate) fn checked_transitions(
+        &mut self,
+        local_state: u32,
+        event: u32,
+    ) -> Arc<[LocalTransition]> {
+        self.symmetry_tables.schedule(EquivarianceCheck::Step { local_state, event });
+        self.run_pending_checks();
+        let transitions = self.cached_transitions(local_state, event);
+        // The orbit is complete, so no later check needs these cached transitions.
+        self.symmetry_tables.transitions.clear();
+        transitions
     }
 
-    /// Enters a ledger's step, of which all images are asked for too.
-    pub(crate) fn mirrored_entry(&mut self, ledger: u32, process: u16, entry: u32) {
-        self.mirrors.ask(Ask::Entry { ledger, process, entry });
-        self.settle();
+    /// Checks, on the whole orbit, that appending a step's inputs and outputs to a run's history
+    /// commutes with each symmetry generator.
+    pub(crate) fn check_entry_symmetry(&mut self, observations: u32, process: u16, entry: u32) {
+        self.symmetry_tables.schedule(EquivarianceCheck::Entry { observations, process, entry });
+        self.run_pending_checks();
     }
 
-    pub(crate) fn mirrored_judgment(&mut self, ledger: u32, case: Case) {
-        self.mirrors.ask(Ask::Judgment { ledger, case });
-        self.settle();
+    pub(crate) fn check_verdict_symmetry(&mut self, observations: u32, status: RunStatus) {
+        self.symmetry_tables.schedule(EquivarianceCheck::Verdict { observations, status });
+        self.run_pending_checks();
     }
 
-    fn landings(&mut self, seat: u32, event: u32) -> Arc<[Transition]> {
-        if let Some(known) = self.mirrors.landings.get(&(seat, event)) {
+    fn cached_transitions(&mut self, local_state: u32, event: u32) -> Arc<[LocalTransition]> {
+        if let Some(known) = self.symmetry_tables.transitions.get(&(local_state, event)) {
             return Arc::clone(known);
         }
-        let landings: Arc<[Transition]> = self.landed(seat, event).into();
-        self.mirrors.landings.insert((seat, event), Arc::clone(&landings));
-        landings
+        let transitions: Arc<[LocalTransition]> =
+            self.distinct_transitions(local_state, event).into();
+        self.symmetry_tables.transitions.insert((local_state, event), Arc::clone(&transitions));
+        transitions
     }
 
-    fn settle(&mut self) {
-        while let Some(ask) = self.mirrors.pending.pop() {
-            match ask {
-                Ask::Step { seat, event } => self.settle_step(seat, event),
-                Ask::Entry { ledger, process, entry } => {
-                    self.settle_entry(ledger, process, entry);
+    fn run_pending_checks(&mut self) {
+        while let Some(check) = self.symmetry_tables.pending.pop() {
+            match check {
+                EquivarianceCheck::Step { local_state, event } => {
+                    self.check_step(local_state, event)
                 }
-                Ask::Judgment { ledger, case } => self.settle_judgment(ledger, case),
+                EquivarianceCheck::Entry { observations, process, entry } => {
+                    self.check_entry(observations, process, entry);
+                }
+                EquivarianceCheck::Verdict { observations, status } => {
+                    self.check_verdict(observations, status)
+                }
             }
         }
     }
 
-    fn settle_step(&mut self, seat: u32, event: u32) {
-        let landings = self.landings(seat, event);
-        self.note_circles(seat, event, &landings);
+    fn check_step(&mut self, local_state: u32, event: u32) {
+        let transitions = self.cached_transitions(local_state, event);
+        self.record_cycle_edges(local_state, event, &transitions);
         let mut images = Vec::new();
-        for swap in self.mirrors.in_use() {
-            let seat = self.image(Thing::LocalState, seat, swap);
-            let event = self.image(Thing::Event, event, swap);
-            if !self.mirrors.failed[swap] {
-                images.push((swap, self.landings(seat, event)));
-                self.mirrors.ask(Ask::Step { seat, event });
+        for swap in self.symmetry_tables.in_use() {
+            let local_state = self.image(InternedKind::LocalState, local_state, swap);
+            let event = self.image(InternedKind::Event, event, swap);
+            if !self.symmetry_tables.failed[swap] {
+                images.push((swap, self.cached_transitions(local_state, event)));
+                self.symmetry_tables.schedule(EquivarianceCheck::Step { local_state, event });
             }
         }
-        self.know(&landings);
+        self.compute_images(&transitions);
         for (swap, others) in images {
-            self.compare(&landings, &others, swap);
+            self.compare(&transitions, &others, swap);
         }
     }
 
-    fn settle_entry(&mut self, ledger: u32, process: u16, entry: u32) {
-        let after = self.entered(ledger, process, entry);
+    fn check_entry(&mut self, observations: u32, process: u16, entry: u32) {
+        let after = self.record_entry(observations, process, entry);
         let mut images = Vec::new();
-        for swap in self.mirrors.in_use() {
-            let ledger = self.image(Thing::Ledger, ledger, swap);
-            let process = self.mirrors.swapped(swap, process);
+        for swap in self.symmetry_tables.in_use() {
+            let observations = self.image(InternedKind::Observations, observations, swap);
+            let process = self.symmetry_tables.swapped(swap, process);
             let entry = self.entry_image(entry, swap);
-            images.push((swap, self.entered(ledger, process, entry)));
-            self.mirrors.ask(Ask::Entry { ledger, process, entry });
+            images.push((swap, self.record_entry(observations, process, entry)));
+            self.symmetry_tables.schedule(EquivarianceCheck::Entry {
+                observations,
+                process,
+                entry,
+            });
         }
-        self.make_known(Thing::Ledger, after);
+        self.compute_all_images(InternedKind::Observations, after);
         for (swap, other) in images {
-            if self.image(Thing::Ledger, after, swap) != other {
-                self.mirrors.refuse(swap);
+            if self.image(InternedKind::Observations, after, swap) != other {
+                self.symmetry_tables.reject(swap);
             }
         }
     }
 
-    fn settle_judgment(&mut self, ledger: u32, case: Case) {
-        let broken = self.judged(ledger, case);
-        for swap in self.mirrors.in_use() {
-            let ledger = self.image(Thing::Ledger, ledger, swap);
-            let down = self.mirrors.swapped_set(swap, case.down);
-            let traitors = self.mirrors.swapped_set(swap, case.traitors);
-            let case = Case { down, traitors, ..case };
-            if self.judged(ledger, case) != broken {
-                self.mirrors.refuse(swap);
+    fn check_verdict(&mut self, observations: u32, status: RunStatus) {
+        let violated = self.check_requirements(observations, status);
+        for swap in self.symmetry_tables.in_use() {
+            let observations = self.image(InternedKind::Observations, observations, swap);
+            let down = self.symmetry_tables.swapped_set(swap, status.down);
+            let traitors = self.symmetry_tables.swapped_set(swap, status.traitors);
+            let status = RunStatus { down, traitors, ..status };
+            if self.check_requirements(observations, status) != violated {
+                self.symmetry_tables.reject(swap);
             }
-            self.mirrors.ask(Ask::Judgment { ledger, case });
+            self.symmetry_tables.schedule(EquivarianceCheck::Verdict { observations, status });
         }
     }
 }
 
-/// A landing without how it came about: seat, messages, entry, tosses, rules, flags.
-type Plain = (u32, Vec<u32>, u32, Vec<(u64, bool)>, u64, (bool, bool));
+/// The parts of a transition that the symmetry check compares: next state, sent messages,
+/// observable events, coin tosses, fired rules, and the crashed and silent flags.
+type TransitionComparisonKey = (u32, Vec<u32>, u32, Vec<(u64, bool)>, u64, (bool, bool));

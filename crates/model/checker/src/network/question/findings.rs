@@ -1,130 +1,142 @@
-//! What comes of a search.
+//! The results of a network search: statistics, counterexamples and coverage.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 
-use super::cut_off::CutOff;
-use super::run::Shown;
-use super::symmetry::Symmetry;
-use crate::question::Stop;
+use super::bounds_hit::BoundsHit;
+use super::run::MessagePassingRun;
+use super::symmetry::SymmetryClasses;
+use crate::inputs_and_results::StopReason;
 
-/// How much was searched.
+/// Statistics of a breadth-first state-space search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Explored {
-    /// Distinct states; of those that are the same but for names, where there are such, one.
+pub struct ExplorationStats {
+    /// The number of distinct states; with symmetry reduction, the number of orbits.
     pub states: u64,
-    /// Steps from one state to another or to itself, and the beginnings.
+    /// The number of transitions explored, including self-loops, plus the number of initial states.
     pub transitions: u64,
-    /// States in which nothing more must happen.
-    pub ends: u64,
-    /// The most steps from a beginning to a state by a shortest way, the beginning counted.
+    /// The number of states in which a run may end, because no event is obligatory.
+    pub terminal_states: u64,
+    /// The number of BFS layers explored, including that of the initial states.
     pub depth: u32,
-    /// The most states that waited at a time.
+    /// The number of states in the largest BFS layer that the search began to expand.
     pub frontier_max: u64,
-    /// Bytes that the visited states took, with the way back to each.
+    /// The bytes used by the visited set and the parent pointers.
     pub bytes: u64,
-    /// Bytes of states that waited on disk, since memory was short.
+    /// The bytes of frontier states spilled to disk for lack of memory.
     pub spilled: u64,
 }
 
-/// A requirement that some run breaks, and a shortest such run.
+/// A violated requirement, with a shortest run that violates it.
 #[derive(Clone, Debug)]
-pub struct Broken {
-    /// Its place in the question's `requirements`.
+pub struct Counterexample {
+    /// The index of the violated requirement in the list of requirements that were checked.
     pub requirement: usize,
-    /// True if it shows once nothing more must happen.
-    pub over: bool,
-    /// The run.
-    pub run: Shown,
+    /// True if the violation appears only when the run has finished, with no obligatory event left.
+    /// It is false for a lasso.
+    pub complete: bool,
+    /// The run that violates the requirement.
+    pub run: MessagePassingRun,
 }
 
-/// What came of a search.
+/// The result of model checking a protocol on a network.
 #[derive(Clone, Debug, Default)]
-pub struct Findings {
-    /// The reason why it stopped early; `None` if every state within the bounds was visited.
-    pub stopped: Option<Stop>,
-    /// How much was searched.
-    pub explored: Explored,
-    /// The bounds that cut runs off.
-    pub cut_off: CutOff,
-    /// What is broken, in the order of the requirements.
-    pub broken: Vec<Broken>,
-    /// The rules that fired in some run: bit k stands for rule k.
-    pub cited: u64,
-    /// The faults that met a process, with the rule that had fired before.
-    pub met: Met,
-    /// The requirements that some run tested: bit k for the k-th. The others hold only because no
-    /// run contained anything that they apply to.
+pub struct SearchFindings {
+    /// The reason why the search stopped early; `None` if it visited every state within the bounds.
+    pub stopped: Option<StopReason>,
+    /// The statistics of the search: the numbers of states and transitions, the depth and the
+    /// memory use.
+    pub explored: ExplorationStats,
+    /// The search bounds (timeouts, rounds or coin tosses) that truncated at least one run.
+    pub cut_off: BoundsHit,
+    /// One counterexample for each violated requirement, in the order of the requirements.
+    pub counterexamples: Vec<Counterexample>,
+    /// The protocol rules that fired in some run: bit k stands for rule k.
+    pub fired_rules: u64,
+    /// The number of local states in which each kind of fault occurred, by the protocol rule that
+    /// had fired last.
+    pub fault_coverage: FaultCoverage,
+    /// The requirements that some run exercised: bit k for requirement k. The others hold
+    /// vacuously.
     pub tested: u64,
-    /// What became of it, if it was stopped and to be kept.
-    pub kept: Option<Kept>,
-    /// True if what was kept does not fit this program, so that nothing was searched.
-    pub refused: bool,
-    /// True if there may be runs without end that were not looked at: then what is owed may never
-    /// come although every run that ends has it.
-    pub endless: bool,
-    /// True if lots or coins decide where steps lead.
-    pub lots: bool,
-    /// What was searched for runs without end, if anything was.
-    pub forever: Option<Forever>,
-    /// The requirements that ask for something that must come in the end: bit k for the k-th.
-    pub owed: u64,
-    /// Those of them of which an infinite run leaves open if a process is served: bit k for the
-    /// k-th. The judge objects for ever, and names other processes only.
-    pub unclear: u64,
-    /// True if messages can be exchanged for ever after GST while a timer runs. The search fires no
-    /// timer then, so it has not seen how such runs go on, and proves nothing.
+    /// The result of writing a checkpoint, if the search was interrupted and one was requested.
+    /// None is written after a violation has been found.
+    pub checkpoint_status: Option<CheckpointWriteResult>,
+    /// True if the given checkpoint is incompatible with this program or with the other hosts'
+    /// checkpoints, so that nothing was searched.
+    pub checkpoint_rejected: bool,
+    /// True if there may be infinite runs that were not checked. A liveness property may then fail
+    /// even though it holds in every finite run.
+    pub unchecked_cycles: bool,
+    /// True if some delivery or timeout has more than one transition, because of random choices or
+    /// coin tosses.
+    pub is_randomised: bool,
+    /// The statistics of the search for fair cycles, if it ran.
+    pub liveness: Option<LivenessStats>,
+    /// The requirements that impose liveness obligations: bit k for requirement k.
+    pub liveness_requirements: u64,
+    /// The liveness requirements that could be neither proved nor refuted, because on some infinite
+    /// run the monitor keeps reporting only other processes and so hides whether a process's
+    /// obligation is met: bit k for requirement k.
+    pub inconclusive: u64,
+    /// True if messages can be exchanged forever after GST while a timer is pending. The model
+    /// never fires that timer, so the search misses how such runs continue and proves nothing.
     pub blocks_timers: bool,
-    /// True if the ledger keeps times, of which a search knows the order only.
-    pub keeps_times: bool,
-    /// True if some traitor had something to say.
+    /// True if the requirements depend on the timestamps of inputs and outputs, of which the search
+    /// models only the order.
+    pub uses_timestamps: bool,
+    /// True if some Byzantine process was able to send a message during the search, or was modelled
+    /// by twins or as a recorder of signed messages.
     pub has_lies: bool,
-    /// Which names could be exchanged, so that of states that are the same but for these one was
-    /// searched.
-    pub symmetry: Symmetry,
-    /// The probability that a state was left out, since another has the same print.
-    pub omission: f64,
+    /// The sets of interchangeable processes and values that symmetry reduction used.
+    pub symmetry: SymmetryClasses,
+    /// An upper bound on the probability that a fingerprint collision caused a state to be omitted.
+    pub collision_probability: f64,
 }
 
-/// The size of the search for infinite runs.
+/// The size and completeness of the search for fair cycles.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Forever {
-    /// The reason for an early stop; `None` if every fair circle was looked at.
-    pub stopped: Option<Stop>,
-    /// The bounds that cut runs off.
-    pub cut_off: CutOff,
-    /// True if all that is allowed was: otherwise nothing failed, and no message was lost.
-    pub whole: bool,
-    /// Distinct states, with every delivery a step of its own, and rounds counted from the lowest.
+pub struct LivenessStats {
+    /// The reason why the liveness search stopped early; `None` if no limit stopped it.
+    pub stopped: Option<StopReason>,
+    /// The search bounds (timeouts, rounds or coin tosses) that truncated at least one run of the
+    /// liveness search.
+    pub cut_off: BoundsHit,
+    /// True if the search covered the full fault model; false if, for example, it covered only runs
+    /// without failures or message loss.
+    pub covers_model: bool,
+    /// The number of distinct states in the liveness search, which uses normalised round numbers
+    /// and no partial-order reduction.
     pub states: u64,
-    /// Steps between them.
+    /// The number of transitions in the state graph that was searched for fair cycles.
     pub transitions: u64,
 }
 
-impl Forever {
-    /// True if every fair run without end has been seen to.
+impl LivenessStats {
+    /// Returns true if every fair infinite run was checked.
     pub fn is_complete(&self) -> bool {
-        self.stopped.is_none() && !self.cut_off.any() && self.whole
+        self.stopped.is_none() && !self.cut_off.any() && self.covers_model
     }
 }
 
-impl Findings {
-    /// The requirements that are not broken yet, as bits.
-    pub(crate) fn wanted(&self) -> u64 {
-        let broken = self.broken.iter().fold(0u64, |set, one| set | 1 << one.requirement);
-        self.owed & !broken
+impl SearchFindings {
+    /// Returns the bit set of liveness requirements that have no counterexample yet.
+    pub(crate) fn open_liveness(&self) -> u64 {
+        let violated =
+            self.counterexamples.iter().fold(0u64, |set, one| set | 1 << one.requirement);
+        self.liveness_requirements & !violated
     }
 }
 
-/// By fault, how many local states it met, by the rule that fired last on a way there; `u8::MAX`
-/// where none had.
-pub type Met = BTreeMap<String, BTreeMap<u8, u64>>;
+/// For each kind of fault, the number of local states that it hit, keyed by the last protocol rule
+/// fired before; the key is `u8::MAX` if no rule had fired.
+pub type FaultCoverage = BTreeMap<String, BTreeMap<u8, u64>>;
 
-/// The result of saving a search.
+/// The result of writing a checkpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Kept {
-    /// It is in the file.
+pub enum CheckpointWriteResult {
+    /// The search's checkpoint file was written successfully.
     Written,
-    /// It could not be written.
+    /// Writing the checkpoint failed with this I/O error.
     Failed(ErrorKind),
 }

@@ -1,164 +1,178 @@
-//! What is asked about runs on a network, and within which bounds.
+//! The input of the model checker for message-passing protocols: the fault model, bounds, initial
+//! configurations and requirements.
 
 use quorate_kernel::any::NO_PANIC;
-use quorate_kernel::{Flaw, Group, InputOf, Links, Process, ProcessSet, Protocol, Requirement};
-use quorate_semantics::Protection;
+use quorate_kernel::{Group, InputOf, Links, Mutation, Process, ProcessSet, Protocol, Requirement};
+use quorate_semantics::BitFlipProtection;
 
 use super::fairness::Fairness;
-use crate::question::Budget;
+use crate::inputs_and_results::SearchBudget;
 
-/// The bounds of a search: how much of each kind may happen in a run. A verdict names them all.
+/// The system model, bounds and reductions for model-checking a message-passing protocol. A verdict
+/// reports all of the bounds.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Scope {
-    /// What links promise.
+pub struct SearchScope {
+    /// The delivery guarantee of the links.
     pub links: Links,
     /// True if a link delivers in the order of sending.
     pub fifo: bool,
-    /// True if messages, once sent, can arrive any number of times or never: all that lossy links
-    /// can do, in far fewer states than if copies were counted.
-    pub any_number: bool,
-    /// True if a message that would change nothing on arrival waits until it would, as where a
-    /// receiver takes only what it is ready for. Of no effect on links that are FIFO.
-    pub selective: bool,
-    /// True if a moment comes after which nothing fails, no message is lost, and messages are
-    /// faster than timers: partial synchrony, with what is owed due then.
-    pub calm: bool,
-    /// How often timers go off before the calm, where they are counted; any number if not said.
-    pub timers: Option<u8>,
-    /// The number of messages that reliable links lose, at most [`LOSSES_MAX`]. A loss is an event:
-    /// after it the message need not arrive.
+    /// True if a sent message can be delivered any number of times or never. This captures all
+    /// behaviours of lossy links in far fewer states than counting copies would.
+    pub duplicates: bool,
+    /// True if a message that would have no effect stays in flight until it would have one
+    /// (selective receive). Ignored on FIFO links.
+    pub selective_receive: bool,
+    /// True for partial synchrony: after GST no process crashes, no bit flips, no message is lost,
+    /// and messages are faster than timers. Liveness is then required only after GST.
+    pub has_gst: bool,
+    /// The maximum number of timeouts before GST; `None` for no bound.
+    pub timeouts_max: Option<u8>,
+    /// The maximum number of messages that otherwise reliable links lose, at most [`LOSSES_MAX`].
+    /// Each loss is an explicit event, after which the message need not arrive.
     pub losses: Option<u8>,
-    /// The number of crashes.
+    /// The maximum number of crash steps in a run.
     pub crashes: u8,
-    /// The number of processes that may stay down.
+    /// The maximum number of processes that may stay down forever.
     pub faulty_max: u16,
-    /// How often crashed processes come back, with what they stored.
+    /// The maximum number of restarts from stable storage in a run.
     pub restarts: u8,
     /// True if a disk may lose its last records in a crash.
-    pub forgetful: bool,
-    /// The number of bits that flip: in a state, in a message that arrives, or in a stored record.
+    pub lossy_disks: bool,
+    /// The maximum number of bit flips in a run, in states, delivered messages and stored records
+    /// together.
     pub flips: u8,
-    /// The codes that protect data. A process that detects an error in its state boots again
-    /// with what it stored, and one that detects an error in a record cannot boot.
-    pub protection: Protection,
-    /// The number of words that traitors say; any number if not said.
+    /// The error-detecting or error-correcting codes in use. A process that detects an error in its
+    /// state restarts from stable storage; one that detects an error in a record cannot boot.
+    pub protection: BitFlipProtection,
+    /// The maximum number of messages that traitors send in a run; `None` for no bound.
     pub lies: Option<u16>,
-    /// In how many copies of the honest process each traitor follows the protocol, instead of
-    /// saying words: 0 for words. [`Beginning::requests`] then goes on after the group with those
-    /// of further copies: of each traitor in order, one after the other.
-    pub copies: u8,
-    /// True if deliveries that only change what a process remembers are put off until they matter.
-    pub collapse: bool,
-    /// True if the requests of different processes are independent, in the protocol and in the
-    /// requirements. With `collapse`, a run then has those of one process only (decision 0040).
+    /// The number of honest copies (twins) that each Byzantine process runs; 0 if such processes
+    /// send arbitrary messages instead. [`InitialConfig::requests`] lists the extra copies after
+    /// the ordinary processes, grouped by the process that they copy.
+    pub twin_copies: u8,
+    /// Enables partial-order reduction: deliveries that change only the receiver's volatile state
+    /// are deferred until an event depends on them.
+    pub reduce_order: bool,
+    /// True if requests of different processes are independent, in both the protocol and the
+    /// requirements. With `reduce_order`, each run then has the requests of one process only
+    /// (decision 0040).
     pub per_sender: bool,
-    /// True if states that are the same but for names count as one, where names of processes or
-    /// values can be exchanged.
+    /// Enables symmetry reduction over permutations of processes and of values, where the protocol
+    /// admits them.
     pub symmetry: bool,
-    /// The last round, ballot or phase that a process may enter, as [`Protocol::round`] has it.
+    /// The highest round, ballot or phase that a process may enter, as reported by
+    /// [`Protocol::round`]; `None` for no bound.
     pub rounds: Option<u32>,
-    /// What is taken for granted of runs without end; they are not looked for if not said.
+    /// The fairness assumption for infinite runs; `None` disables the search for them.
     pub fairness: Option<Fairness>,
-    /// In the calm, how often timers of others go off while one runs: a bound on how much faster
-    /// one process is than another (Dwork, Lynch, Stockmeyer 1988). Any number if not said.
-    pub pace: Option<u8>,
-    /// True if a timer waits until all that its process sent has arrived: fewer runs, but some in
-    /// which whoever tries again has been heard.
-    pub patient: bool,
-    /// What is wrong with the protocol on purpose.
-    pub flaw: Flaw,
+    /// The maximum number of times that other processes' timers fire after GST while one timer is
+    /// pending. This bounds relative process speeds (Dwork, Lynch, Stockmeyer 1988); `None` for no
+    /// bound.
+    pub timer_ratio: Option<u8>,
+    /// True if a timer fires only after all messages from its process have arrived. This explores
+    /// fewer runs, but keeps those in which each attempt is received before it is retried.
+    pub timers_await_delivery: bool,
+    /// The mutation (deliberate bug) enabled in the protocol.
+    pub mutation: Mutation,
 }
 
-/// In how large a group it is counted who is overtaken.
-pub const PACED_MAX: u16 = 8;
-/// The most that can be said of it.
-pub const PACE_MAX: u8 = 15;
+/// The largest number of processes for which the bound on relative timer speeds is tracked.
+pub const TIMER_RATIO_GROUP_MAX: u16 = 8;
+/// The largest supported bound on how often other processes' timers may fire after GST while one
+/// timer is pending.
+pub const TIMER_RATIO_MAX: u8 = 15;
 
-/// The largest bound on losses.
+/// The largest supported bound on the number of lost messages.
 pub const LOSSES_MAX: u8 = 63;
 
-impl Scope {
-    /// True if a crash can be told from nothing but that a process takes no more steps: nobody
-    /// comes back, and what somebody sent before need not arrive.
+impl SearchScope {
+    /// Returns true if a crash is indistinguishable from taking no more steps: no process restarts,
+    /// and a crashed process's messages need not arrive.
     pub fn crash_is_silence(&self) -> bool {
         self.restarts == 0 && self.links != Links::Strong
     }
 
-    /// Messages arrive once and in any order, and nothing fails.
+    /// Returns search settings with the given links, unordered delivery, and no process faults,
+    /// timeouts or reductions.
     pub fn of(links: Links) -> Self {
         Self {
             links,
             fifo: false,
-            any_number: links == Links::Lossy,
-            selective: false,
-            calm: false,
-            timers: Some(0),
+            duplicates: links == Links::Lossy,
+            selective_receive: false,
+            has_gst: false,
+            timeouts_max: Some(0),
             losses: None,
             crashes: 0,
             faulty_max: 0,
             restarts: 0,
-            forgetful: false,
+            lossy_disks: false,
             flips: 0,
-            protection: Protection::default(),
+            protection: BitFlipProtection::default(),
             lies: None,
-            copies: 0,
-            collapse: false,
+            twin_copies: 0,
+            reduce_order: false,
             per_sender: false,
             symmetry: false,
             rounds: None,
             fairness: None,
-            pace: None,
-            patient: false,
-            flaw: Flaw::None,
+            timer_ratio: None,
+            timers_await_delivery: false,
+            mutation: Mutation::None,
         }
     }
 }
 
-/// What is asked of one process: how many of its requests come at the very start, before any
-/// message, and all of them in order, with their numbers in the run.
-pub type Agenda<I> = (u16, Vec<(u32, I)>);
+/// The client requests of one process: the number issued at the very start, before any delivery,
+/// and all of them in order with their run-wide numbers.
+pub type RequestQueue<I> = (u16, Vec<(u32, I)>);
 
-/// What a run begins with.
+/// An initial configuration: the faulty processes and the requests of each process.
 #[derive(Clone, Debug)]
-pub struct Beginning<I> {
-    /// The traitors.
+pub struct InitialConfig<I> {
+    /// The processes that are Byzantine in this initial configuration.
     pub traitors: ProcessSet,
-    /// Who takes no more steps from some moment on, and whose messages need not arrive: whoever
-    /// crashes for good, without a step of its own for it.
-    pub doomed: ProcessSet,
-    /// The process whose multicasts traitors lie about; every process if not said.
+    /// The processes that may crash permanently at any time, modelled without a crash step: they
+    /// stop taking steps, and their messages need not arrive.
+    pub crash_stop: ProcessSet,
+    /// The only sender whose multicasts Byzantine processes may lie about; `None` for all senders.
     pub origin: Option<Process>,
-    /// What each process is asked.
-    pub requests: Vec<Agenda<I>>,
+    /// The queue of client requests of each process.
+    pub requests: Vec<RequestQueue<I>>,
 }
 
-/// The question for a search on a network: the runs, and what must hold in them.
-pub struct Inquiry<'a, P: Protocol> {
-    /// The group.
+/// A model-checking question for a message-passing protocol: the set of runs, and the requirements
+/// to check.
+pub struct NetworkQuestion<'a, P: Protocol> {
+    /// The number of processes n and the fault threshold f.
     pub group: Group,
-    /// The configuration; it never changes.
+    /// The protocol's configuration, which is constant during a run.
     pub config: &'a P::Config,
-    /// What may happen.
-    pub scope: Scope,
-    /// Every beginning.
-    pub beginnings: Vec<Beginning<InputOf<P>>>,
-    /// What must hold; at most 64.
+    /// The system model, bounds and reductions of the search.
+    pub scope: SearchScope,
+    /// The initial configurations to search from.
+    pub initial_configs: Vec<InitialConfig<InputOf<P>>>,
+    /// The requirements to check; at most 63.
     pub requirements: Vec<Requirement<P::Problem>>,
-    /// The limits at which the search stops early.
-    pub budget: Budget,
-    /// True if prints have 128 bits instead of 64.
-    pub wide: bool,
+    /// The resource limits, such as time and memory, at which the search stops early.
+    pub budget: SearchBudget,
+    /// If true, states are identified by 128-bit fingerprints instead of 64-bit ones.
+    pub wide_fingerprints: bool,
 }
 
-impl<P: Protocol> Inquiry<'_, P> {
-    /// The requirement that no handler panics, as a set of places: nobody has asked for it.
-    pub(crate) fn passive(&self) -> u64 {
+impl<P: Protocol> NetworkQuestion<'_, P> {
+    /// Returns a bit set with only the requirement that no handler panics, which is checked without
+    /// being requested; 0 if it is absent.
+    pub(crate) fn implicit_requirements(&self) -> u64 {
         self.requirements.iter().position(|one| one.name == NO_PANIC).map_or(0, |at| 1 << at)
     }
 }
 
-impl<P: Protocol> std::fmt::Debug for Inquiry<'_, P> {
+impl<P: Protocol> std::fmt::Debug for NetworkQuestion<'_, P> {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        out.debug_struct("Inquiry").field("group", &self.group).field("scope", &self.scope).finish()
+        out.debug_struct("NetworkQuestion")
+            .field("group", &self.group)
+            .field("scope", &self.scope)
+            .finish()
     }
 }

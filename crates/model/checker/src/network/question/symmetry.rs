@@ -1,64 +1,70 @@
-//! Runs that are the same but for names: symmetry under permutations of processes and of values.
+//! Symmetry reduction over permutations of processes and of values, with symmetries inferred and
+//! checked on the fly.
 //!
-//! If a permutation maps every step of the system to a step, and every state to one that breaks the
-//! same requirements, it is an *automorphism*, and of each *orbit*, the states that automorphisms
-//! map to each other, one has to be expanded (Ip, Dill 1996; Clarke, Enders, Filkorn, Jha 1996;
-//! Emerson, Sistla 1996). Nobody declares that a protocol has any:
+//! An *automorphism* is a permutation that maps steps to steps and preserves which requirements are
+//! violated. Only one state of each *orbit* under the automorphisms needs to be expanded (Ip, Dill
+//! 1996; Clarke, Enders, Filkorn, Jha 1996; Emerson, Sistla 1996). Protocols do not declare their
+//! symmetries:
 //!
-//! - Candidates are exchanges of two names that map the beginnings, as a set, to themselves.
-//! - A step of the system is made of numbered things: local states, events, ledgers. An exchange
-//!   maps each to the number of the renamed thing, and the map is checked to be its own inverse.
-//!   It is an automorphism if it maps local steps to local steps, entries into ledgers to
-//!   entries, and judgments to the same; how the system puts local steps together asks for no
-//!   names. This is looked up (`equivariance.rs`), handlers being run where they have not been
-//!   yet: for every local step, entry and judgment that the search uses, and for all their images
-//!   under all permutations in use. Where one pair does not agree the exchange is given up, and
-//!   the search begins again without it.
-//! - A permutation is taken apart into such exchanges of neighbours, so that what holds for these
-//!   holds for it, whatever [`quorate_kernel::Renamed`] does.
+//! - The candidate generators are the transpositions that preserve the set of initial
+//!   configurations.
+//! - A transposition maps each interned local state, event and observation record to its renamed
+//!   counterpart, and is checked to be an involution. It is an automorphism if it commutes with
+//!   local steps, observation updates and verdicts, because the composition of local steps does not
+//!   depend on names. `equivariance.rs` checks this, running handlers as needed, for everything
+//!   that the search uses and for all images of it. If a check fails, the search restarts without
+//!   that generator.
+//! - Every permutation is decomposed into adjacent transpositions, so it inherits their properties
+//!   however [`quorate_kernel::Renamed`] is implemented.
 //!
-//! So a reduction that does not preserve the verdict cannot come about within what is searched: a
-//! protocol that compares the numbers of processes, or takes the smallest of some values, is found
-//! out by the step in which it does so.
+//! The reduction therefore preserves verdicts within the explored space. A protocol that compares
+//! process ids, or takes the smallest of some values, is detected at the step where it does so.
 //!
-//! Deliveries that are put off go with it: a run from a state in which k events are not silent is
-//! mapped to one from any state of its orbit with k such events, which has a run in at most k
-//! compound moves; so by induction over k nothing that can be seen is lost. What processes are
-//! asked at the very start comes in the order of their numbers, which is no harm either: events
-//! of different processes at the start commute.
+//! It also combines soundly with the partial-order reduction. A run with k non-silent events maps
+//! to such a run from any state of the same orbit, which has an equivalent run of at most k
+//! compound moves; by induction on k, no observable behaviour is lost. Issuing initial requests in
+//! process order is harmless, because initial events of different processes commute.
 //!
-//! The states that are kept are those that were found, not representatives: only the print under
-//! which a state is remembered is that of its orbit (`orbits.rs`). So a way back leads through a
-//! run that exists, with as few moves as any.
+//! The frontier holds the states actually reached, not canonical representatives. Only the
+//! fingerprint in the visited set is that of the orbit (`orbit_fingerprints.rs`). So parent
+//! pointers yield a real run with a minimal number of moves.
 
 use quorate_kernel::{Process, Value};
 
-/// The most processes for which it is looked for.
+/// The largest number of processes for which symmetry reduction is attempted.
 pub(crate) const PROCESSES_MAX: u16 = 16;
-/// The most values that are permuted: all their permutations are tried.
+/// The maximum size of a set of interchangeable values in symmetry reduction; all of its
+/// permutations are tried.
 const VALUES_MAX: usize = 4;
 
-/// The processes, and the values, that may exchange their names.
+/// The sets of interchangeable processes and of interchangeable values.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Symmetry {
-    /// Sets of at least two processes.
+pub struct SymmetryClasses {
+    /// Disjoint sets of interchangeable processes, each with at least two members.
     pub processes: Vec<Vec<Process>>,
-    /// Sets of at least two values.
+    /// Disjoint sets of interchangeable values, each with at least two members.
     pub values: Vec<Vec<Value>>,
 }
 
-/// An exchange of two names.
+/// A swap of two processes or of two values.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Swap {
+pub(crate) enum Transposition {
     Processes(u16, u16),
     Values(u16, u16),
 }
 
-impl Symmetry {
-    /// The largest sets in which every exchange of two neighbours is one that may be.
-    pub(crate) fn of(n: u16, values: u16, mut may: impl FnMut(Swap) -> bool) -> Self {
-        let processes = sets(n, usize::from(n), |a, b| may(Swap::Processes(a, b)));
-        let values = sets(values, VALUES_MAX, |a, b| may(Swap::Values(a, b)));
+impl SymmetryClasses {
+    /// Greedily builds maximal sets of interchangeable processes and values, in which `is_allowed`
+    /// accepts every transposition of adjacent members.
+    pub(crate) fn of(
+        n: u16,
+        values: u16,
+        mut is_allowed: impl FnMut(Transposition) -> bool,
+    ) -> Self {
+        let processes =
+            symmetric_sets(n, usize::from(n), |a, b| is_allowed(Transposition::Processes(a, b)));
+        let values =
+            symmetric_sets(values, VALUES_MAX, |a, b| is_allowed(Transposition::Values(a, b)));
         let process = |set: Vec<u16>| set.into_iter().map(Process).collect();
         let value = |set: Vec<u16>| set.into_iter().map(Value).collect();
         Self {
@@ -67,24 +73,30 @@ impl Symmetry {
         }
     }
 
-    /// True if there is none.
+    /// Returns true if no processes and no values are interchangeable.
     pub fn is_none(&self) -> bool {
         self.processes.is_empty() && self.values.is_empty()
     }
 
-    /// The exchanges of neighbours, those of processes first.
-    pub(crate) fn swaps(&self) -> Vec<Swap> {
+    /// Returns the generators of the symmetry group: the transpositions of adjacent members of each
+    /// set, those of processes first.
+    pub(crate) fn swaps(&self) -> Vec<Transposition> {
         let processes = self.processes.iter().flat_map(|set| set.windows(2));
         let values = self.values.iter().flat_map(|set| set.windows(2));
-        let processes = processes.map(|pair| Swap::Processes(pair[0].0, pair[1].0));
-        processes.chain(values.map(|pair| Swap::Values(pair[0].0, pair[1].0))).collect()
+        let processes = processes.map(|pair| Transposition::Processes(pair[0].0, pair[1].0));
+        processes.chain(values.map(|pair| Transposition::Values(pair[0].0, pair[1].0))).collect()
     }
 }
 
-fn sets(count: u16, most: usize, mut may: impl FnMut(u16, u16) -> bool) -> Vec<Vec<u16>> {
+fn symmetric_sets(
+    count: u16,
+    size_max: usize,
+    mut is_allowed: impl FnMut(u16, u16) -> bool,
+) -> Vec<Vec<u16>> {
     let mut sets: Vec<Vec<u16>> = Vec::new();
     for name in 0..count {
-        let joins = |set: &&mut Vec<u16>| set.len() < most && may(set[set.len() - 1], name);
+        let joins =
+            |set: &&mut Vec<u16>| set.len() < size_max && is_allowed(set[set.len() - 1], name);
         match sets.iter_mut().find(joins) {
             Some(set) => set.push(name),
             None => sets.push(vec![name]),
@@ -94,8 +106,7 @@ fn sets(count: u16, most: usize, mut may: impl FnMut(u16, u16) -> bool) -> Vec<V
     sets
 }
 
-/// How to come from one order of places to another by exchanges of neighbours: the places k such
-/// that k and k+1 are exchanged, one after the other.
+/// Bubble-sorts `order`, calling `swap(k)` for each transposition of positions k and k + 1.
 pub(crate) fn sorted_by_swaps(order: &mut [u8], mut swap: impl FnMut(usize)) {
     for end in (1..order.len()).rev() {
         for at in 0..end {
@@ -112,18 +123,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_is_special_stands_alone() {
-        let may = |swap: Swap| !matches!(swap, Swap::Processes(a, b) if a == 1 || b == 1);
-        let found = Symmetry::of(5, 2, may);
+    fn asymmetric_process_is_excluded() {
+        let is_allowed = |swap| !matches!(swap, Transposition::Processes(a, b) if a == 1 || b == 1);
+        let found = SymmetryClasses::of(5, 2, is_allowed);
         let set = [0, 2, 3, 4].map(Process).to_vec();
         let values = vec![vec![Value(0), Value(1)]];
-        assert_eq!(found, Symmetry { processes: vec![set], values });
+        assert_eq!(found, SymmetryClasses { processes: vec![set], values });
         assert_eq!(found.swaps().len(), 4);
-        assert!(Symmetry::of(4, 2, |_| false).is_none());
+        assert!(SymmetryClasses::of(4, 2, |_| false).is_none());
     }
 
     #[test]
-    fn exchanges_of_neighbours_make_any_order() {
+    fn adjacent_transpositions_sort_any_permutation() {
         let mut order = [2u8, 0, 3, 1];
         let mut swaps = Vec::new();
         sorted_by_swaps(&mut order, |at| swaps.push(at));

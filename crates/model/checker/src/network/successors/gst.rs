@@ -1,38 +1,48 @@
-//! GST, the event after which nothing fails.
+//! Generates the GST step of partial synchrony, after which there are no crashes, bit flips or
+//! message losses.
 //!
-//! Lossy links lose what is in flight then. So a silent delivery (see `collapse.rs`) cannot be put
-//! off beyond it, and GST is a compound move with silent deliveries at every process.
+//! Lossy links lose all messages in flight at GST. A silent delivery (see
+//! `partial_order_reduction.rs`) therefore cannot be deferred past it, so GST is a compound move
+//! with silent deliveries at every process.
 
 use rustc_hash::FxHashSet;
 
-use super::Expander;
-use super::collapse::{ITEMS_MAX, NODES_MAX};
-use super::offers::{Offer, Sink};
-use crate::network::model::step::{Kind, Step};
-use crate::network::model::transition::WEAK;
-use crate::network::state::{Spent, State};
+use super::SuccessorGenerator;
+use super::partial_order_reduction::{ITEMS_MAX, NODES_MAX};
+use super::sink::{SuccessorInfo, SuccessorSink};
+use crate::network::global_state_encoding::{BoundUsage, EncodedGlobalState};
+use crate::network::model::step::{Step, StepKind};
+use crate::network::model::transition::LOSABLE;
 
-/// A process after some silent deliveries.
+/// The deliveries made to one process just before GST that change only its volatile state, and its
+/// resulting local state.
 #[derive(Clone, Default)]
-struct Informed {
-    seat: u32,
+struct PreGstDeliveries {
+    local_state: u32,
     deliveries: Vec<Step>,
-    /// The messages to it that are gone, as a set of their places.
+    /// The consumed messages, as a bit set of indices into the process's inbox.
     used: u64,
-    cited: u64,
+    fired_rules: u64,
 }
 
-impl Expander<'_> {
-    /// Lets GST come, if it may. `put_off` says that silent deliveries have been put off.
-    pub(super) fn calm(&mut self, state: State<'_>, put_off: bool, sink: &mut impl Sink) {
-        let down = self.base.roll.down.count_ones();
-        if !self.scope.calm || down > u32::from(self.scope.faulty_max) {
+impl SuccessorGenerator<'_> {
+    /// Emits the successors in which GST occurs, if it may. `is_reduced` is true if partial-order
+    /// reduction has deferred deliveries.
+    pub(super) fn gst_steps(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        is_reduced: bool,
+        sink: &mut impl SuccessorSink,
+    ) {
+        let down = self.base.masks.down.count_ones();
+        if !self.scope.has_gst || down > u32::from(self.scope.faulty_max) {
             return;
         }
-        if !(put_off && self.base.wires.lossy) {
+        if !(is_reduced && self.base.links.lossy) {
             return self.offer_gst(state, &[], sink);
         }
-        let options: Vec<Vec<Informed>> = (0..self.n).map(|at| self.informed(state, at)).collect();
+        let options: Vec<Vec<PreGstDeliveries>> =
+            (0..self.n).map(|at| self.silent_closure(state, at)).collect();
         let mut chosen = vec![0; self.n];
         while !self.is_stopped() {
             let taken: Vec<_> = options.iter().zip(&chosen).map(|(all, at)| &all[*at]).collect();
@@ -44,76 +54,113 @@ impl Expander<'_> {
         }
     }
 
-    /// Every local state that silent deliveries can lead a process to, its present one first.
-    fn informed(&mut self, state: State<'_>, at: usize) -> Vec<Informed> {
-        let (process, seat) = (at as u16, state.seats()[at]);
-        let events = state.messages().iter().map(|event| event & !WEAK);
+    /// Returns the local states that a process can reach by deliveries that change only its
+    /// volatile state, starting with its current one. The enumeration is limited by `ITEMS_MAX` and
+    /// `NODES_MAX`.
+    fn silent_closure(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        at: usize,
+    ) -> Vec<PreGstDeliveries> {
+        let (process, local_state) = (at as u16, state.local_states()[at]);
+        let events = state.messages().iter().map(|event| event & !LOSABLE);
         let inbox: Vec<u32> = events.filter(|one| self.tables.event(*one).to == process).collect();
-        let mut all = vec![Informed { seat, ..Informed::default() }];
-        // A doomed process has stopped by GST. With too many messages, no delivery was put off.
-        let roll = self.base.roll;
-        let has_stopped = roll.mark_of(process) != 0 && !roll.is_traitor(process);
-        if !roll.is_up(process) || has_stopped || inbox.len() > ITEMS_MAX {
+        let mut all = vec![PreGstDeliveries { local_state, ..PreGstDeliveries::default() }];
+        // A crash-stop process has halted by GST. With too many messages, no delivery was deferred.
+        let masks = self.base.masks;
+        let has_stopped = masks.loss_flag(process) != 0 && !masks.is_traitor(process);
+        if !masks.is_up(process) || has_stopped || inbox.len() > ITEMS_MAX {
             return all;
         }
-        let (mut met, mut next) = (FxHashSet::from_iter([(seat, 0)]), 0);
+        let (mut seen, mut next) = (FxHashSet::from_iter([(local_state, 0)]), 0);
         while let Some(before) = all.get(next).filter(|_| all.len() <= NODES_MAX).cloned() {
-            for (place, &event) in inbox.iter().enumerate() {
-                // Of equal messages only the first that is left is tried.
-                let is_left = |place: usize| before.used >> place & 1 == 0;
-                if !is_left(place) || place > 0 && inbox[place - 1] == event && is_left(place - 1) {
+            for (index, &event) in inbox.iter().enumerate() {
+                // Among equal messages, try only the first undelivered one.
+                let is_left = |index: usize| before.used >> index & 1 == 0;
+                if !is_left(index) || index > 0 && inbox[index - 1] == event && is_left(index - 1) {
                     continue;
                 }
-                let Some((seat, cited)) = self.silent(before.seat, event) else { continue };
-                let used = before.used | u64::from(!self.base.wires.any_number) << place;
-                if met.insert((seat, used)) {
-                    let step = Step { kind: Kind::Deliver, process, event, landing: 0 };
+                let Some((local_state, fired_rules)) = self.silent_step(before.local_state, event)
+                else {
+                    continue;
+                };
+                let used = before.used | u64::from(!self.base.links.duplicates) << index;
+                if seen.insert((local_state, used)) {
+                    let step = Step { kind: StepKind::Deliver, process, event, branch: 0 };
                     let deliveries = [&before.deliveries[..], &[step]].concat();
-                    all.push(Informed { seat, deliveries, used, cited: before.cited | cited });
+                    all.push(PreGstDeliveries {
+                        local_state,
+                        deliveries,
+                        used,
+                        fired_rules: before.fired_rules | fired_rules,
+                    });
                 }
             }
             next += 1;
         }
         // After GST it only matters whether any message was lost.
         let mut kinds = FxHashSet::default();
-        all.retain(|one| kinds.insert((one.seat, one.used.count_ones() as usize == inbox.len())));
+        all.retain(|one| {
+            kinds.insert((one.local_state, one.used.count_ones() as usize == inbox.len()))
+        });
         all
     }
 
-    /// Hands out the state after GST. `informed` has an entry for each process, or none at all.
-    fn offer_gst(&mut self, state: State<'_>, informed: &[&Informed], sink: &mut impl Sink) {
+    /// Emits the state after GST. `prefixes` is empty, or gives for each process the deferred
+    /// deliveries made just before GST.
+    fn offer_gst(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        prefixes: &[&PreGstDeliveries],
+        sink: &mut impl SuccessorSink,
+    ) {
         let mut steps: Vec<Step> =
-            informed.iter().flat_map(|one| &one.deliveries).copied().collect();
-        // Where a requirement asks whether messages were lost, that is kept.
-        let kept = self.base.wires.lossy && !self.scope.any_number;
-        let mut counts = |event: &u32| kept && self.is_between_correct(*event);
+            prefixes.iter().flat_map(|one| &one.deliveries).copied().collect();
+        // Record whether a message was lost, for the requirements that depend on it.
+        let tracks_loss = self.base.links.lossy && !self.scope.duplicates;
+        let mut counts = |event: &u32| tracks_loss && self.is_between_correct(*event);
         let delivered = steps.iter().filter(|step| counts(&step.event)).count();
         let lost = delivered < state.messages().iter().filter(|event| counts(event)).count();
-        let spent = Spent { calm: true, lost, lies: self.base.spent.lies, ..Spent::default() };
+        let usage = BoundUsage {
+            after_gst: true,
+            lost,
+            lies: self.base.usage.lies,
+            ..BoundUsage::default()
+        };
         let mut words = std::mem::take(&mut self.out);
         words.clear();
-        words.extend_from_slice(state.seats());
-        words.iter_mut().zip(informed).for_each(|(seat, one)| *seat = one.seat);
-        words.extend([state.ledger(), state.coins()]);
-        words.extend(spent.pack());
-        if !self.base.wires.lossy {
+        words.extend_from_slice(state.local_states());
+        words
+            .iter_mut()
+            .zip(prefixes)
+            .for_each(|(local_state, one)| *local_state = one.local_state);
+        words.extend([state.observations(), state.coins()]);
+        words.extend(usage.pack());
+        if !self.base.links.lossy {
             words.extend_from_slice(state.messages());
         }
-        steps.push(Step { kind: Kind::Calm, process: 0, event: 0, landing: 0 });
-        let cited = informed.iter().fold(0, |set, one| set | one.cited);
-        self.offer_state(words, (&steps, cited), sink);
+        steps.push(Step { kind: StepKind::Gst, process: 0, event: 0, branch: 0 });
+        let fired_rules = prefixes.iter().fold(0, |set, one| set | one.fired_rules);
+        self.offer_state(words, (&steps, fired_rules), sink);
     }
 
-    /// Hands out a whole state, after steps that cite these rules and leave the ledger as it is.
+    /// Emits a fully encoded successor, reached by steps that record no input, output or fault in
+    /// the run's history.
     pub(super) fn offer_state(
         &mut self,
         words: Vec<u32>,
-        (steps, cited): (&[Step], u64),
-        sink: &mut impl Sink,
+        (steps, fired_rules): (&[Step], u64),
+        sink: &mut impl SuccessorSink,
     ) {
-        let next = State { words: &words, n: self.n };
-        let print = self.mask & next.print(self.scope.fifo, &mut self.tables);
-        let offer = Offer { print, orbit: self.orbit(next, print), steps, judged: None, cited };
+        let next = EncodedGlobalState { words: &words, n: self.n };
+        let fingerprint = self.mask & next.fingerprint(self.scope.fifo, &mut self.tables);
+        let offer = SuccessorInfo {
+            fingerprint,
+            orbit: self.orbit(next, fingerprint),
+            steps,
+            to_check: None,
+            fired_rules,
+        };
         sink.offer(&offer, &mut |out| out.clone_from(&words));
         self.out = words;
     }

@@ -1,119 +1,137 @@
-//! A register on a majority of servers (Attiya, Bar-Noy, Dolev 1995, section 3, with many writers):
-//! whoever is asked learns the last writing from a majority, and tells a majority what is to last.
+//! The ABD register (Attiya, Bar-Noy, Dolev 1995, section 3, with multiple writers). The server
+//! that gets a request queries a majority for the latest write, and then stores the resulting value
+//! at a majority.
 
 use std::collections::BTreeMap;
 
 use quorate_kernel::{Data, Process, ProcessSet};
 
-use super::register::{Desk, Server, Words, Written, majority, others};
+use super::register::{
+    RegisterMessage, RegisterServer, RegisterValue, ServerContext, majority, others,
+};
 
-/// The number of a writing, and the server that made it.
-type Stamp = (u32, Process);
-/// A client, and whether it writes.
-type Request = (Process, bool);
+/// The sequence number of a write, and the server that issued it.
+type Timestamp = (u32, Process);
+/// The id of a register operation: the client that issued it, and true if it is a write.
+type ClientOperation = (Process, bool);
 
 #[derive(Clone, Data)]
-pub(crate) enum Among {
-    Ask(Request),
-    Answer(Request, Stamp, Written),
-    Tell(Request, Stamp, Written),
-    Told(Request),
+pub(crate) enum AbdMessage {
+    Query(ClientOperation),
+    QueryReply(ClientOperation, Timestamp, RegisterValue),
+    Update(ClientOperation, Timestamp, RegisterValue),
+    UpdateAck(ClientOperation),
 }
 
-/// What a server is doing for a client.
+/// The phase of the client operation that a server is coordinating.
 #[derive(Clone, Default, Data)]
 enum Phase {
     #[default]
     Idle,
-    Asking(Request, BTreeMap<Process, (Stamp, Written)>),
-    Telling(Request, Written, ProcessSet),
+    Querying(ClientOperation, BTreeMap<Process, (Timestamp, RegisterValue)>),
+    Updating(ClientOperation, RegisterValue, ProcessSet),
 }
 
 #[derive(Clone, Default, Data)]
 pub(crate) struct Abd {
-    stamp: Stamp,
-    written: Written,
+    stamp: Timestamp,
+    written: RegisterValue,
     phase: Phase,
 }
 
-impl Server for Abd {
-    type Among = Among;
+impl RegisterServer for Abd {
+    type PeerMessage = AbdMessage;
 
     fn start(me: Process) -> Self {
         Self { stamp: (0, me), ..Self::default() }
     }
 
-    fn take(&mut self, from: Process, words: Words<Among>, desk: &mut Desk<'_, Self>) {
-        match words {
-            Words::Write | Words::Read if self.phase == Phase::Idle => {
-                let request = (from, words == Words::Write);
-                tell(&Among::Ask(request), desk);
-                let own = (desk.me, (self.stamp, self.written));
-                self.phase = Phase::Asking(request, BTreeMap::from([own]));
+    fn handle(
+        &mut self,
+        from: Process,
+        message: RegisterMessage<AbdMessage>,
+        cx: &mut ServerContext<'_, Self>,
+    ) {
+        match message {
+            RegisterMessage::Write | RegisterMessage::Read if self.phase == Phase::Idle => {
+                let request = (from, message == RegisterMessage::Write);
+                broadcast(&AbdMessage::Query(request), cx);
+                let own = (cx.me, (self.stamp, self.written));
+                self.phase = Phase::Querying(request, BTreeMap::from([own]));
             }
-            Words::Among(Among::Ask(request)) => {
-                let words = Among::Answer(request, self.stamp, self.written);
-                desk.send(from, Words::Among(words));
+            RegisterMessage::Internal(AbdMessage::Query(request)) => {
+                let message = AbdMessage::QueryReply(request, self.stamp, self.written);
+                cx.send(from, RegisterMessage::Internal(message));
             }
-            Words::Among(Among::Answer(request, stamp, written)) => {
-                self.answered(from, request, (stamp, written), desk);
+            RegisterMessage::Internal(AbdMessage::QueryReply(request, stamp, written)) => {
+                self.on_query_reply(from, request, (stamp, written), cx);
             }
-            Words::Among(Among::Tell(request, stamp, written)) => {
-                desk.send(from, Words::Among(Among::Told(request)));
+            RegisterMessage::Internal(AbdMessage::Update(request, stamp, written)) => {
+                cx.send(from, RegisterMessage::Internal(AbdMessage::UpdateAck(request)));
                 self.write(stamp, written);
             }
-            Words::Among(Among::Told(request)) => self.told(from, request, desk),
+            RegisterMessage::Internal(AbdMessage::UpdateAck(request)) => {
+                self.on_update_ack(from, request, cx)
+            }
             _ => {}
         }
     }
 }
 
 impl Abd {
-    fn write(&mut self, stamp: Stamp, written: Written) {
+    fn write(&mut self, stamp: Timestamp, written: RegisterValue) {
         if stamp > self.stamp {
             (self.stamp, self.written) = (stamp, written);
         }
     }
 
-    fn answered(
+    fn on_query_reply(
         &mut self,
         from: Process,
-        request: Request,
-        answer: (Stamp, Written),
-        desk: &mut Desk<'_, Self>,
+        request: ClientOperation,
+        answer: (Timestamp, RegisterValue),
+        cx: &mut ServerContext<'_, Self>,
     ) {
-        let Phase::Asking(mine, answers) = &mut self.phase else { return };
+        let Phase::Querying(mine, answers) = &mut self.phase else { return };
         if *mine != request {
             return;
         }
         answers.insert(from, answer);
-        if answers.len() < majority(desk) {
+        if answers.len() < majority(cx) {
             return;
         }
         let Some((mut stamp, mut written)) = answers.values().max().copied() else { return };
         let (client, writes) = request;
         if writes {
-            (stamp, written) = ((stamp.0 + 1, desk.me), Some(client));
+            (stamp, written) = ((stamp.0 + 1, cx.me), Some(client));
         }
-        tell(&Among::Tell(request, stamp, written), desk);
+        broadcast(&AbdMessage::Update(request, stamp, written), cx);
         self.write(stamp, written);
         let read = written.filter(|_| !writes);
-        self.phase = Phase::Telling(request, read, ProcessSet::from_iter([desk.me]));
+        self.phase = Phase::Updating(request, read, ProcessSet::from_iter([cx.me]));
     }
 
-    fn told(&mut self, from: Process, request: Request, desk: &mut Desk<'_, Self>) {
-        let Phase::Telling(mine, read, told) = &mut self.phase else { return };
-        if *mine != request || !told.insert(from) || told.len() < majority(desk) {
+    fn on_update_ack(
+        &mut self,
+        from: Process,
+        request: ClientOperation,
+        cx: &mut ServerContext<'_, Self>,
+    ) {
+        let Phase::Updating(mine, read, acks) = &mut self.phase else { return };
+        if *mine != request || !acks.insert(from) || acks.len() < majority(cx) {
             return;
         }
         let (client, writes) = request;
-        desk.send(client, if writes { Words::Written } else { Words::Reads(*read) });
+        cx.send(
+            client,
+            if writes { RegisterMessage::WriteOk } else { RegisterMessage::ReadOk(*read) },
+        );
         self.phase = Phase::Idle;
     }
 }
 
-fn tell(words: &Among, desk: &mut Desk<'_, Abd>) {
-    for other in others(desk) {
-        desk.send(other, Words::Among(words.clone()));
+fn broadcast(message: &AbdMessage, cx: &mut ServerContext<'_, Abd>) {
+    for other in others(cx) {
+        cx.send(other, RegisterMessage::Internal(message.clone()));
     }
 }

@@ -1,19 +1,21 @@
-//! Atomic commitment with a simple broadcast (Babaoglu, Toueg 1993, section 4.2): coordinator p0
-//! asks, collects votes, decides, and tells; everybody may die, and is found dead at some time.
+//! Atomic commitment with a simple broadcast (Babaoglu, Toueg 1993, section 4.2). Coordinator p0
+//! requests and collects votes, decides, and broadcasts the decision. Any process may crash, and
+//! crashes are eventually detected.
 //!
-//! The source looks whether another is alive. Here who dies says so where it matters: to the
-//! coordinator if the vote was not cast yet, and to participants that were not asked yet.
+//! The original specification reads whether another process is alive. Here a crashing process sends
+//! a notification where it matters: to the coordinator if it has not voted, or to the participants
+//! that have not been asked to vote.
 
 use std::collections::BTreeMap;
 
-use quorate_checker::network::{Beginning, Inquiry, Scope};
+use quorate_checker::network::{InitialConfig, NetworkQuestion, SearchScope};
 use quorate_kernel::{
     Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Renaming, Value,
 };
 use quorate_problems::Consensus;
 
 #[derive(Clone, Data)]
-pub(crate) enum Words {
+pub(crate) enum CommitMessage {
     Request,
     Vote(bool),
     Decision(bool),
@@ -22,39 +24,39 @@ pub(crate) enum Words {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Timer {
-    Ask(Process),
+    RequestVote(Process),
     Decide,
-    Tell(Process),
+    SendDecision(Process),
     Refuse,
     Die,
 }
 
 impl Renamed for Timer {
     fn rename(&mut self, by: &Renaming) {
-        if let Self::Ask(whom) | Self::Tell(whom) = self {
+        if let Self::RequestVote(whom) | Self::SendDecision(whom) = self {
             whom.rename(by);
         }
     }
 }
 
 #[derive(Clone, Data)]
-pub(crate) struct Committer {
+pub(crate) struct AtomicCommitProcess {
     dead: bool,
     decision: Option<bool>,
-    // Of the coordinator.
+    // Coordinator state.
     asked: ProcessSet,
     votes: BTreeMap<Process, bool>,
-    // Of a participant.
+    // Participant state.
     votes_yes: bool,
     voted: bool,
 }
 
 const COORDINATOR: Process = Process(0);
 
-impl Protocol for Committer {
+impl Protocol for AtomicCommitProcess {
     type Problem = Consensus;
     type Config = ();
-    type Message = Words;
+    type Message = CommitMessage;
     type Timer = Timer;
     type Stable = ();
 
@@ -67,7 +69,7 @@ impl Protocol for Committer {
         let is_coordinator = cx.me == COORDINATOR;
         if is_coordinator {
             for other in cx.group.others(COORDINATOR) {
-                cx.set_timer(Timer::Ask(other), 1);
+                cx.set_timer(Timer::RequestVote(other), 1);
             }
         }
         Self {
@@ -82,41 +84,41 @@ impl Protocol for Committer {
 
     fn on_input(&mut self, _: Value, _: &mut Context<'_, Self>) {}
 
-    fn on_message(&mut self, from: Process, words: Words, cx: &mut Context<'_, Self>) {
+    fn on_message(&mut self, from: Process, message: CommitMessage, cx: &mut Context<'_, Self>) {
         let others = cx.group.size() - 1;
         let collects = self.asked.len() == others && !self.votes.contains_key(&from);
-        match words {
+        match message {
             _ if self.dead => {}
-            Words::Request => {
-                cx.send(COORDINATOR, Words::Vote(self.votes_yes));
+            CommitMessage::Request => {
+                cx.send(COORDINATOR, CommitMessage::Vote(self.votes_yes));
                 self.voted = true;
                 if !self.votes_yes && self.decision.is_none() {
                     cx.set_timer(Timer::Refuse, 1);
                 }
             }
             _ if self.decision.is_some() => {}
-            Words::Vote(yes) if collects => {
+            CommitMessage::Vote(yes) if collects => {
                 self.votes.insert(from, yes);
                 if self.votes.len() == others {
                     cx.set_timer(Timer::Decide, 1);
                 }
             }
-            Words::Dead if cx.me != COORDINATOR || collects => self.decide(false, cx),
-            Words::Decision(commit) => self.decide(commit, cx),
-            Words::Vote(_) | Words::Dead => {}
+            CommitMessage::Dead if cx.me != COORDINATOR || collects => self.decide(false, cx),
+            CommitMessage::Decision(commit) => self.decide(commit, cx),
+            CommitMessage::Vote(_) | CommitMessage::Dead => {}
         }
     }
 
     fn on_timer(&mut self, timer: Timer, cx: &mut Context<'_, Self>) {
         match timer {
-            Timer::Ask(other) => {
+            Timer::RequestVote(other) => {
                 self.asked.insert(other);
-                cx.send(other, Words::Request);
+                cx.send(other, CommitMessage::Request);
             }
             Timer::Decide => self.decide(self.votes.values().all(|yes| *yes), cx),
-            Timer::Tell(other) => {
+            Timer::SendDecision(other) => {
                 if let Some(commit) = self.decision {
-                    cx.send(other, Words::Decision(commit));
+                    cx.send(other, CommitMessage::Decision(commit));
                 }
             }
             Timer::Refuse => self.decide(false, cx),
@@ -125,14 +127,14 @@ impl Protocol for Committer {
     }
 }
 
-impl Committer {
+impl AtomicCommitProcess {
     fn decide(&mut self, commit: bool, cx: &mut Context<'_, Self>) {
         cx.cancel_timer(Timer::Refuse);
         self.decision = Some(commit);
         cx.output(Value(u16::from(commit)));
         if cx.me == COORDINATOR {
             for other in cx.group.others(COORDINATOR) {
-                cx.set_timer(Timer::Tell(other), 1);
+                cx.set_timer(Timer::SendDecision(other), 1);
             }
         }
     }
@@ -142,33 +144,33 @@ impl Committer {
         cx.cancel_timer(Timer::Refuse);
         cx.cancel_timer(Timer::Decide);
         for other in cx.group.others(COORDINATOR) {
-            cx.cancel_timer(Timer::Ask(other));
-            cx.cancel_timer(Timer::Tell(other));
+            cx.cancel_timer(Timer::RequestVote(other));
+            cx.cancel_timer(Timer::SendDecision(other));
             if cx.me == COORDINATOR && !self.asked.contains(other) {
-                cx.send(other, Words::Dead);
+                cx.send(other, CommitMessage::Dead);
             }
         }
         if cx.me != COORDINATOR && !self.voted {
-            cx.send(COORDINATOR, Words::Dead);
+            cx.send(COORDINATOR, CommitMessage::Dead);
         }
     }
 }
 
-/// The inquiry for so many participants.
-pub(crate) fn inquiry(participants: u16) -> Inquiry<'static, Committer> {
+/// Returns the model-checking problem for atomic commitment with the given number of participants.
+pub(crate) fn question(participants: u16) -> NetworkQuestion<'static, AtomicCommitProcess> {
     let group = Group { n: participants + 1, f: 0 };
-    Inquiry {
+    NetworkQuestion {
         group,
         config: &(),
-        scope: Scope { timers: None, ..Scope::of(Links::Lossy) },
-        beginnings: vec![Beginning {
+        scope: SearchScope { timeouts_max: None, ..SearchScope::of(Links::Lossy) },
+        initial_configs: vec![InitialConfig {
             traitors: ProcessSet::new(),
-            doomed: ProcessSet::new(),
+            crash_stop: ProcessSet::new(),
             origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&["agreement", "irrevocability"]),
         budget: Default::default(),
-        wide: false,
+        wide_fingerprints: false,
     }
 }

@@ -1,9 +1,9 @@
-//! Paxos for one decision (Lamport 2001, section 2): each proposer has one ballot, its own number,
-//! and there are three acceptors. Proposers come first in the group.
+//! Single-decree Paxos (Lamport 2001, section 2) with three acceptors. Each proposer uses one
+//! ballot, given by its own number. Proposers come first in the group.
 
 use std::collections::BTreeMap;
 
-use quorate_checker::network::{Beginning, Inquiry, Scope};
+use quorate_checker::network::{InitialConfig, NetworkQuestion, SearchScope};
 use quorate_kernel::{
     Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Value, rules,
 };
@@ -22,33 +22,33 @@ const MAJORITY: usize = 2;
 
 /// A ballot: its proposer's number, from 1.
 type Ballot = u16;
-/// What an acceptor accepted, and in which ballot.
-type Vote = Option<(Ballot, Value)>;
+/// The ballot and value that an acceptor last accepted, if any.
+type AcceptedProposal = Option<(Ballot, Value)>;
 
 #[derive(Clone, Data)]
-pub(crate) enum Words {
+pub(crate) enum PaxosMessage {
     Prepare(Ballot),
-    Promise(Vote),
+    Promise(AcceptedProposal),
     Propose(Ballot, Value),
     Accepted,
 }
 
 #[derive(Clone, Default, Data)]
 pub(crate) struct Paxos {
-    // As a proposer.
-    promises: BTreeMap<Process, Vote>,
+    // Proposer state.
+    promises: BTreeMap<Process, AcceptedProposal>,
     proposed: Option<Value>,
     accepted_by: ProcessSet,
-    // As an acceptor.
+    // Acceptor state.
     promised: Ballot,
-    vote: Vote,
+    vote: AcceptedProposal,
 }
 
 impl Protocol for Paxos {
     type Problem = Consensus;
     /// The number of proposers.
     type Config = u16;
-    type Message = Words;
+    type Message = PaxosMessage;
     type Timer = ();
     type Stable = ();
 
@@ -67,29 +67,29 @@ impl Protocol for Paxos {
 
     fn on_timer(&mut self, (): (), cx: &mut Context<'_, Self>) {
         cx.cite(PREPARE);
-        tell(&Words::Prepare(cx.me.0 + 1), cx);
+        send_to_acceptors(&PaxosMessage::Prepare(cx.me.0 + 1), cx);
     }
 
-    fn on_message(&mut self, from: Process, words: Words, cx: &mut Context<'_, Self>) {
-        match words {
-            Words::Prepare(ballot) if ballot > self.promised => {
+    fn on_message(&mut self, from: Process, message: PaxosMessage, cx: &mut Context<'_, Self>) {
+        match message {
+            PaxosMessage::Prepare(ballot) if ballot > self.promised => {
                 cx.cite(PROMISE);
                 self.promised = ballot;
-                cx.send(from, Words::Promise(self.vote));
+                cx.send(from, PaxosMessage::Promise(self.vote));
             }
-            Words::Promise(vote) if self.proposed.is_none() => {
+            PaxosMessage::Promise(vote) if self.proposed.is_none() => {
                 self.promises.insert(from, vote);
                 if self.promises.len() == MAJORITY {
                     self.propose(cx);
                 }
             }
-            Words::Propose(ballot, value) if ballot >= self.promised => {
+            PaxosMessage::Propose(ballot, value) if ballot >= self.promised => {
                 cx.cite(ACCEPT);
                 self.promised = ballot;
                 self.vote = Some((ballot, value));
-                cx.send(from, Words::Accepted);
+                cx.send(from, PaxosMessage::Accepted);
             }
-            Words::Accepted if self.accepted_by.len() < MAJORITY => {
+            PaxosMessage::Accepted if self.accepted_by.len() < MAJORITY => {
                 self.accepted_by.insert(from);
                 if let Some(value) = self.proposed
                     && self.accepted_by.len() == MAJORITY
@@ -109,32 +109,32 @@ impl Paxos {
         let last = self.promises.values().max().copied().flatten();
         let value = last.map_or(Value(cx.me.0), |(_, value)| value);
         self.proposed = Some(value);
-        tell(&Words::Propose(cx.me.0 + 1, value), cx);
+        send_to_acceptors(&PaxosMessage::Propose(cx.me.0 + 1, value), cx);
     }
 }
 
-fn tell(words: &Words, cx: &mut Context<'_, Paxos>) {
+fn send_to_acceptors(message: &PaxosMessage, cx: &mut Context<'_, Paxos>) {
     let proposers = *cx.config;
     for acceptor in 0..ACCEPTORS {
-        cx.send(Process(proposers + acceptor), words.clone());
+        cx.send(Process(proposers + acceptor), message.clone());
     }
 }
 
-/// The inquiry for so many proposers.
-pub(crate) fn inquiry(proposers: &u16) -> Inquiry<'_, Paxos> {
+/// Returns the model-checking problem for single-decree Paxos with the given number of proposers.
+pub(crate) fn question(proposers: &u16) -> NetworkQuestion<'_, Paxos> {
     let group = Group { n: proposers + ACCEPTORS, f: 0 };
-    Inquiry {
+    NetworkQuestion {
         group,
         config: proposers,
-        scope: Scope { timers: None, ..Scope::of(Links::Lossy) },
-        beginnings: vec![Beginning {
+        scope: SearchScope { timeouts_max: None, ..SearchScope::of(Links::Lossy) },
+        initial_configs: vec![InitialConfig {
             traitors: ProcessSet::new(),
-            doomed: ProcessSet::new(),
+            crash_stop: ProcessSet::new(),
             origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&["agreement", "irrevocability"]),
         budget: Default::default(),
-        wide: false,
+        wide_fingerprints: false,
     }
 }

@@ -1,11 +1,11 @@
-//! Paxos Commit (Gray, Lamport 2006, section 4), with ballots 0 and 1: each resource's readiness is
-//! decided by Paxos, its own proposal being ballot 0. What leaders do needs what several acceptors
-//! have sent, so p0 plays all three acceptors and the leaders; p1 begins ballots, any number of
-//! times, and is told what is accepted; the resources follow.
+//! Paxos Commit (Gray, Lamport 2006, section 4) with ballots 0 and 1. One Paxos instance per
+//! resource manager decides whether it is prepared; its own proposal is ballot 0. Leader actions
+//! read the messages of several acceptors, so p0 simulates all three acceptors and the leaders. p1
+//! starts ballots any number of times and receives phase 2b messages. The resource managers follow.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_checker::network::{Beginning, Inquiry, Scope};
+use quorate_checker::network::{InitialConfig, NetworkQuestion, SearchScope};
 use quorate_kernel::{
     Context, Data, Domain, Group, Links, Process, ProcessSet, Protocol, Renamed, Renaming, Value,
     rules,
@@ -17,43 +17,43 @@ rules! {
 }
 
 const ACCEPTORS: u8 = 3;
-/// The majorities, each without one acceptor.
+/// The majority quorums: all pairs of the three acceptors.
 const MAJORITIES: [[u8; 2]; 3] = [[0, 1], [0, 2], [1, 2]];
 
-const ACCEPTING: Process = Process(0);
-const BEGINNER: Process = Process(1);
-/// The number of processes that come before the resources.
-const BEFORE: u16 = 2;
+const ACCEPTOR_HOST: Process = Process(0);
+const INITIATOR: Process = Process(1);
+/// The index of the first resource manager in the group.
+const FIRST_RESOURCE: u16 = 2;
 
-type Acceptor = u8;
-/// True if it is ballot 1.
+type AcceptorId = u8;
+/// A ballot: false for ballot 0, true for ballot 1.
 type Ballot = bool;
-/// True if the resource is prepared.
-type Prepared = bool;
+/// The value that a Paxos Commit instance decides: true if its resource manager is prepared.
+type IsPrepared = bool;
 
 #[derive(Clone, Data)]
-pub(crate) enum Words {
-    /// Ballot 0, by the resource.
-    Propose(Acceptor, Prepared),
-    /// Ballot 1 for a resource begins.
-    Prepare(Acceptor, Process),
-    Accepted(Acceptor, Process, Ballot, Prepared),
+pub(crate) enum PaxosCommitMessage {
+    /// The phase 2a message of ballot 0, sent by the resource manager itself.
+    Propose(AcceptorId, IsPrepared),
+    /// The phase 1a message of ballot 1 for a resource manager.
+    Prepare(AcceptorId, Process),
+    Accepted(AcceptorId, Process, Ballot, IsPrepared),
     Decided(bool),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Timer {
-    // Of a resource.
+    // Actions of a resource manager.
     Prepare,
     Refuse,
-    // Of the beginner.
+    // Actions of the process that starts ballots.
     Begin(Process),
-    // Of leaders and acceptors. The source generates one step for each majority that shows it, and
-    // for a commit one for each way to take a majority for each resource.
-    Propose(Process, [Acceptor; 2]),
-    Accept(Process, Acceptor),
+    // Actions of leaders and acceptors. The TLA+ specification generates one step per witnessing
+    // quorum, and for a commit one per choice of a quorum for each resource manager.
+    Propose(Process, [AcceptorId; 2]),
+    Accept(Process, AcceptorId),
     Commit(usize),
-    Abort(Process, Ballot, [Acceptor; 2]),
+    Abort(Process, Ballot, [AcceptorId; 2]),
 }
 
 impl Renamed for Timer {
@@ -67,31 +67,32 @@ impl Renamed for Timer {
     }
 }
 
-/// Paxos for one resource: what its acceptors know, and what they have sent.
+/// The Paxos instance of one resource manager: its acceptors' states and the messages that they
+/// have sent.
 #[derive(Clone, Default, Data)]
-struct Instance {
-    /// Who has promised ballot 1.
-    promised: BTreeSet<Acceptor>,
-    votes: BTreeMap<Acceptor, (Ballot, Prepared)>,
-    promises: BTreeMap<Acceptor, Option<Prepared>>,
-    proposed: Option<Prepared>,
-    accepted: BTreeMap<(Ballot, Acceptor), Prepared>,
+struct ResourcePaxosInstance {
+    /// The acceptors that have promised ballot 1.
+    promised: BTreeSet<AcceptorId>,
+    votes: BTreeMap<AcceptorId, (Ballot, IsPrepared)>,
+    promises: BTreeMap<AcceptorId, Option<IsPrepared>>,
+    proposed: Option<IsPrepared>,
+    accepted: BTreeMap<(Ballot, AcceptorId), IsPrepared>,
 }
 
 #[derive(Clone, Default, Data)]
 pub(crate) struct PaxosCommit {
-    instances: BTreeMap<Process, Instance>,
-    // Of a resource.
+    instances: BTreeMap<Process, ResourcePaxosInstance>,
+    // Resource manager state.
     prepared: bool,
     outcome: Option<bool>,
 }
 
 fn resources(group: Group) -> impl Iterator<Item = Process> + Clone {
-    group.processes().skip(usize::from(BEFORE))
+    group.processes().skip(usize::from(FIRST_RESOURCE))
 }
 
-impl Instance {
-    fn accept(&mut self, (acceptor, ballot): (Acceptor, Ballot), value: Prepared) {
+impl ResourcePaxosInstance {
+    fn accept(&mut self, (acceptor, ballot): (AcceptorId, Ballot), value: IsPrepared) {
         if ballot {
             self.promised.insert(acceptor);
         }
@@ -99,16 +100,16 @@ impl Instance {
         self.accepted.insert((ballot, acceptor), value);
     }
 
-    /// The ballots and majorities in which this was accepted.
-    fn decided(&self, value: Prepared) -> impl Iterator<Item = (Ballot, [Acceptor; 2])> + '_ {
+    /// Returns each ballot and quorum in which `value` was accepted.
+    fn decided(&self, value: IsPrepared) -> impl Iterator<Item = (Ballot, [AcceptorId; 2])> + '_ {
         let all = [false, true].into_iter().flat_map(|b| MAJORITIES.map(|majority| (b, majority)));
         all.filter(move |(ballot, majority)| {
             majority.iter().all(|one| self.accepted.get(&(*ballot, *one)) == Some(&value))
         })
     }
 
-    /// What a majority leaves to propose in ballot 1, once it has promised.
-    fn safe(&self, majority: [Acceptor; 2]) -> Option<Prepared> {
+    /// Returns the value to propose in ballot 1, once all of the quorum have promised.
+    fn safe(&self, majority: [AcceptorId; 2]) -> Option<IsPrepared> {
         let mut safe = false;
         for acceptor in majority {
             safe = self.promises.get(&acceptor)?.unwrap_or(safe);
@@ -120,7 +121,7 @@ impl Instance {
 impl Protocol for PaxosCommit {
     type Problem = Consensus;
     type Config = ();
-    type Message = Words;
+    type Message = PaxosCommitMessage;
     type Timer = Timer;
     type Stable = ();
 
@@ -131,10 +132,11 @@ impl Protocol for PaxosCommit {
     fn start(cx: &mut Context<'_, Self>) -> Self {
         let mut new = Self::default();
         match cx.me {
-            ACCEPTING => {
-                new.instances = resources(cx.group).map(|r| (r, Instance::default())).collect();
+            ACCEPTOR_HOST => {
+                new.instances =
+                    resources(cx.group).map(|r| (r, ResourcePaxosInstance::default())).collect();
             }
-            BEGINNER => resources(cx.group).for_each(|r| cx.set_timer(Timer::Begin(r), 1)),
+            INITIATOR => resources(cx.group).for_each(|r| cx.set_timer(Timer::Begin(r), 1)),
             _ => [Timer::Prepare, Timer::Refuse].into_iter().for_each(|t| cx.set_timer(t, 1)),
         }
         new
@@ -142,33 +144,40 @@ impl Protocol for PaxosCommit {
 
     fn on_input(&mut self, _: Value, _: &mut Context<'_, Self>) {}
 
-    fn on_message(&mut self, from: Process, words: Words, cx: &mut Context<'_, Self>) {
-        let before = self.open();
-        match words {
-            Words::Propose(acceptor, value) => self.accept(from, (acceptor, false), value, cx),
-            Words::Prepare(acceptor, resource) => {
+    fn on_message(
+        &mut self,
+        from: Process,
+        message: PaxosCommitMessage,
+        cx: &mut Context<'_, Self>,
+    ) {
+        let before = self.enabled_actions();
+        match message {
+            PaxosCommitMessage::Propose(acceptor, value) => {
+                self.accept(from, (acceptor, false), value, cx)
+            }
+            PaxosCommitMessage::Prepare(acceptor, resource) => {
                 let Some(paxos) = self.instances.get_mut(&resource) else { return };
                 if paxos.promised.insert(acceptor) {
                     let vote = paxos.votes.get(&acceptor).map(|(_, value)| *value);
                     paxos.promises.insert(acceptor, vote);
                 }
             }
-            Words::Decided(commit) => {
+            PaxosCommitMessage::Decided(commit) => {
                 cx.cite(OBEY);
                 self.end(commit, cx);
             }
-            Words::Accepted(..) => {}
+            PaxosCommitMessage::Accepted(..) => {}
         }
-        self.may(&before, cx);
+        self.update_timers(&before, cx);
     }
 
     fn on_timer(&mut self, timer: Timer, cx: &mut Context<'_, Self>) {
-        let before = self.open();
+        let before = self.enabled_actions();
         match timer {
             Timer::Prepare | Timer::Refuse => {
                 self.prepared = timer == Timer::Prepare;
                 for acceptor in 0..ACCEPTORS {
-                    cx.send(ACCEPTING, Words::Propose(acceptor, self.prepared));
+                    cx.send(ACCEPTOR_HOST, PaxosCommitMessage::Propose(acceptor, self.prepared));
                 }
                 cx.cancel_timer(Timer::Prepare);
                 if !self.prepared {
@@ -179,7 +188,7 @@ impl Protocol for PaxosCommit {
             Timer::Begin(resource) => {
                 cx.set_timer(timer, 1);
                 for acceptor in 0..ACCEPTORS {
-                    cx.send(ACCEPTING, Words::Prepare(acceptor, resource));
+                    cx.send(ACCEPTOR_HOST, PaxosCommitMessage::Prepare(acceptor, resource));
                 }
             }
             Timer::Propose(resource, majority) => {
@@ -196,11 +205,11 @@ impl Protocol for PaxosCommit {
             Timer::Commit(_) | Timer::Abort(..) => {
                 let commit = matches!(timer, Timer::Commit(_));
                 for resource in resources(cx.group) {
-                    cx.send(resource, Words::Decided(commit));
+                    cx.send(resource, PaxosCommitMessage::Decided(commit));
                 }
             }
         }
-        self.may(&before, cx);
+        self.update_timers(&before, cx);
     }
 }
 
@@ -216,63 +225,66 @@ impl PaxosCommit {
     fn accept(
         &mut self,
         resource: Process,
-        (acceptor, ballot): (Acceptor, Ballot),
-        value: Prepared,
+        (acceptor, ballot): (AcceptorId, Ballot),
+        value: IsPrepared,
         cx: &mut Context<'_, Self>,
     ) {
         let Some(paxos) = self.instances.get_mut(&resource) else { return };
         if ballot || !paxos.promised.contains(&acceptor) {
             paxos.accept((acceptor, ballot), value);
-            cx.send(BEGINNER, Words::Accepted(acceptor, resource, ballot, value));
+            cx.send(INITIATOR, PaxosCommitMessage::Accepted(acceptor, resource, ballot, value));
         }
     }
 
-    /// Lets happen what acceptors and leaders can do now.
-    fn may(&self, before: &BTreeSet<Timer>, cx: &mut Context<'_, Self>) {
-        let now = self.open();
-        for over in before.difference(&now) {
-            cx.cancel_timer(*over);
+    /// Sets a timer for each enabled action of acceptors and leaders, and cancels the timers of
+    /// disabled ones.
+    fn update_timers(&self, before: &BTreeSet<Timer>, cx: &mut Context<'_, Self>) {
+        let now = self.enabled_actions();
+        for disabled in before.difference(&now) {
+            cx.cancel_timer(*disabled);
         }
         for open in now {
             cx.set_timer(open, 1);
         }
     }
 
-    fn open(&self) -> BTreeSet<Timer> {
-        let mut open = BTreeSet::new();
+    fn enabled_actions(&self) -> BTreeSet<Timer> {
+        let mut enabled = BTreeSet::new();
         for (resource, paxos) in &self.instances {
             if paxos.proposed.is_some() {
-                open.extend((0..ACCEPTORS).map(|acceptor| Timer::Accept(*resource, acceptor)));
+                enabled.extend((0..ACCEPTORS).map(|acceptor| Timer::Accept(*resource, acceptor)));
             } else {
                 let ready = MAJORITIES.into_iter().filter(|m| paxos.safe(*m).is_some());
-                open.extend(ready.map(|majority| Timer::Propose(*resource, majority)));
+                enabled.extend(ready.map(|majority| Timer::Propose(*resource, majority)));
             }
             let aborted = paxos.decided(false);
-            open.extend(aborted.map(|(ballot, shown)| Timer::Abort(*resource, ballot, shown)));
+            enabled.extend(
+                aborted.map(|(ballot, witnesses)| Timer::Abort(*resource, ballot, witnesses)),
+            );
         }
-        let shown = self.instances.values().map(|paxos| paxos.decided(true).count());
+        let witnesses = self.instances.values().map(|paxos| paxos.decided(true).count());
         if !self.instances.is_empty() {
-            open.extend((0..shown.product()).map(Timer::Commit));
+            enabled.extend((0..witnesses.product()).map(Timer::Commit));
         }
-        open
+        enabled
     }
 }
 
-/// The inquiry for so many resources.
-pub(crate) fn inquiry(resources: u16) -> Inquiry<'static, PaxosCommit> {
-    let group = Group { n: resources + BEFORE, f: 0 };
-    Inquiry {
+/// Returns the model-checking problem for Paxos Commit with the given number of resource managers.
+pub(crate) fn question(resources: u16) -> NetworkQuestion<'static, PaxosCommit> {
+    let group = Group { n: resources + FIRST_RESOURCE, f: 0 };
+    NetworkQuestion {
         group,
         config: &(),
-        scope: Scope { timers: None, ..Scope::of(Links::Lossy) },
-        beginnings: vec![Beginning {
+        scope: SearchScope { timeouts_max: None, ..SearchScope::of(Links::Lossy) },
+        initial_configs: vec![InitialConfig {
             traitors: ProcessSet::new(),
-            doomed: ProcessSet::new(),
+            crash_stop: ProcessSet::new(),
             origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&["agreement", "irrevocability"]),
         budget: Default::default(),
-        wide: false,
+        wide_fingerprints: false,
     }
 }

@@ -1,19 +1,20 @@
-//! A register that is written once, by Paxos (Lamport 2001, section 2): the server that is asked to
-//! write leads a ballot of its own. What is decided can be read; before that a server is silent.
+//! A write-once register implemented by Paxos (Lamport 2001, section 2). The server that receives a
+//! write leads its own ballot. A server answers reads only once a value is decided.
 
 use std::collections::BTreeMap;
 
 use quorate_kernel::{Data, Process, ProcessSet};
 
-use super::register::{Desk, Server, Words, majority, others};
+use super::register::{RegisterMessage, RegisterServer, ServerContext, majority, others};
 
-/// A ballot: a number, and who leads it.
+/// A ballot: a round number and its leader.
 type Ballot = (u32, Process);
-/// A proposal: the client that wants to write.
+/// A Paxos proposal for the register: the id of the client that wants to write, which is also the
+/// value written.
 type Proposal = Process;
 
 #[derive(Clone, Data)]
-pub(crate) enum Among {
+pub(crate) enum PaxosMessage {
     Prepare(Ballot),
     Prepared(Ballot, Option<(Ballot, Proposal)>),
     Accept(Ballot, Proposal),
@@ -24,74 +25,84 @@ pub(crate) enum Among {
 #[derive(Clone, Default, Data)]
 pub(crate) struct Paxos {
     ballot: Ballot,
-    // As a leader.
+    // Leader state.
     proposal: Option<Proposal>,
     prepared: BTreeMap<Process, Option<(Ballot, Proposal)>>,
     accepted_by: ProcessSet,
-    // As an acceptor.
+    // Acceptor state.
     accepted: Option<(Ballot, Proposal)>,
     decided: bool,
 }
 
-impl Server for Paxos {
-    type Among = Among;
+impl RegisterServer for Paxos {
+    type PeerMessage = PaxosMessage;
 
     fn start(_: Process) -> Self {
         Self::default()
     }
 
-    fn take(&mut self, from: Process, words: Words<Among>, desk: &mut Desk<'_, Self>) {
-        match words {
-            Words::Read if self.decided => {
-                desk.send(from, Words::Reads(self.accepted.map(|(_, writer)| writer)));
+    fn handle(
+        &mut self,
+        from: Process,
+        message: RegisterMessage<PaxosMessage>,
+        cx: &mut ServerContext<'_, Self>,
+    ) {
+        match message {
+            RegisterMessage::Read if self.decided => {
+                cx.send(from, RegisterMessage::ReadOk(self.accepted.map(|(_, writer)| writer)));
             }
             _ if self.decided => {}
-            Words::Write if self.proposal.is_none() => self.lead(from, desk),
-            Words::Among(words) => self.hear(from, words, desk),
+            RegisterMessage::Write if self.proposal.is_none() => self.lead(from, cx),
+            RegisterMessage::Internal(message) => self.on_peer_message(from, message, cx),
             _ => {}
         }
     }
 }
 
 impl Paxos {
-    /// Phase 1a, and 1b of its own.
-    fn lead(&mut self, client: Process, desk: &mut Desk<'_, Self>) {
+    /// Starts phase 1a, and records the leader's own phase 1b promise.
+    fn lead(&mut self, client: Process, cx: &mut ServerContext<'_, Self>) {
         self.proposal = Some(client);
-        self.ballot = (self.ballot.0 + 1, desk.me);
-        self.prepared = BTreeMap::from([(desk.me, self.accepted)]);
+        self.ballot = (self.ballot.0 + 1, cx.me);
+        self.prepared = BTreeMap::from([(cx.me, self.accepted)]);
         self.accepted_by = ProcessSet::new();
-        tell(&Among::Prepare(self.ballot), desk);
+        broadcast(&PaxosMessage::Prepare(self.ballot), cx);
     }
 
-    fn hear(&mut self, from: Process, words: Among, desk: &mut Desk<'_, Self>) {
-        match words {
-            Among::Prepare(ballot) if ballot > self.ballot => {
+    fn on_peer_message(
+        &mut self,
+        from: Process,
+        message: PaxosMessage,
+        cx: &mut ServerContext<'_, Self>,
+    ) {
+        match message {
+            PaxosMessage::Prepare(ballot) if ballot > self.ballot => {
                 self.ballot = ballot;
-                let words = Among::Prepared(ballot, self.accepted);
-                desk.send(from, Words::Among(words));
+                let message = PaxosMessage::Prepared(ballot, self.accepted);
+                cx.send(from, RegisterMessage::Internal(message));
             }
-            Among::Prepared(ballot, accepted) if ballot == self.ballot => {
+            PaxosMessage::Prepared(ballot, accepted) if ballot == self.ballot => {
                 self.prepared.insert(from, accepted);
-                if self.prepared.len() == majority(desk) {
-                    self.propose(desk);
+                if self.prepared.len() == majority(cx) {
+                    self.propose(cx);
                 }
             }
-            Among::Accept(ballot, proposal) if ballot >= self.ballot => {
+            PaxosMessage::Accept(ballot, proposal) if ballot >= self.ballot => {
                 self.ballot = ballot;
                 self.accepted = Some((ballot, proposal));
-                desk.send(from, Words::Among(Among::Accepted(ballot)));
+                cx.send(from, RegisterMessage::Internal(PaxosMessage::Accepted(ballot)));
             }
-            Among::Accepted(ballot) if ballot == self.ballot => {
+            PaxosMessage::Accepted(ballot) if ballot == self.ballot => {
                 self.accepted_by.insert(from);
                 if let Some(writer) = self.proposal
-                    && self.accepted_by.len() == majority(desk)
+                    && self.accepted_by.len() == majority(cx)
                 {
                     self.decided = true;
-                    tell(&Among::Decided(ballot, writer), desk);
-                    desk.send(writer, Words::Written);
+                    broadcast(&PaxosMessage::Decided(ballot, writer), cx);
+                    cx.send(writer, RegisterMessage::WriteOk);
                 }
             }
-            Among::Decided(ballot, proposal) => {
+            PaxosMessage::Decided(ballot, proposal) => {
                 self.ballot = ballot;
                 self.accepted = Some((ballot, proposal));
                 self.decided = true;
@@ -100,19 +111,20 @@ impl Paxos {
         }
     }
 
-    /// Phase 2a with what was accepted last, and 2b of its own.
-    fn propose(&mut self, desk: &mut Desk<'_, Self>) {
+    /// Starts phase 2a with the most recently accepted value, and records the leader's own phase 2b
+    /// vote.
+    fn propose(&mut self, cx: &mut ServerContext<'_, Self>) {
         let last = self.prepared.values().max().copied().flatten();
         let Some(proposal) = last.map(|(_, proposal)| proposal).or(self.proposal) else { return };
         self.proposal = Some(proposal);
         self.accepted = Some((self.ballot, proposal));
-        self.accepted_by.insert(desk.me);
-        tell(&Among::Accept(self.ballot, proposal), desk);
+        self.accepted_by.insert(cx.me);
+        broadcast(&PaxosMessage::Accept(self.ballot, proposal), cx);
     }
 }
 
-fn tell(words: &Among, desk: &mut Desk<'_, Paxos>) {
-    for other in others(desk) {
-        desk.send(other, Words::Among(words.clone()));
+fn broadcast(message: &PaxosMessage, cx: &mut ServerContext<'_, Paxos>) {
+    for other in others(cx) {
+        cx.send(other, RegisterMessage::Internal(message.clone()));
     }
 }

@@ -1,23 +1,24 @@
-//! A register that several processes serve to clients (Herlihy, Wing 1990): each client writes its
-//! own name, and when it hears that this is done, reads what is there by now from the next server.
+//! A test harness for linearizable registers (Herlihy, Wing 1990). Each client writes its own id
+//! and, once the write is acknowledged, reads the register from the next server.
 
-use quorate_checker::network::{Beginning, Inquiry, Scope};
+use quorate_checker::network::{InitialConfig, NetworkQuestion, SearchScope};
 use quorate_kernel::{
-    Bits, Breach, Class, Coded, Context, Data, Domain, Fields, Group, Judge, Ledger, Links,
-    Message, Problem, Process, ProcessSet, Protocol, Renamed, Renaming, Requirement, Seen, Value,
+    Bits, Coded, Context, Data, Domain, Fields, Group, Links, Message, Monitor, Observation,
+    Observations, Problem, Process, ProcessSet, Protocol, Renamed, Renaming, Requirement,
+    RequirementClass, Value, Violation,
 };
 
-/// What is in the register: who wrote last, nobody at first.
-pub(crate) type Written = Option<Process>;
+/// The content of the register: the last writer, or `None` initially.
+pub(crate) type RegisterValue = Option<Process>;
 
-/// What a client hears back.
+/// The response to a client's operation.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) enum Heard {
+pub(crate) enum ClientResponse {
     Wrote,
-    Read(Written),
+    Read(RegisterValue),
 }
 
-impl Renamed for Heard {
+impl Renamed for ClientResponse {
     fn rename(&mut self, by: &Renaming) {
         if let Self::Read(who) = self {
             who.rename(by);
@@ -26,95 +27,96 @@ impl Renamed for Heard {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Register;
+pub(crate) struct RegisterProblem;
 
-impl Problem for Register {
+impl Problem for RegisterProblem {
     const NAME: &'static str = "register";
     type Input = ();
-    type Output = Heard;
-    type Ledger = Histories;
+    type Output = ClientResponse;
+    type Observations = ClientHistories;
 
     fn requirements() -> &'static [Requirement<Self>] {
         &[Requirement {
             name: "linearizability",
             aliases: &[],
-            text: "all happened as if each operation took place at a moment while it was under way",
+            text: "each operation appears to take effect between its invocation and its response",
             source: "Herlihy, Wing 1990, section 2",
-            class: Class::Safety,
-            judge: Judge::Plain(|histories: &Histories, _| linearizable(&histories.0)),
+            class: RequirementClass::Safety,
+            monitor: Monitor::Plain(|histories: &ClientHistories, _| linearizable(&histories.0)),
         }]
     }
 
-    fn show(output: &Heard, _: &dyn Fn(Value) -> String) -> String {
+    fn show(output: &ClientResponse, _: &dyn Fn(Value) -> String) -> String {
         format!("{output:?}")
     }
 }
 
-/// What one client knows of the order of things. Its write is under way from the start.
+/// The operation history of one client. Its write is invoked at the start of the run.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub(crate) struct History {
-    heard: Vec<Heard>,
-    /// How much each had heard back when this client began to read.
+pub(crate) struct ClientHistory {
+    responses: Vec<ClientResponse>,
+    /// The number of responses that each client had received when this client invoked its read.
     before: Vec<usize>,
 }
 
-/// What all clients know, by process.
+/// The operation histories of all clients, indexed by process.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct Histories(Vec<History>);
+pub(crate) struct ClientHistories(Vec<ClientHistory>);
 
-impl Renamed for History {
+impl Renamed for ClientHistory {
     fn rename(&mut self, by: &Renaming) {
-        self.heard.rename(by);
+        self.responses.rename(by);
         by.by_process(&mut self.before);
     }
 }
 
-impl Renamed for Histories {
+impl Renamed for ClientHistories {
     fn rename(&mut self, by: &Renaming) {
         by.by_process(&mut self.0);
     }
 }
 
-impl Ledger<Register> for Histories {
+impl Observations<RegisterProblem> for ClientHistories {
     fn open(group: Group) -> Self {
-        Self(vec![History::default(); group.size()])
+        Self(vec![ClientHistory::default(); group.size()])
     }
 
-    fn observe(&mut self, who: Process, _: u64, seen: Seen<'_, Register>) {
-        let Seen::Output(heard) = seen else { return };
-        if *heard == Heard::Wrote {
+    fn observe(&mut self, who: Process, _: u64, seen: Observation<'_, RegisterProblem>) {
+        let Observation::Output(response) = seen else { return };
+        if *response == ClientResponse::Wrote {
             let before = self.0.iter().enumerate();
             let before =
-                before.map(|(at, one)| if at == who.index() { 0 } else { one.heard.len() });
+                before.map(|(at, one)| if at == who.index() { 0 } else { one.responses.len() });
             self.0[who.index()].before = before.collect();
         }
-        self.0[who.index()].heard.push(heard.clone());
+        self.0[who.index()].responses.push(response.clone());
     }
 
-    fn decision(&self, who: Process) -> Option<(Heard, u64)> {
-        self.0[who.index()].heard.first().map(|heard| (heard.clone(), 0))
+    fn decision(&self, who: Process) -> Option<(ClientResponse, u64)> {
+        self.0[who.index()].responses.first().map(|responses| (responses.clone(), 0))
     }
 }
 
-fn linearizable(histories: &[History]) -> Result<(), Breach> {
+fn linearizable(histories: &[ClientHistory]) -> Result<(), Violation> {
     let mut done = vec![0; histories.len()];
-    if fits(histories, &mut done, None) {
+    if can_linearize(histories, &mut done, None) {
         return Ok(());
     }
     let text = "no order of the operations explains what was read".to_owned();
-    Err(Breach { witnesses: Vec::new(), text })
+    Err(Violation { witnesses: Vec::new(), text })
 }
 
-/// True if what is still to be explained can be, after `done` operations of each.
-fn fits(histories: &[History], done: &mut [usize], now: Written) -> bool {
+/// Returns true if the remaining operations can be linearized, given that `done[i]` operations of
+/// client i have been and the register holds `now`.
+fn can_linearize(histories: &[ClientHistory], done: &mut [usize], now: RegisterValue) -> bool {
     let mut clients = histories.iter().zip(&*done);
-    if clients.all(|(history, done)| history.heard.len() <= *done) {
+    if clients.all(|(history, done)| history.responses.len() <= *done) {
         return true;
     }
     for at in 0..histories.len() {
-        let next = match (done[at], histories[at].heard.get(1)) {
+        let next = match (done[at], histories[at].responses.get(1)) {
             (0, _) => Some(Process(at as u16)),
-            (1, Some(Heard::Read(read))) if *read == now => now,
+            (1, Some(ClientResponse::Read(read))) if *read == now => now,
             _ => continue,
         };
         let mut before = histories[at].before.iter().zip(&*done);
@@ -122,7 +124,7 @@ fn fits(histories: &[History], done: &mut [usize], now: Written) -> bool {
             continue;
         }
         done[at] += 1;
-        let rest = fits(histories, done, next);
+        let rest = can_linearize(histories, done, next);
         done[at] -= 1;
         if rest {
             return true;
@@ -131,61 +133,68 @@ fn fits(histories: &[History], done: &mut [usize], now: Written) -> bool {
     false
 }
 
-/// What is sent: to and from clients, and among servers.
+/// A client request, a response to a client, or a message between servers.
 #[derive(Clone, Data)]
 #[data(except(Message))]
-pub(crate) enum Words<M> {
+pub(crate) enum RegisterMessage<M> {
     Write,
-    Written,
+    WriteOk,
     Read,
-    Reads(Written),
-    Among(M),
+    ReadOk(RegisterValue),
+    Internal(M),
 }
 
-impl<M: Data + Ord + Bits + Coded> Message for Words<M> {
+impl<M: Data + Ord + Bits + Coded> Message for RegisterMessage<M> {
     fn label(&self, _: &dyn Fn(Value) -> String) -> String {
         format!("{self:?}")
     }
 }
 
-/// What a server may do: answer clients, and talk with the other servers.
-pub(crate) type Desk<'a, S> = Context<'a, Member<S>>;
+/// The context through which a server sends to clients and to other servers.
+pub(crate) type ServerContext<'a, S> = Context<'a, RegisterNode<S>>;
 
-/// How the register is served.
-pub(crate) trait Server: Data + Ord + Bits + Coded + Fields + Default {
-    /// What servers say among themselves.
-    type Among: Data + Ord + Bits + Coded;
+/// The server side of a register implementation.
+pub(crate) trait RegisterServer: Data + Ord + Bits + Coded + Fields + Default {
+    /// The type of messages between servers.
+    type PeerMessage: Data + Ord + Bits + Coded;
 
-    /// A server at the start.
+    /// Returns the initial state of a server.
     fn start(me: Process) -> Self;
 
-    /// A message from a client or a server.
-    fn take(&mut self, from: Process, words: Words<Self::Among>, desk: &mut Desk<'_, Self>);
+    /// Handles a message from a client or another server.
+    fn handle(
+        &mut self,
+        from: Process,
+        message: RegisterMessage<Self::PeerMessage>,
+        cx: &mut ServerContext<'_, Self>,
+    );
 }
 
-/// The other servers.
-pub(crate) fn others<S: Server>(desk: &Desk<'_, S>) -> impl Iterator<Item = Process> + use<S> {
-    let (me, servers) = (desk.me, *desk.config);
+/// Returns the ids of all register servers other than this one.
+pub(crate) fn others<S: RegisterServer>(
+    cx: &ServerContext<'_, S>,
+) -> impl Iterator<Item = Process> + use<S> {
+    let (me, servers) = (cx.me, *cx.config);
     (0..servers).map(Process).filter(move |other| *other != me)
 }
 
-/// The number of servers that are a majority.
-pub(crate) fn majority<S: Server>(desk: &Desk<'_, S>) -> usize {
-    usize::from(*desk.config / 2 + 1)
+/// Returns the size of a majority of the servers.
+pub(crate) fn majority<S: RegisterServer>(cx: &ServerContext<'_, S>) -> usize {
+    usize::from(*cx.config / 2 + 1)
 }
 
-/// A server, or a client that has heard so much.
+/// A server, or a client with the number of responses that it has received.
 #[derive(Clone, Data)]
-pub(crate) struct Member<S> {
+pub(crate) struct RegisterNode<S> {
     server: Option<S>,
-    heard: u8,
+    responses: u8,
 }
 
-impl<S: Server> Protocol for Member<S> {
-    type Problem = Register;
-    /// The number of servers.
+impl<S: RegisterServer> Protocol for RegisterNode<S> {
+    type Problem = RegisterProblem;
+    /// The number of register servers; the remaining processes are clients.
     type Config = u16;
-    type Message = Words<S::Among>;
+    type Message = RegisterMessage<S::PeerMessage>;
     type Timer = ();
     type Stable = ();
 
@@ -196,50 +205,51 @@ impl<S: Server> Protocol for Member<S> {
     fn start(cx: &mut Context<'_, Self>) -> Self {
         let (me, servers) = (cx.me, *cx.config);
         if me.0 < servers {
-            return Self { server: Some(S::start(me)), heard: 0 };
+            return Self { server: Some(S::start(me)), responses: 0 };
         }
-        cx.send(Process(me.0 % servers), Words::Write);
-        Self { server: None, heard: 0 }
+        cx.send(Process(me.0 % servers), RegisterMessage::Write);
+        Self { server: None, responses: 0 }
     }
 
     fn on_input(&mut self, (): (), _: &mut Context<'_, Self>) {}
 
-    fn on_message(&mut self, from: Process, words: Self::Message, cx: &mut Context<'_, Self>) {
-        match (&mut self.server, words) {
-            (Some(server), words) => server.take(from, words, cx),
-            (None, Words::Written) if self.heard == 0 => {
-                self.heard = 1;
-                cx.output(Heard::Wrote);
-                cx.send(Process((cx.me.0 + 1) % *cx.config), Words::Read);
+    fn on_message(&mut self, from: Process, message: Self::Message, cx: &mut Context<'_, Self>) {
+        match (&mut self.server, message) {
+            (Some(server), message) => server.handle(from, message, cx),
+            (None, RegisterMessage::WriteOk) if self.responses == 0 => {
+                self.responses = 1;
+                cx.output(ClientResponse::Wrote);
+                cx.send(Process((cx.me.0 + 1) % *cx.config), RegisterMessage::Read);
             }
-            (None, Words::Reads(what)) if self.heard == 1 => {
-                self.heard = 2;
-                cx.output(Heard::Read(what));
+            (None, RegisterMessage::ReadOk(what)) if self.responses == 1 => {
+                self.responses = 2;
+                cx.output(ClientResponse::Read(what));
             }
             _ => {}
         }
     }
 }
 
-/// The inquiry for so many servers and clients, on links that keep an order or none.
-pub(crate) fn inquiry<S: Server>(
+/// Returns the model-checking problem for a linearizable register with the given numbers of servers
+/// and clients, on FIFO or unordered links.
+pub(crate) fn question<S: RegisterServer>(
     servers: &u16,
     clients: u16,
     fifo: bool,
-) -> Inquiry<'_, Member<S>> {
+) -> NetworkQuestion<'_, RegisterNode<S>> {
     let group = Group { n: servers + clients, f: 0 };
-    Inquiry {
+    NetworkQuestion {
         group,
         config: servers,
-        scope: Scope { fifo, selective: !fifo, ..Scope::of(Links::Reliable) },
-        beginnings: vec![Beginning {
+        scope: SearchScope { fifo, selective_receive: !fifo, ..SearchScope::of(Links::Reliable) },
+        initial_configs: vec![InitialConfig {
             traitors: ProcessSet::new(),
-            doomed: ProcessSet::new(),
+            crash_stop: ProcessSet::new(),
             origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&["linearizability"]),
         budget: Default::default(),
-        wide: false,
+        wide_fingerprints: false,
     }
 }

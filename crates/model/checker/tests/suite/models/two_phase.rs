@@ -1,7 +1,7 @@
 //! Two-phase commit, as in Lamport's `TwoPhase` (Gray, Lamport 2006, section 3): a transaction
-//! manager p0 and n-1 resource managers; all may abort of their own accord.
+//! manager p0 and n-1 resource managers. Each resource manager may abort spontaneously.
 
-use quorate_checker::network::{Beginning, Inquiry, Scope};
+use quorate_checker::network::{InitialConfig, NetworkQuestion, SearchScope};
 use quorate_kernel::{
     Context, Data, Domain, Group, Links, Message, Process, ProcessSet, Protocol, Renamed, Value,
     rules,
@@ -19,13 +19,13 @@ rules! {
 
 #[derive(Clone, Data)]
 #[data(except(Message))]
-pub(crate) enum Words {
+pub(crate) enum TwoPhaseMessage {
     Prepared,
     Commit,
     Abort,
 }
 
-impl Message for Words {
+impl Message for TwoPhaseMessage {
     fn label(&self, _: &dyn Fn(Value) -> String) -> String {
         format!("{self:?}")
     }
@@ -41,7 +41,7 @@ pub(crate) enum Timer {
 impl Renamed for Timer {}
 
 #[derive(Clone, Default, Data)]
-pub(crate) struct TwoPhase {
+pub(crate) struct TwoPhaseCommitModel {
     prepared: ProcessSet,
     ready: bool,
     outcome: Option<bool>,
@@ -49,8 +49,8 @@ pub(crate) struct TwoPhase {
 
 const MANAGER: Process = Process(0);
 
-impl TwoPhase {
-    fn end(&mut self, commit: bool, cx: &mut Context<'_, Self>) {
+impl TwoPhaseCommitModel {
+    fn decide(&mut self, commit: bool, cx: &mut Context<'_, Self>) {
         for timer in [Timer::Prepare, Timer::Commit, Timer::Abort] {
             cx.cancel_timer(timer);
         }
@@ -58,17 +58,17 @@ impl TwoPhase {
         cx.output(Value(u16::from(commit)));
     }
 
-    fn tell(&mut self, words: Words, cx: &mut Context<'_, Self>) {
+    fn broadcast(&mut self, message: TwoPhaseMessage, cx: &mut Context<'_, Self>) {
         for other in cx.group.others(MANAGER) {
-            cx.send(other, words.clone());
+            cx.send(other, message.clone());
         }
     }
 }
 
-impl Protocol for TwoPhase {
+impl Protocol for TwoPhaseCommitModel {
     type Problem = Consensus;
     type Config = ();
-    type Message = Words;
+    type Message = TwoPhaseMessage;
     type Timer = Timer;
     type Stable = ();
 
@@ -86,19 +86,19 @@ impl Protocol for TwoPhase {
 
     fn on_input(&mut self, _: Value, _: &mut Context<'_, Self>) {}
 
-    fn on_message(&mut self, from: Process, message: Words, cx: &mut Context<'_, Self>) {
+    fn on_message(&mut self, from: Process, message: TwoPhaseMessage, cx: &mut Context<'_, Self>) {
         match message {
-            Words::Prepared if self.outcome.is_none() => {
+            TwoPhaseMessage::Prepared if self.outcome.is_none() => {
                 cx.cite(PREPARED);
                 self.prepared.insert(from);
                 if self.prepared.len() + 1 == cx.group.size() {
                     cx.set_timer(Timer::Commit, 1);
                 }
             }
-            Words::Prepared => {}
-            words => {
+            TwoPhaseMessage::Prepared => {}
+            decision => {
                 cx.cite(OBEY);
-                self.end(words == Words::Commit, cx);
+                self.decide(decision == TwoPhaseMessage::Commit, cx);
                 self.ready = false;
             }
         }
@@ -110,42 +110,43 @@ impl Protocol for TwoPhase {
                 cx.cite(PREPARE);
                 cx.cancel_timer(Timer::Abort);
                 self.ready = true;
-                cx.send(MANAGER, Words::Prepared);
+                cx.send(MANAGER, TwoPhaseMessage::Prepared);
             }
             (Timer::Commit, _) => {
                 cx.cite(COMMIT);
-                self.tell(Words::Commit, cx);
-                self.end(true, cx);
+                self.broadcast(TwoPhaseMessage::Commit, cx);
+                self.decide(true, cx);
             }
             (Timer::Abort, true) => {
                 cx.cite(ABORT);
-                self.tell(Words::Abort, cx);
-                self.end(false, cx);
+                self.broadcast(TwoPhaseMessage::Abort, cx);
+                self.decide(false, cx);
             }
             (Timer::Abort, false) => {
                 cx.cite(CHOOSE);
-                self.end(false, cx);
+                self.decide(false, cx);
             }
         }
     }
 }
 
-/// The inquiry for so many resource managers.
-pub(crate) fn inquiry(managers: u16) -> Inquiry<'static, TwoPhase> {
+/// Returns the model-checking problem for two-phase commit with the given number of resource
+/// managers.
+pub(crate) fn question(managers: u16) -> NetworkQuestion<'static, TwoPhaseCommitModel> {
     let group = Group { n: managers + 1, f: 0 };
     let requirements = ["agreement", "irrevocability"];
-    Inquiry {
+    NetworkQuestion {
         group,
         config: &(),
-        scope: Scope { timers: None, ..Scope::of(Links::Lossy) },
-        beginnings: vec![Beginning {
+        scope: SearchScope { timeouts_max: None, ..SearchScope::of(Links::Lossy) },
+        initial_configs: vec![InitialConfig {
             traitors: ProcessSet::new(),
-            doomed: ProcessSet::new(),
+            crash_stop: ProcessSet::new(),
             origin: None,
             requests: vec![(0, Vec::new()); group.size()],
         }],
         requirements: super::named(&requirements),
         budget: Default::default(),
-        wide: false,
+        wide_fingerprints: false,
     }
 }

@@ -1,105 +1,107 @@
-//! The sequence of a run in time: what arrives, in order, and what happens between.
+//! Renders a timed run as a Mermaid sequence diagram, with messages in order of arrival.
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use quorate_trace::{Event, What};
+use quorate_trace::{Event, EventKind};
 
-use super::{Diagram, LABEL_MAX, escape, note_over};
-use crate::canvas::Ink;
-use crate::clock::Clock;
-use crate::fit;
-use crate::steps::{Border, Step, borders, steps};
-use crate::words;
+use super::{LABEL_MAX, MermaidWriter, escape, note_over};
+use crate::atomic_steps::{AtomicStep, TimeMarker, steps, time_markers};
+use crate::canvas::TextStyle;
+use crate::describe;
+use crate::text_fit;
+use crate::time_format::TimeFormat;
 
-impl<'a> Diagram<'a, '_> {
-    /// Every step as an arrow or a note.
+impl<'a> MermaidWriter<'a, '_> {
+    /// Appends every step of a timed run as an arrow or a note.
     pub(super) fn timed(&mut self) {
         let mut last = None;
         for (_, event, value) in self.scene.inputs() {
             self.line(&note_over(event.process, &format!("is given {value}")));
         }
         for step in steps(self.scene) {
-            if self.full() {
-                self.left_out += 1;
+            if self.is_full() {
+                self.omitted += 1;
                 continue;
             }
-            for Border { at, words, is_round } in borders(self.scene, last, step.time) {
-                let time = self.clock().span(at);
-                self.note_across(&[if is_round { words } else { format!("{time}: {words}") }]);
+            for TimeMarker { at, text, is_round } in time_markers(self.scene, last, step.time) {
+                let time = self.clock().duration(at);
+                self.note_across(&[if is_round { text } else { format!("{time}: {text}") }]);
             }
             last = Some(step.time);
-            if let Some((_, event)) = step.cause() {
+            if let Some((_, event)) = step.trigger() {
                 self.cause(&step, event);
             }
             for (_, event) in step.events.iter().skip(1) {
-                if let What::Lost { .. } = event.what {
-                    let time = self.clock().span(step.time);
-                    self.passage(&step, event, &time);
+                if let EventKind::Lost { .. } = event.kind {
+                    let time = self.clock().duration(step.time);
+                    self.message_arrow(&step, event, &time);
                 }
             }
-            self.conclusions(&step);
+            self.notable_effects(&step);
         }
-        let flying = self.scene.flying();
-        if flying > 0 && !self.full() {
-            let messages = words::number(flying as u64, "message");
+        let in_flight = self.scene.in_flight();
+        if in_flight > 0 && !self.is_full() {
+            let messages = describe::counted(in_flight as u64, "message");
             self.note_across(&[format!("{messages} still on the way at the end")]);
         }
     }
 
-    fn clock(&self) -> Clock {
-        Clock::of(&self.scene.trace.header)
+    fn clock(&self) -> TimeFormat {
+        TimeFormat::from_header(&self.scene.trace.header)
     }
 
-    fn cause(&mut self, step: &Step<'a>, event: &'a Event) {
-        let time = self.clock().span(step.time);
-        match &event.what {
-            What::Receive { .. } | What::Again { .. } | What::Missed { .. } | What::Lost { .. } => {
-                self.passage(step, event, &time)
-            }
-            What::Cut { .. } | What::Heal { .. } => {
-                self.note_across(&[format!("{time}: {}", step.comes(self.scene))]);
+    fn cause(&mut self, step: &AtomicStep<'a>, event: &'a Event) {
+        let time = self.clock().duration(step.time);
+        match &event.kind {
+            EventKind::Receive { .. }
+            | EventKind::Duplicate { .. }
+            | EventKind::Missed { .. }
+            | EventKind::Lost { .. } => self.message_arrow(step, event, &time),
+            EventKind::Cut { .. } | EventKind::Heal { .. } => {
+                self.note_across(&[format!("{time}: {}", step.describe_trigger(self.scene))]);
             }
             _ => {
-                let words = format!("{time}: {}", words::predicate(self.scene, event));
-                self.line(&note_over(step.process, &words));
+                let text = format!("{time}: {}", describe::predicate(self.scene, event));
+                self.line(&note_over(step.process, &text));
             }
         }
     }
 
-    /// The arrow of a message that arrives, or does not.
-    fn passage(&mut self, step: &Step<'a>, event: &'a Event, time: &str) {
+    /// Appends the arrow of a message that is delivered, duplicated or lost.
+    fn message_arrow(&mut self, step: &AtomicStep<'a>, event: &'a Event, time: &str) {
         let Some(message) = self.scene.arriving(event) else {
-            let words = format!("{time}: {}", words::predicate(self.scene, event));
-            return self.line(&note_over(step.process, &words));
+            let text = format!("{time}: {}", describe::predicate(self.scene, event));
+            return self.line(&note_over(step.process, &text));
         };
         if message.from == message.to {
             return;
         }
-        let (arrow, remark) = match &event.what {
-            What::Lost { cause, .. } => ("--x", words::loss(cause)),
-            What::Missed { .. } => ("--x", String::from("a receive omission")),
-            What::Again { .. } => ("--)", String::from("once more")),
+        let (arrow, remark) = match &event.kind {
+            EventKind::Lost { cause, .. } => ("--x", describe::loss_reason(cause)),
+            EventKind::Missed { .. } => ("--x", String::from("a receive omission")),
+            EventKind::Duplicate { .. } => ("--)", String::from("duplicate")),
             _ => ("-)", String::new()),
         };
-        let mut label = self.said(&message);
-        words::push(&mut label, &remark);
-        let start = self.clock().span(self.scene.when(message.at));
-        let label = format!("{} ({start} → {time})", fit::cut(&label, LABEL_MAX));
+        let mut label = self.payload_label(&message);
+        describe::append_remark(&mut label, &remark);
+        let start = self.clock().duration(self.scene.when(message.at));
+        let label = format!("{} ({start} → {time})", text_fit::truncate(&label, LABEL_MAX));
         let (from, to) = (message.from, message.to);
         self.line(&format!("    p{from}{arrow}p{to}: {}", escape(&label)));
     }
 
-    /// What the process concludes, and what else is worth a note: no message, record or lot.
-    fn conclusions(&mut self, step: &Step<'a>) {
+    /// Appends notes for the outputs, decisions and faults of a step. Ordinary sends, writes to
+    /// stable storage and random choices are omitted.
+    fn notable_effects(&mut self, step: &AtomicStep<'a>) {
         let mut lines: Vec<String> = step
-            .doings(self.scene)
+            .describe_actions(self.scene)
             .into_iter()
-            .filter(|(ink, _)| !matches!(ink, Ink::Plain))
-            .map(|(_, words)| words)
+            .filter(|(ink, _)| !matches!(ink, TextStyle::Plain))
+            .map(|(_, text)| text)
             .collect();
-        lines.extend(step.outcomes().map(|(_, event)| words::predicate(self.scene, event)));
+        lines.extend(step.outputs().map(|(_, event)| describe::predicate(self.scene, event)));
         for line in lines {
             self.line(&note_over(step.process, &line));
         }

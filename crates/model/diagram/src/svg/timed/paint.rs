@@ -1,4 +1,4 @@
-//! The whole picture, from the ground up.
+//! Draws the layers of a timed SVG diagram, from the background to the legend.
 
 use alloc::format;
 use alloc::string::String;
@@ -6,45 +6,50 @@ use alloc::vec::Vec;
 
 use quorate_trace::Event;
 
-use super::super::panel;
-use super::super::shapes::layered;
-use super::marks::{ground, label, lifeline, step};
-use super::messages::{again, arrow, labels};
-use super::plan::{Plan, along};
-use crate::clock::Clock;
-use crate::pen::{Area, Pen};
-use crate::scene::Scene;
-use crate::words;
+use super::super::footer;
+use super::super::shapes::in_paint_order;
+use super::background_and_lifelines::{background, label, lifeline, step};
+use super::layout::{TimedLayout, is_labelled_on_arrow};
+use super::message_arrows::{arrow, duplicates, labels};
+use crate::describe;
+use crate::svg_writer::{Rect, SvgWriter};
+use crate::time_format::TimeFormat;
+use crate::trace_index::TraceIndex;
 
-/// Paint everything but the verdict. Says where the picture ends.
-pub(in super::super) fn diagram(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_>) -> i32 {
-    ground(pen, scene, plan);
+/// Draws the space-time diagram of a timed run, without the verdict, and returns the y coordinate
+/// of its lower edge.
+pub(in super::super) fn diagram(
+    pen: &mut SvgWriter,
+    scene: &TraceIndex<'_>,
+    plan: &TimedLayout<'_>,
+) -> i32 {
+    background(pen, scene, plan);
     for process in 0..plan.lanes.shown {
         lifeline(pen, scene, plan, process);
     }
     plan.lanes.paint(pen, scene);
-    let messages = layered(plan.steps.iter().flat_map(|placed| placed.sends.iter().flatten()));
+    let messages =
+        in_paint_order(plan.steps.iter().flat_map(|placed| placed.sends.iter().flatten()));
     for message in &messages {
         arrow(pen, scene, plan, message);
     }
-    let mut taken: Vec<Area> = Vec::new();
+    let mut occupied: Vec<Rect> = Vec::new();
     for placed in &plan.steps {
-        again(pen, scene, plan, placed);
-        taken.extend(placed.labels.iter().map(|label| label.area));
+        duplicates(pen, scene, plan, placed);
+        occupied.extend(placed.labels.iter().map(|label| label.area));
         let (x, y) = (placed.x, plan.lanes.y(placed.step.process));
-        taken.push(Area { x: x - 8, y: y - 8, width: 16, height: 16 });
+        occupied.push(Rect { x: x - 8, y: y - 8, width: 16, height: 16 });
     }
-    taken.sort_by_key(|area| area.x);
-    let liars = plan
-        .steps
-        .iter()
-        .filter(|placed| placed.sends.iter().any(|group| along(&placed.sends, group)));
+    occupied.sort_by_key(|area| area.x);
+    let liars = plan.steps.iter().filter(|placed| {
+        placed.sends.iter().any(|group| is_labelled_on_arrow(&placed.sends, group))
+    });
     for placed in liars {
         let (behind, mut near) = (placed.x - 400, Vec::new());
-        near.extend(taken.iter().filter(|area| (behind..placed.x + 700).contains(&area.x)));
+        near.extend(occupied.iter().filter(|area| (behind..placed.x + 700).contains(&area.x)));
         let known = near.len();
         labels(pen, scene, plan, placed, &mut near);
-        taken.extend_from_slice(&near[known..]);
+        occupied.extend_from_slice(&near[known..]);
     }
     for placed in &plan.steps {
         step(pen, scene, plan, placed);
@@ -54,19 +59,19 @@ pub(in super::super) fn diagram(pen: &mut Pen, scene: &Scene<'_>, plan: &Plan<'_
     }
     let events = plan.steps.iter().flat_map(|placed| &placed.step.events);
     let events: Vec<&Event> = events.map(|(_, event)| *event).collect();
-    let end = panel::legend(pen, scene, &messages, &events, plan.lanes.bottom() + 64);
-    panel::left_out(pen, scene, plan.lanes.shown, left_out(scene, plan), end)
+    let end = footer::legend(pen, scene, &messages, &events, plan.lanes.bottom() + 64);
+    footer::omission_notes(pen, scene, plan.lanes.shown, omission_note(scene, plan), end)
 }
 
-/// The part of the run that has no room, in words.
-fn left_out(scene: &Scene<'_>, plan: &Plan<'_>) -> Option<String> {
-    let (steps, messages) = Some(plan.left_out).filter(|(steps, _)| *steps > 0)?;
-    let clock = Clock::of(&scene.trace.header);
+/// Describes the part of the run that was omitted because of the size limits.
+fn omission_note(scene: &TraceIndex<'_>, plan: &TimedLayout<'_>) -> Option<String> {
+    let (steps, messages) = Some(plan.omitted).filter(|(steps, _)| *steps > 0)?;
+    let clock = TimeFormat::from_header(&scene.trace.header);
     let part = match plan.since {
-        0 => format!("after {}", clock.span(plan.until)),
-        since => format!("before {}", clock.span(since)),
+        0 => format!("after {}", clock.duration(plan.until)),
+        since => format!("before {}", clock.duration(since)),
     };
-    let steps = words::number(steps as u64, "step");
-    let messages = words::number(messages as u64, "message");
+    let steps = describe::counted(steps as u64, "step");
+    let messages = describe::counted(messages as u64, "message");
     Some(format!("Left out {part}, as the picture would be too large: {steps}, {messages}."))
 }

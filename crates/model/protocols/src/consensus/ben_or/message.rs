@@ -1,19 +1,20 @@
-//! What is sent.
+//! The messages of Ben-Or's protocol.
 
 use alloc::format;
 use alloc::string::String;
 
 use quorate_kernel::{Data, Round, Value};
 
-/// What is sent.
+/// A message of Ben-Or's protocol.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// The estimate in a round.
+    /// Reports the sender's current estimate in the first step of a round.
     Report(Round, Value),
-    /// What the reports of a round speak for, if anything.
+    /// Proposes, in the second step of a round, the value that enough reports agree on, or `None`
+    /// (the paper's "?").
     Proposal(Round, Option<Value>),
-    /// What was decided.
+    /// Announces the value that the sender has decided.
     Decided(Value),
 }
 

@@ -1,11 +1,12 @@
-//! Early deciding: as many rounds as there are failures, not as there might be; not uniform.
+//! Early-deciding consensus: the number of rounds depends on the actual failures; agreement is not
+//! uniform.
 //!
 //! Problem: consensus under crash failures, any f < n, synchronous, no signatures.
 //! Source: Dolev, Reischuk, Strong 1990; Charron-Bost, Schiper 2004.
 //!
-//! The rules of early-stopping, but whoever knows that its estimate is final decides at once and
-//! tells the others afterwards. That is a round faster, and the price is uniformity: a process
-//! may decide, crash, and leave the others with a value of their own.
+//! The rules are those of early-stopping, but a process decides as soon as its estimate is final,
+//! and announces it afterwards. This saves one round and loses uniformity: a process may decide and
+//! crash, and the others may decide another value.
 //!
 //! What differs: nothing.
 
@@ -13,30 +14,31 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{Bound, Claim, Description, Faults, Rule};
 
-use super::{Early, MUTANTS as UNIFORM_MUTANTS, RULES as UNIFORM_RULES};
+use super::{EarlyConsensus, MUTANTS as UNIFORM_MUTANTS, RULES as UNIFORM_RULES};
 
-/// Decides as soon as it knows, and tells the others after.
-pub type EarlyDeciding = Early<false>;
+/// Early-deciding, non-uniform consensus: a process decides as soon as its estimate is final, and
+/// announces it afterwards.
+pub type EarlyDeciding = EarlyConsensus<false>;
 
-/// Within this bound the algorithm happens to be uniform as well: whoever decides early and then
-/// crashes is the only one to fail.
-const ONE: Bound = Bound { text: "f < 2", admits: &|g| g.f < 2 };
+/// The resilience bound f < 2, within which early-deciding consensus is also uniform: a process
+/// that decides early and then crashes is the only faulty one.
+const AT_MOST_ONE_FAULT: Bound = Bound { text: "f < 2", admits: &|g| g.f < 2 };
 
 pub(crate) fn describe() -> Description {
     Description {
         title: "consensus in f'+1 rounds if only f' processes fail, not uniform",
         source: "Dolev, Reischuk, Strong 1990; Charron-Bost, Schiper 2004",
-        notes: "Agreement among the correct is all that it gives. At n = 3, f = 2 with \
-            proposals 0 1 1, p0 crashes in round 1 having reached p1, which hears from \
-            everybody, decides 0 at once, and crashes in round 2 before it reaches anybody; p2 \
-            decides 1. With f = 1 that cannot happen. Whoever has decided still sends once, in \
-            the round after, and then halts: those messages count, although everybody may have \
-            decided before.",
+        notes: "It guarantees agreement only among correct processes. Take n = 3, f = 2 and \
+            proposals 0 1 1. In round 1, p0 crashes after reaching only p1. p1 hears from all, \
+            decides 0 at once, and crashes in round 2 before it sends anything. p2 decides 1. With \
+            f = 1 this cannot happen.\n\n\
+            A process that has decided sends once more, in the next round, and then halts. Those \
+            messages are counted, even if all processes have already decided.",
         faults: Faults::Crash,
         bound: Bound::ANY,
         rounds: "f'+1",
         messages: "2n(n-1) for f > 0",
-        // Those of early-stopping, but for the one that makes it this.
+        // The mutants of early-stopping, except the one that turns it into this protocol.
         mutants: UNIFORM_MUTANTS[1..].to_vec(),
         rules: rules(),
         claims: claims(),
@@ -55,7 +57,7 @@ fn claims() -> Vec<Claim> {
     let claim = |requirement| Claim::new(requirement, Faults::Crash, Bound::ANY);
     [
         claim("agreement").breaks_early(EARLY),
-        Claim::new("uniform-agreement", Faults::Crash, ONE).breaks(&[(3, 2), (4, 2)]),
+        Claim::new("uniform-agreement", Faults::Crash, AT_MOST_ONE_FAULT).breaks(&[(3, 2), (4, 2)]),
         claim("irrevocability"),
         claim("validity-all"),
         claim("validity-proposed"),

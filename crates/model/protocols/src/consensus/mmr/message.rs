@@ -1,4 +1,4 @@
-//! What is sent.
+//! The messages of Mostéfaoui-Moumen-Raynal (MMR) randomised binary consensus.
 
 use alloc::format;
 use alloc::string::String;
@@ -6,28 +6,28 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{Data, Round, Value};
 
-/// A set of the two values.
+/// A subset of {0, 1}.
 #[derive(Clone, Copy, Default, Data)]
-pub struct Pair {
-    /// True if 0 is in it.
+pub struct BinarySet {
+    /// True if the set contains 0.
     pub zero: bool,
-    /// True if 1 is in it.
+    /// True if the set contains 1.
     pub one: bool,
 }
 
-impl Pair {
+impl BinarySet {
     pub(super) const BOTH: Self = Self { zero: true, one: true };
 
-    /// The set of one value.
-    pub fn of(value: Value) -> Self {
+    /// Returns the set that contains only `value`.
+    pub fn singleton(value: Value) -> Self {
         Self { zero: value == Value(0), one: value == Value(1) }
     }
 
     pub(super) fn contains(self, value: Value) -> bool {
-        Self::of(value).is_within(self) && value.0 < 2
+        Self::singleton(value).is_subset(self) && value.0 < 2
     }
 
-    pub(super) fn is_within(self, other: Self) -> bool {
+    pub(super) fn is_subset(self, other: Self) -> bool {
         self.zero <= other.zero && self.one <= other.one
     }
 
@@ -35,27 +35,27 @@ impl Pair {
         self == Self::default()
     }
 
-    pub(super) fn and(self, other: Self) -> Self {
+    pub(super) fn union(self, other: Self) -> Self {
         Self { zero: self.zero || other.zero, one: self.one || other.one }
     }
 
-    /// The members, in order.
+    /// Returns the members in ascending order.
     pub fn iter(self) -> impl Iterator<Item = Value> {
         [Value(0), Value(1)].into_iter().filter(move |value| self.contains(*value))
     }
 }
 
-/// What is sent.
+/// A message of Mostéfaoui-Moumen-Raynal (MMR) randomised binary consensus.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// A value that somebody correct may hold in a round.
+    /// BVAL: a candidate value in a round's binary-value broadcast.
     Bval(Round, Value),
-    /// The first valid value of a round.
+    /// AUX: the first value that became valid at the sender in a round.
     Aux(Round, Value),
-    /// The valid values that n-f sent in a round.
-    Conf(Round, Pair),
-    /// What was decided, and the last round that the sender takes part in.
+    /// CONF: the valid values of the n-f AUX messages that the sender counted in a round.
+    Conf(Round, BinarySet),
+    /// TERM: the last round that the sender takes part in, and its decision.
     Term(Round, Value),
 }
 

@@ -1,13 +1,13 @@
-//! Dolev-Strong: signed messages, with no more than two orders passed on.
+//! Dolev-Strong authenticated broadcast: signed messages, with at most two orders relayed.
 //!
 //! Problem: the Byzantine generals with any f < n traitors, synchronous, signatures.
 //! Source: Dolev, Strong 1983.
 //!
-//! Two orders with the commander's signature prove it a traitor, and a third one proves no more.
-//! So a lieutenant accepts and passes on two at most, and the number of messages stays
-//! polynomial however many orders the commander signs.
+//! Two orders with the commander's signature prove that it is a traitor, and a third adds nothing.
+//! So a lieutenant accepts and relays at most two, and the number of messages stays polynomial
+//! however many orders the commander signs.
 //!
-//! What differs: nothing else; the machine is that of sm.
+//! What differs: nothing else; the state machine is that of sm.
 
 use alloc::vec::Vec;
 
@@ -15,17 +15,17 @@ use quorate_kernel::{Bound, Description, Faults, Rule};
 
 use super::{MUTANTS as SM_MUTANTS, RULES as SM_RULES, SignedGenerals, claims};
 
-/// Keeps two orders at most.
+/// The variant of SM(m) that keeps and relays at most two orders.
 pub type DolevStrong = SignedGenerals<true>;
 
 pub(crate) fn describe() -> Description {
     Description {
         title: "signed messages, at most two orders passed on",
         source: "Dolev, Strong 1983",
-        notes: "The same rounds and, without failures, the same messages as sm; with a traitor \
-            as the commander at most (n-1) + 2(n-1)(n-2) by the loyal. For two values it is \
-            sm. All that a lieutenant decides is whether it saw exactly one order, so \
-            forgetting the third changes no decision.",
+        notes: "It takes the same rounds as sm and, without failures, sends the same messages. If \
+            the commander is a traitor, loyal processes send at most (n-1) + 2(n-1)(n-2) messages. \
+            For two values it is identical to sm. A decision depends only on whether the \
+            lieutenant saw exactly one order, so dropping the third changes no decision.",
         faults: Faults::Byzantine,
         bound: Bound::ANY,
         rounds: "f+1",

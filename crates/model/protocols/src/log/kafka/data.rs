@@ -1,4 +1,4 @@
-//! Entries, records and messages.
+//! The configuration, stable state, messages and timers of Kafka's replication protocol.
 
 use alloc::format;
 use alloc::string::String;
@@ -7,59 +7,59 @@ use core::fmt::{self, Debug};
 
 use quorate_kernel::{Data, Domain, Process, ProcessSet, Renamed, Stable, Value};
 
-use crate::log::entry::{Entry, values};
+use crate::log::entry::{CommandEntry, format_values};
 
-/// The configuration; it never changes.
+/// The immutable configuration of Kafka's replication protocol.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that commands may carry.
     pub domain: Domain,
-    /// Time between two signs of life, in ticks.
-    pub beat_ticks: u64,
+    /// The interval between heartbeats, in ticks.
+    pub heartbeat_interval_ticks: u64,
 }
 
-/// What the controller says: the epoch, its leader, and the replicas that are in sync.
+/// A leader epoch, as the controller announces it: its number, its leader and the in-sync replicas.
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
-pub struct Epoch {
-    /// Its number, from 1.
+pub struct LeaderEpoch {
+    /// The number of this leader epoch, from 1.
     pub number: u32,
-    /// Its leader.
+    /// The leader in this epoch.
     pub leader: Process,
-    /// The replicas that are in sync.
+    /// The in-sync replicas (the ISR): those that must have an entry before it is committed.
     pub in_sync: ProcessSet,
 }
 
-impl Debug for Epoch {
+impl Debug for LeaderEpoch {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{} under {:?} with {:?}", self.number, self.leader, self.in_sync)
     }
 }
 
-/// What survives a crash.
+/// The state that a Kafka process keeps in stable storage, which survives a crash.
 #[derive(Clone, Default, Data)]
 pub struct Durable {
-    /// The epoch.
-    pub epoch: Epoch,
-    /// The log; the controller has none.
-    pub log: Vec<Entry>,
-    /// Through which index all is committed, as far as the replica knows.
+    /// The latest leader epoch that this process knows, with its leader and in-sync replicas.
+    pub epoch: LeaderEpoch,
+    /// This replica's log of commands. It is empty at the controller.
+    pub log: Vec<CommandEntry>,
+    /// The high watermark: the highest index that this replica knows to be committed.
     pub watermark: u64,
-    /// The commands of this process, in order.
-    pub own: Vec<Value>,
+    /// The commands submitted to this process, in order.
+    pub own_commands: Vec<Value>,
 }
 
-/// A change of what survives a crash.
+/// A disk record that updates a Kafka process's state in stable storage.
 #[derive(Clone, Data)]
 pub enum Record {
-    /// An epoch begins.
-    Epoch(Epoch),
-    /// Entries after an index, in the place of all that stood there.
-    Log(u64, Vec<Entry>),
-    /// The high watermark.
+    /// Disk record that stores a new leader epoch, with its leader and in-sync replicas.
+    Epoch(LeaderEpoch),
+    /// Disk record that replaces all log entries after the given index with the given ones.
+    Log(u64, Vec<CommandEntry>),
+    /// Disk record that stores the high watermark: the highest log index known to be committed.
     Watermark(u64),
-    /// A command of this process.
-    Own(Value),
+    /// Disk record that stores a command submitted to this process.
+    OwnCommand(Value),
 }
 
 impl Stable for Durable {
@@ -73,55 +73,68 @@ impl Stable for Durable {
                 self.log.extend_from_slice(entries);
             }
             Record::Watermark(index) => self.watermark = *index,
-            Record::Own(value) => self.own.push(*value),
+            Record::OwnCommand(value) => self.own_commands.push(*value),
         }
     }
 }
 
-/// What is sent; the first number is the epoch.
+/// A message of Kafka's replication protocol. Where a variant starts with a `u32`, that is the
+/// sender's current epoch.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// The controller begins an epoch.
-    Named(Epoch),
-    /// The sender is there, and knows this epoch.
+    /// The controller's announcement of a new epoch, with its leader and in-sync replicas.
+    LeaderAndIsr(LeaderEpoch),
+    /// A replica's heartbeat to the controller, with the replica's current epoch.
     Alive(u32),
-    /// What comes after this index, or is the high watermark above this one?
+    /// A follower's request for entries, with its epoch, its last log index and its high watermark.
     Fetch(u32, u64, u64),
-    /// What comes after an index, and the high watermark.
-    Records(u32, u64, Vec<Entry>, u64),
-    /// At which index did this epoch end? The last number is the length of the sender's log.
-    AskEnd(u32, u32, u64),
-    /// That epoch, or the last one before it that has an entry, and the index of its last entry;
-    /// and the length that came with the question.
-    End(u32, u32, u64, u64),
-    /// A command for the leader, with its number among those of the sender.
+    /// The leader's reply to a fetch: its epoch, the preceding index, the entries after that index,
+    /// and the high watermark.
+    Records(u32, u64, Vec<CommandEntry>, u64),
+    /// Asks the leader where the epoch in the second field ended (KIP-101). The third field is the
+    /// length of the sender's log.
+    EpochEndRequest(u32, u32, u64),
+    /// The leader's reply to `EpochEndRequest`. Its fields are the current epoch; the latest epoch
+    /// up to the requested one that has an entry in the leader's log; the index of that epoch's
+    /// last entry; and the log length from the request. The middle two are 0 if there is no such
+    /// entry.
+    EpochEndReply(u32, u32, u64, u64),
+    /// Message that forwards a client command to the leader, with the sender's sequence number for
+    /// it.
     Produce(u16, Value),
 }
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
-            Self::Named(Epoch { number, leader, .. }) => format!("epoch {number}: {leader} leads"),
+            Self::LeaderAndIsr(LeaderEpoch { number, leader, .. }) => {
+                format!("epoch {number}: {leader} leads")
+            }
             Self::Alive(epoch) => format!("alive {epoch}"),
             Self::Fetch(_, after, _) => format!("fetch after {after}"),
             Self::Records(_, after, entries, watermark) => {
-                format!("after {after}: {}; committed to {watermark}", values(entries, name))
+                format!(
+                    "records after {after}: {} (watermark {watermark})",
+                    format_values(entries, name)
+                )
             }
-            Self::AskEnd(_, of, _) => format!("end of epoch {of}?"),
-            Self::End(_, of, index, _) => format!("epoch {of} ended at {index}"),
+            Self::EpochEndRequest(_, epoch_number, _) => format!("end of epoch {epoch_number}?"),
+            Self::EpochEndReply(_, epoch_number, index, _) => {
+                format!("epoch {epoch_number} ended at {index}")
+            }
             Self::Produce(_, value) => format!("command {}", name(*value)),
         }
     }
 }
 
-/// What a timer is for.
+/// A timer of Kafka's replication protocol.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Timer {
-    /// The controller has not heard the leader.
-    Patience,
-    /// Say that one leads, or ask again.
-    Beat,
+    /// Fires at the controller when the leader's heartbeats have stopped.
+    LeaderTimeout,
+    /// Fires when a replica is to send a heartbeat and repeat unanswered requests.
+    Heartbeat,
 }
 
 impl Renamed for Timer {}

@@ -1,97 +1,100 @@
-//! Kafka's replication: a command is committed once all replicas that are in sync have it.
+//! Kafka's replication protocol: a command is committed once all in-sync replicas (the ISR) have
+//! it.
 //!
-//! Problem: replicated log. Source: KIP-101 and KIP-279, which repair what was released up to 0.10.
-//! Resilience: safe with any number of crashes and restarts, lost and repeated messages.
+//! Problem: replicated log. Source: KIP-101 and KIP-279, which repair the protocol of releases up
+//! to 0.10. Resilience: safe with any number of crashes and restarts, and with lost and duplicated
+//! messages.
 //!
-//! A controller names the leader, and counts a new epoch for each. It chooses only among replicas
-//! that are in sync, and each of these has everything that is committed. So a leader needs no votes
-//! and nobody's log but its own.
+//! A controller appoints each leader and starts a new epoch for it. It chooses only among the
+//! in-sync replicas, each of which has every committed entry. So a leader needs no votes and no log
+//! but its own.
 //!
-//! What differs: p0 is the controller, and never a replica. In Kafka it keeps its state in another
-//! system that agrees. Whoever was in sync, and was not the leader, stays in sync; a leader that is
-//! replaced does not come back into it. A fetch waits at the leader until there is an answer.
+//! What differs: p0 is the controller and never a replica; in Kafka, the controller keeps its state
+//! in a separate consensus system. A follower never leaves the ISR, and a replaced leader never
+//! rejoins it. A fetch waits at the leader until there is something to return.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Links, Process, ProcessSet,
-    Protocol, Request, Search, Setup, Timing, Value, mutants, rules,
+    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Links, Process,
+    ProcessSet, Protocol, Request, Setup, Timing, Value, mutants, rules,
 };
-use quorate_problems::{Applied, Call, LogPosition, Membership, ReplicatedLog};
+use quorate_problems::{LogOutput, LogPosition, LogRequest, Membership, ReplicatedLog};
 
-use super::entry::{Entry, applied, place};
-use crate::log::{SAFE, later_writes, safe};
+use super::entry::{CommandEntry, applied_outputs, position_at};
+use crate::log::{SAFETY_REQUIREMENTS, delayed_writes, safety_claims};
 use alloc::string::String;
 
 mod data;
 
-pub use data::{Config, Durable, Epoch, Message, Record, Timer};
+pub use data::{Config, Durable, LeaderEpoch, Message, Record, Timer};
 
 rules! {
     APPEND = "1": "the leader adds a command to its log";
-    FETCH = "2": "a follower fetches what comes after its log; so the leader knows how far that \
-        reaches";
-    COMMIT = "3": "all replicas in sync have a command: the leader raises the high watermark, \
-        through which all is committed";
-    HEARD = "4": "a follower takes over the high watermark, as far as its log reaches";
-    CUT = "5": "a replica that restarts or gets a new leader asks where the epoch of its last \
+    FETCH = "2": "a follower fetches the entries after its log, which tells the leader where that \
+        log ends";
+    COMMIT = "3": "all in-sync replicas have a command: the leader raises the high watermark, up \
+        to which all entries are committed";
+    FOLLOWER_COMMIT = "4": "a follower adopts the high watermark, up to the end of its log";
+    TRUNCATE = "5": "a replica that restarts or gets a new leader asks where the epoch of its last \
         entry ended, and cuts its log there";
-    NAME = "6": "the leader was not heard for a while: the controller names another replica that \
-        is in sync, and counts a new epoch";
+    ELECT = "6": "the leader has timed out: the controller appoints another in-sync replica, and \
+        starts a new epoch";
 }
 
 mutants! {
-    TO_WATERMARK = "cuts-to-watermark" breaks CUT: "cuts its log to its own high watermark, and \
-        asks nobody", "Kafka up to 0.10; KIP-101";
+    TO_WATERMARK = "cuts-to-watermark" breaks TRUNCATE: "truncates its log to its own high \
+        watermark without asking the leader", "Kafka up to 0.10; KIP-101";
 }
 
-/// The controller.
+/// The process that acts as Kafka's controller, which appoints the leaders.
 const CONTROLLER: Process = Process(0);
 
-/// The controller, or a replica with its client.
+/// The state of one Kafka process: the controller, or a replica that is also a client.
 #[derive(Clone, Data)]
 pub struct Kafka {
-    /// The number of the epoch, for pictures.
+    /// The number of the current epoch, copied from stable storage for diagrams.
     epoch: u32,
-    /// Through which index all is applied.
+    /// The index of the last applied entry.
     applied: u64,
-    /// True once the log is cut: a follower fetches only then.
-    cut: bool,
-    /// As the leader, the last fetch of each follower.
-    fetches: BTreeMap<Process, Fetch>,
+    /// True once the log has been truncated to agree with the leader's. A follower fetches only
+    /// after that.
+    truncated: bool,
+    /// At the leader, the last fetch request of each follower.
+    fetches: BTreeMap<Process, FetchRequest>,
 }
 
-/// What a follower asked for.
+/// A follower's fetch request, as the leader stores it.
 #[derive(Clone, Copy, Data)]
-pub struct Fetch {
-    /// Its log reaches to this index.
+pub struct FetchRequest {
+    /// The index of the last entry in the follower's log.
     after: u64,
-    /// The high watermark that it knows.
+    /// The high watermark that the follower knows.
     watermark: u64,
-    /// True if it has no answer.
-    waits: bool,
+    /// True until the leader has answered this fetch request.
+    unanswered: bool,
 }
 
 type Cx<'a> = Context<'a, Kafka>;
 
 impl Kafka {
-    fn leads(&self, cx: &Cx<'_>) -> bool {
+    fn is_leader(&self, cx: &Cx<'_>) -> bool {
         cx.me != CONTROLLER && cx.stable().epoch.leader == cx.me
     }
 
-    /// Puts entries into the log after an index, in the place of all that stands there.
-    fn put(&self, after: u64, entries: &[Entry], cx: &mut Cx<'_>) {
-        let place = place(after, &cx.stable().log);
+    /// Replaces all log entries after index `after` with `entries`.
+    fn truncate_and_append(&self, after: u64, entries: &[CommandEntry], cx: &mut Cx<'_>) {
+        let position = position_at(after, &cx.stable().log);
         cx.persist(Record::Log(after, entries.to_vec()));
-        cx.output(Applied::Stored {
-            after: place,
-            lines: entries.iter().map(Entry::line).collect(),
+        cx.output(LogOutput::Stored {
+            after: position,
+            entries: entries.iter().map(CommandEntry::summary).collect(),
         });
     }
 
-    /// Raises the high watermark, and applies all through it.
+    /// Raises the high watermark to `index`, and applies the entries up to it.
     fn commit(&mut self, index: u64, cx: &mut Cx<'_>) {
         if index > cx.stable().watermark {
             cx.persist(Record::Watermark(index));
@@ -99,66 +102,68 @@ impl Kafka {
         if index <= self.applied {
             return;
         }
-        let through = place(index, &cx.stable().log);
-        cx.output(Applied::Committed { term: self.epoch, through });
+        let through = position_at(index, &cx.stable().log);
+        cx.output(LogOutput::Committed { term: self.epoch, through });
         let from = core::mem::replace(&mut self.applied, index);
-        cx.output_all(|stable| applied(&stable.log, from, index));
+        cx.output_all(|stable| applied_outputs(&stable.log, from, index));
     }
 
-    /// Begins to lead or to follow in the epoch that is stored.
-    fn begin(&mut self, cx: &mut Cx<'_>) {
-        let Epoch { number, leader, .. } = cx.stable().epoch;
+    /// Starts to lead or follow in the epoch that is in stable storage.
+    fn enter_epoch(&mut self, cx: &mut Cx<'_>) {
+        let LeaderEpoch { number, leader, .. } = cx.stable().epoch;
         self.epoch = number;
         self.fetches = BTreeMap::new();
-        self.cut = false;
-        cx.set_timer(Timer::Beat, cx.config.beat_ticks);
+        self.truncated = false;
+        cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
         if leader == cx.me {
-            cx.output(Applied::Leads { term: number });
-            for (number, value) in missing(cx) {
+            cx.output(LogOutput::Leads { term: number });
+            for (number, value) in unlogged_commands(cx) {
                 self.append(cx.me, (number, value), cx);
             }
             return self.advance(cx);
         }
-        if cx.is_flawed(TO_WATERMARK) {
-            let (watermark, last) = (cx.stable().watermark, last(cx));
+        if cx.has_mutation(TO_WATERMARK) {
+            let (watermark, last) = (cx.stable().watermark, log_end(cx));
             if watermark < last {
-                self.put(watermark, &[], cx);
+                self.truncate_and_append(watermark, &[], cx);
             }
         }
-        self.cut_or_fetch(cx);
+        self.truncate_or_fetch(cx);
     }
 
-    /// Asks where the log is to be cut, or for what comes after it.
-    fn cut_or_fetch(&mut self, cx: &mut Cx<'_>) {
+    /// Asks the leader for the truncation point if the log is not yet truncated. Otherwise fetches
+    /// new entries.
+    fn truncate_or_fetch(&mut self, cx: &mut Cx<'_>) {
         let Durable { epoch, log, watermark, .. } = cx.stable();
         let (leader, watermark) = (epoch.leader, *watermark);
-        match log.last().filter(|_| !self.cut && !cx.is_flawed(TO_WATERMARK)) {
+        match log.last().filter(|_| !self.truncated && !cx.has_mutation(TO_WATERMARK)) {
             Some(entry) => {
-                cx.send(leader, Message::AskEnd(self.epoch, entry.term, last(cx)));
+                cx.send(leader, Message::EpochEndRequest(self.epoch, entry.term, log_end(cx)));
             }
             None => {
                 cx.cite(FETCH);
-                self.cut = true;
-                cx.send(leader, Message::Fetch(self.epoch, last(cx), watermark));
+                self.truncated = true;
+                cx.send(leader, Message::Fetch(self.epoch, log_end(cx), watermark));
             }
         }
     }
 
     fn append(&mut self, client: Process, (number, value): (u16, Value), cx: &mut Cx<'_>) {
-        // Only in order: a command that was overtaken comes again.
-        if !self.leads(cx) || number != next(cx, client) {
+        // Accept a client's commands only in order. One that arrives early is sent again later.
+        if !self.is_leader(cx) || number != next_sequence_number(cx, client) {
             return;
         }
         cx.cite(APPEND);
-        let entry = Entry { term: self.epoch, client, number, value };
-        self.put(last(cx), &[entry], cx);
+        let entry = CommandEntry { term: self.epoch, client, number, value };
+        self.truncate_and_append(log_end(cx), &[entry], cx);
         self.advance(cx);
     }
 
-    /// As the leader, commits what all replicas in sync have, and answers the fetches that wait.
+    /// At the leader, commits the entries that all in-sync replicas have, and answers waiting
+    /// fetches.
     fn advance(&mut self, cx: &mut Cx<'_>) {
         let end = |p: Process| match p == cx.me {
-            true => last(cx),
+            true => log_end(cx),
             false => self.fetches.get(&p).map_or(0, |fetch| fetch.after),
         };
         let least = cx.stable().epoch.in_sync.iter().map(end).min().unwrap_or_default();
@@ -166,56 +171,63 @@ impl Kafka {
             cx.cite(COMMIT);
             self.commit(least, cx);
         }
-        let (last, watermark) = (last(cx), cx.stable().watermark);
+        let (last, watermark) = (log_end(cx), cx.stable().watermark);
         for (follower, fetch) in &mut self.fetches {
-            if fetch.waits && (fetch.after < last || fetch.watermark < watermark) {
-                fetch.waits = false;
+            if fetch.unanswered && (fetch.after < last || fetch.watermark < watermark) {
+                fetch.unanswered = false;
                 let entries = cx.stable().log[fetch.after as usize..].to_vec();
                 cx.send(*follower, Message::Records(self.epoch, fetch.after, entries, watermark));
             }
         }
     }
 
-    fn on_records(&mut self, after: u64, (entries, watermark): (Vec<Entry>, u64), cx: &mut Cx<'_>) {
-        if after != last(cx) || !self.cut {
+    fn on_records(
+        &mut self,
+        after: u64,
+        (entries, watermark): (Vec<CommandEntry>, u64),
+        cx: &mut Cx<'_>,
+    ) {
+        if after != log_end(cx) || !self.truncated {
             return;
         }
         if !entries.is_empty() {
-            self.put(after, &entries, cx);
+            self.truncate_and_append(after, &entries, cx);
         }
-        let known = watermark.min(last(cx));
+        let known = watermark.min(log_end(cx));
         if known > self.applied {
-            cx.cite(HEARD);
+            cx.cite(FOLLOWER_COMMIT);
             self.commit(known, cx);
         }
-        self.cut_or_fetch(cx);
+        self.truncate_or_fetch(cx);
     }
 
-    /// Cuts the log where it parts from the leader's. Where the last entry is then of another
-    /// epoch, it has to ask again.
-    fn on_end(&mut self, of: u32, index: u64, cx: &mut Cx<'_>) {
-        if self.cut {
+    /// Truncates the log where it diverges from the leader's, and starts to fetch. If the new last
+    /// entry is not of the epoch that the reply names, the follower asks again instead.
+    fn on_epoch_end(&mut self, entry_epoch: u32, index: u64, cx: &mut Cx<'_>) {
+        if self.truncated {
             return;
         }
-        cx.cite(CUT);
+        cx.cite(TRUNCATE);
         let log = &cx.stable().log;
-        let own = log.iter().take_while(|entry| entry.term <= of).count() as u64;
+        let own = log.iter().take_while(|entry| entry.term <= entry_epoch).count() as u64;
         let kept = own.min(index);
-        self.cut = kept == 0 || log.get(kept as usize - 1).is_some_and(|entry| entry.term == of);
-        if kept < last(cx) {
-            self.put(kept, &[], cx);
+        self.truncated =
+            kept == 0 || log.get(kept as usize - 1).is_some_and(|entry| entry.term == entry_epoch);
+        if kept < log_end(cx) {
+            self.truncate_and_append(kept, &[], cx);
         }
-        self.cut_or_fetch(cx);
+        self.truncate_or_fetch(cx);
     }
 
-    /// As the controller, replaces the leader.
-    fn name(&mut self, cx: &mut Cx<'_>) {
-        cx.set_timer(Timer::Patience, 4 * cx.config.beat_ticks);
-        let Epoch { number, leader, in_sync } = &cx.stable().epoch;
+    /// At the controller, replaces the leader with another in-sync replica. If there is none,
+    /// announces the current epoch again.
+    fn elect_leader(&mut self, cx: &mut Cx<'_>) {
+        cx.set_timer(Timer::LeaderTimeout, 4 * cx.config.heartbeat_interval_ticks);
+        let LeaderEpoch { number, leader, in_sync } = &cx.stable().epoch;
         let others: ProcessSet = in_sync.iter().filter(|p| p != leader).collect();
         let Some(leader) = others.iter().next() else { return self.announce(cx) };
-        cx.cite(NAME);
-        let epoch = Epoch { number: number + 1, leader, in_sync: others };
+        cx.cite(ELECT);
+        let epoch = LeaderEpoch { number: number + 1, leader, in_sync: others };
         self.epoch = epoch.number;
         cx.persist(Record::Epoch(epoch));
         self.announce(cx);
@@ -223,23 +235,23 @@ impl Kafka {
 
     fn announce(&self, cx: &mut Cx<'_>) {
         let epoch = cx.stable().epoch.clone();
-        cx.group.others(cx.me).for_each(|p| cx.send(p, Message::Named(epoch.clone())));
+        cx.group.others(cx.me).for_each(|p| cx.send(p, Message::LeaderAndIsr(epoch.clone())));
     }
 }
 
-fn last(cx: &Cx<'_>) -> u64 {
+fn log_end(cx: &Cx<'_>) -> u64 {
     cx.stable().log.len() as u64
 }
 
-/// The number of the next command of a process: the log has all before it.
-fn next(cx: &Cx<'_>, client: Process) -> u16 {
+/// Returns the sequence number of the client's first command that is not in the log.
+fn next_sequence_number(cx: &Cx<'_>, client: Process) -> u16 {
     1 + cx.stable().log.iter().filter(|entry| entry.client == client).count() as u16
 }
 
-/// The own commands that are not in the log, with their numbers.
-fn missing(cx: &Cx<'_>) -> Vec<(u16, Value)> {
-    let all = (1..).zip(cx.stable().own.iter().copied());
-    all.filter(|(number, _)| *number >= next(cx, cx.me)).collect()
+/// Returns this process's commands that are not in the log, with their sequence numbers.
+fn unlogged_commands(cx: &Cx<'_>) -> Vec<(u16, Value)> {
+    let all = (1..).zip(cx.stable().own_commands.iter().copied());
+    all.filter(|(number, _)| *number >= next_sequence_number(cx, cx.me)).collect()
 }
 
 impl Protocol for Kafka {
@@ -261,35 +273,35 @@ impl Protocol for Kafka {
         if cx.stable().epoch.number == 0 {
             let in_sync: ProcessSet = cx.group.others(CONTROLLER).collect();
             let leader = in_sync.iter().next().unwrap_or(CONTROLLER);
-            cx.persist(Record::Epoch(Epoch { number: 1, leader, in_sync }));
+            cx.persist(Record::Epoch(LeaderEpoch { number: 1, leader, in_sync }));
         }
         let epoch = cx.stable().epoch.number;
-        let mut new = Self { epoch, applied: 0, cut: false, fetches: BTreeMap::new() };
+        let mut new = Self { epoch, applied: 0, truncated: false, fetches: BTreeMap::new() };
         let voters = cx.group.others(CONTROLLER).collect();
         let members = Arc::new(Membership { voters, ..Membership::default() });
-        cx.output(Applied::Members { slot: 0, members });
+        cx.output(LogOutput::Members { slot: 0, members });
         if !cx.stable().log.is_empty() {
-            let lines = cx.stable().log.iter().map(Entry::line).collect();
-            cx.output(Applied::Stored { after: LogPosition::default(), lines });
+            let lines = cx.stable().log.iter().map(CommandEntry::summary).collect();
+            cx.output(LogOutput::Stored { after: LogPosition::default(), entries: lines });
         }
         match cx.me == CONTROLLER {
-            true => cx.set_timer(Timer::Patience, 4 * cx.config.beat_ticks),
+            true => cx.set_timer(Timer::LeaderTimeout, 4 * cx.config.heartbeat_interval_ticks),
             false => {
                 new.commit(cx.stable().watermark, cx);
-                new.begin(cx);
+                new.enter_epoch(cx);
             }
         }
         new
     }
 
-    fn on_input(&mut self, input: Call, cx: &mut Cx<'_>) {
-        let Call::Write(value) = input else { return };
+    fn on_input(&mut self, input: LogRequest, cx: &mut Cx<'_>) {
+        let LogRequest::Write(value) = input else { return };
         if cx.me == CONTROLLER {
             return;
         }
-        cx.persist(Record::Own(value));
-        let number = cx.stable().own.len() as u16;
-        match self.leads(cx) {
+        cx.persist(Record::OwnCommand(value));
+        let number = cx.stable().own_commands.len() as u16;
+        match self.is_leader(cx) {
             true => self.append(cx.me, (number, value), cx),
             false => cx.send(cx.stable().epoch.leader, Message::Produce(number, value)),
         }
@@ -297,36 +309,39 @@ impl Protocol for Kafka {
 
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
         match message {
-            Message::Named(epoch) if epoch.number > self.epoch => {
+            Message::LeaderAndIsr(epoch) if epoch.number > self.epoch => {
                 cx.persist(Record::Epoch(epoch));
-                self.begin(cx);
+                self.enter_epoch(cx);
             }
             Message::Alive(epoch) if cx.me == CONTROLLER => {
                 let current = &cx.stable().epoch;
                 if epoch < current.number {
-                    cx.send(from, Message::Named(current.clone()));
+                    cx.send(from, Message::LeaderAndIsr(current.clone()));
                 } else if from == current.leader {
-                    cx.set_timer(Timer::Patience, 4 * cx.config.beat_ticks);
+                    cx.set_timer(Timer::LeaderTimeout, 4 * cx.config.heartbeat_interval_ticks);
                 }
             }
             Message::Fetch(epoch, after, watermark)
-                if epoch == self.epoch && self.leads(cx) && after <= last(cx) =>
+                if epoch == self.epoch && self.is_leader(cx) && after <= log_end(cx) =>
             {
-                self.fetches.insert(from, Fetch { after, watermark, waits: true });
+                self.fetches.insert(from, FetchRequest { after, watermark, unanswered: true });
                 self.advance(cx);
             }
             Message::Records(epoch, after, entries, watermark) if epoch == self.epoch => {
                 self.on_records(after, (entries, watermark), cx);
             }
-            Message::AskEnd(epoch, of, length) if epoch == self.epoch => {
+            Message::EpochEndRequest(epoch, entry_epoch, length) if epoch == self.epoch => {
                 let log = &cx.stable().log;
-                let index = log.iter().take_while(|entry| entry.term <= of).count() as u64;
-                let of = place(index, log).term;
-                cx.send(from, Message::End(epoch, of, index, length));
+                let index = log.iter().take_while(|entry| entry.term <= entry_epoch).count() as u64;
+                let entry_epoch = position_at(index, log).term;
+                cx.send(from, Message::EpochEndReply(epoch, entry_epoch, index, length));
             }
-            // An answer to an earlier question may cut off what has come since.
-            Message::End(epoch, of, index, length) if epoch == self.epoch && length == last(cx) => {
-                self.on_end(of, index, cx);
+            // Ignore a reply to an earlier request: it could truncate entries that have arrived
+            // since.
+            Message::EpochEndReply(epoch, entry_epoch, index, length)
+                if epoch == self.epoch && length == log_end(cx) =>
+            {
+                self.on_epoch_end(entry_epoch, index, cx);
             }
             Message::Produce(number, value) => self.append(from, (number, value), cx),
             _ => {}
@@ -334,14 +349,14 @@ impl Protocol for Kafka {
     }
 
     fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_>) {
-        if timer == Timer::Patience {
-            return self.name(cx);
+        if timer == Timer::LeaderTimeout {
+            return self.elect_leader(cx);
         }
-        cx.set_timer(Timer::Beat, cx.config.beat_ticks);
+        cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
         cx.send(CONTROLLER, Message::Alive(self.epoch));
-        if !self.leads(cx) {
-            self.cut_or_fetch(cx);
-            if let Some((number, value)) = missing(cx).first() {
+        if !self.is_leader(cx) {
+            self.truncate_or_fetch(cx);
+            if let Some((number, value)) = unlogged_commands(cx).first() {
                 let leader = cx.stable().epoch.leader;
                 cx.send(leader, Message::Produce(*number, *value));
             }
@@ -354,19 +369,20 @@ impl Protocol for Kafka {
             title: "a controller names the leader among the replicas that are in sync",
             source: "Kafka, KIP-101 and KIP-279",
             notes: "p0 is the controller, and the others are replicas. A command waits for all \
-                replicas in sync and not for a majority, so one copy is enough to go on. Who is in \
-                sync has to be agreed on, which is another protocol's task. A follower that \
-                crashes holds up new commands: Kafka's leader has it taken out of those in sync, \
-                which is left out here.",
+                in-sync replicas instead of a majority, so one surviving copy is enough to \
+                continue.\n\n\
+                The set of in-sync replicas must be agreed on, which is the task of another \
+                protocol. A crashed follower blocks new commands here. In Kafka, the leader would \
+                have it removed from that set.",
             timing: Timing::Partial,
             links: Links::Lossy,
             restarts: true,
             faults: Faults::Crash,
-            default_search: Some(Search {
+            default_search: Some(DefaultSearch {
                 rounds: Some(2),
                 timers: 1,
                 inputs: "-,1,-",
-                ..Search::WHOLE
+                ..DefaultSearch::WHOLE
             }),
             bound: Bound::ANY,
             rounds: "3 delays a command",
@@ -379,19 +395,19 @@ impl Protocol for Kafka {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only(&[])?;
+        setup.check_known(&[])?;
         if setup.group.n < 2 {
             return Err("p0 is the controller: there must be a replica beside it, so n >= 2".into());
         }
-        Ok(Config { domain: setup.domain, beat_ticks: 2 * setup.delay_ticks + 1 })
+        Ok(Config { domain: setup.domain, heartbeat_interval_ticks: 2 * setup.delay_ticks + 1 })
     }
 
-    fn requests(setup: &Setup, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
-        later_writes(1, setup, inputs)
+    fn requests(setup: &Setup, _: &Config, inputs: &[Option<Value>]) -> Vec<Request<LogRequest>> {
+        delayed_writes(1, setup, inputs)
     }
 
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        (20 + 8 * u64::from(group.n)) * config.beat_ticks
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        (20 + 8 * u64::from(group.n)) * config.heartbeat_interval_ticks
     }
 }
 
@@ -399,7 +415,9 @@ fn claims() -> Vec<Claim> {
     let applied = Claim::new("termination", Faults::None, Bound::NO_FAULT)
         .timed(Timing::Partial)
         .over(Links::Lossy);
-    // A follower may cut off what it takes for committed, and fetch the same again.
-    let safe = safe(SAFE).into_iter().filter(|claim| claim.requirement != "monotone-commit");
+    // A follower may truncate entries that it considers committed, and fetch them again.
+    let safe = safety_claims(SAFETY_REQUIREMENTS)
+        .into_iter()
+        .filter(|claim| claim.requirement != "monotone-commit");
     safe.chain([applied]).collect()
 }

@@ -1,29 +1,31 @@
-//! What is chosen: applied, kept as a state, and taught to those who miss it.
+//! The learner role of Multi-Paxos: applying chosen slots, taking snapshots, and catching up.
 
 use alloc::sync::Arc;
 
 use quorate_kernel::{Process, Round};
-use quorate_problems::{Applied, Payload};
+use quorate_problems::{LogOutput, Payload};
 
 use super::{
-    ANY_BALLOT, APPLY, ASK, Cx, Entry, HEARD, INSTALL, Message, MultiPaxos, Record, Role, SNAPSHOT,
-    Snapshot, TEACH, TWICE, Timer,
+    ANY_BALLOT, APPLIES_AGAIN, APPLY, CATCH_UP, Cx, FOLLOWER_COMMIT, INSTALL, Message, MultiPaxos,
+    Record, Role, SEND_CHOSEN, SNAPSHOT, SlotContent, Snapshot, Timer,
 };
 use crate::ballot::Ballot;
-use crate::log::batch::{BATCH, Batch, LOG_WEIGHT_MAX, hand_out, weight};
+use crate::log::batch::{CommandBatch, LOG_WEIGHT_MAX, MAX_BATCH_WEIGHT, apply_batch, weight};
 
-/// The ballot of a vote that records the commit index: this slot and all before it are chosen. It
-/// is larger than every ballot in use, so a new leader that is told of it adopts the chosen value.
+/// The sentinel ballot that marks a stored vote as the commit index: its slot and all before it are
+/// chosen. It is larger than every ballot in use, so a new leader that receives the vote adopts the
+/// chosen value.
 const COMMITTED: Ballot = Ballot { round: Round(u32::MAX), proposer: Process(0) };
-/// The weight of chosen slots with large commands that a new leader may have to propose again.
-pub(super) const REPROPOSED_WEIGHT_MAX: usize = 4 * BATCH;
+/// The limit on the total size (weight) of already chosen large commands that a new leader may have
+/// to propose again.
+pub(super) const REPROPOSED_WEIGHT_MAX: usize = 4 * MAX_BATCH_WEIGHT;
 
 impl<C: Payload> MultiPaxos<C> {
     /// Starts from the stored snapshot, and applies the slots that are recorded as chosen.
-    pub(super) fn resume(&mut self, cx: &mut Cx<'_, C>) {
+    pub(super) fn recover(&mut self, cx: &mut Cx<'_, C>) {
         if cx.stable().snapshot.through > 0 {
-            let state = cx.stable().snapshot.clone();
-            self.enter(state, cx);
+            let snapshot = cx.stable().snapshot.clone();
+            self.restore_snapshot(snapshot, cx);
         }
         let recorded = cx.stable().log.range(0, u64::MAX).filter(|(_, vote)| vote.0 == COMMITTED);
         let commit = recorded.last().map_or(0, |(slot, _)| slot);
@@ -49,54 +51,60 @@ impl<C: Payload> MultiPaxos<C> {
         }
     }
 
-    fn enter(&mut self, state: Snapshot, cx: &mut Cx<'_, C>) {
-        self.commit = state.through;
-        self.length = state.length;
-        self.done = state.done;
-        let applied = self.done.iter().collect();
-        cx.output(Applied::Installed { through: self.length, applied, members: None });
+    fn restore_snapshot(&mut self, snapshot: Snapshot, cx: &mut Cx<'_, C>) {
+        self.commit = snapshot.through;
+        self.applied_count = snapshot.applied_count;
+        self.applied_commands = snapshot.applied_commands;
+        let applied = self.applied_commands.iter().collect();
+        cx.output(LogOutput::Installed { through: self.applied_count, applied, members: None });
     }
 
-    /// Applies the next slot, which is chosen; false if it is not here, or was not accepted in
-    /// the ballot that says so.
+    /// Applies the next slot, which must be chosen. Returns false if the slot is missing here, or
+    /// if `chosen_in` names a ballot other than that of the local vote.
     pub(super) fn apply_next(&mut self, chosen_in: Option<Ballot>, cx: &mut Cx<'_, C>) -> bool {
         let slot = self.commit.saturating_add(1);
-        let Some((held, _)) = cx.stable().log.get(slot) else { return false };
-        if chosen_in.is_some_and(|ballot| ballot != *held) && !cx.is_flawed(ANY_BALLOT) {
+        let Some((vote_ballot, _)) = cx.stable().log.get(slot) else { return false };
+        if chosen_in.is_some_and(|ballot| ballot != *vote_ballot) && !cx.has_mutation(ANY_BALLOT) {
             return false;
         }
         self.commit = slot;
         cx.cite(APPLY);
         let pending = self.has_pending(cx);
-        self.hand_out(slot, cx);
-        self.settle(pending, cx);
+        self.output_slot(slot, cx);
+        self.cancel_retry_if_done(pending, cx);
         let (log, through) = (&cx.stable().log, cx.stable().snapshot.through);
-        let is_heavy = log.get(slot).is_some_and(|(_, entry)| entry.iter().any(Batch::is_heavy));
+        let is_heavy =
+            log.get(slot).is_some_and(|(_, entry)| entry.iter().any(CommandBatch::is_heavy));
         let weight = || log.range(through + 1, slot).map(|(_, (_, entry))| weight(entry)).sum();
-        if slot >= through.saturating_add(cx.config.snapshot)
+        if slot >= through.saturating_add(cx.config.snapshot_interval)
             || is_heavy && LOG_WEIGHT_MAX <= weight()
         {
             cx.cite(SNAPSHOT);
-            let state = Snapshot { through: slot, length: self.length, done: self.done.clone() };
-            cx.persist(Record::Snapshot(state, self.applied(cx)));
+            let snapshot = Snapshot {
+                through: slot,
+                applied_count: self.applied_count,
+                applied_commands: self.applied_commands.clone(),
+            };
+            cx.persist(Record::Snapshot(snapshot, self.last_applied_own(cx)));
         } else if is_heavy {
             self.record_commit(cx);
         }
         true
     }
 
-    /// Hands out what a slot does: the commands that come next of their process, if any do.
-    fn hand_out(&mut self, slot: u64, cx: &mut Cx<'_, C>) {
-        let again = cx.is_flawed(TWICE);
-        let (length, done) = (&mut self.length, &mut self.done);
+    /// Outputs the commands of `slot` that are next in their client's sequence, or a no-op.
+    fn output_slot(&mut self, slot: u64, cx: &mut Cx<'_, C>) {
+        let reapply = cx.has_mutation(APPLIES_AGAIN);
+        let (length, done) = (&mut self.applied_count, &mut self.applied_commands);
         cx.output_all(|stable| {
             let batch = stable.log.get(slot).and_then(|(_, entry)| entry.as_ref());
-            hand_out(batch, length, done, again)
+            apply_batch(batch, length, done, reapply)
         });
     }
 
-    /// The leader of a ballot says that all through a slot is chosen.
-    pub(super) fn hear(
+    /// Handles a leader's report that the log is chosen up to `commit`: applies the slots accepted
+    /// in its ballot, and requests the rest.
+    pub(super) fn on_leader_commit(
         &mut self,
         leader: Process,
         ballot: Ballot,
@@ -104,28 +112,29 @@ impl<C: Payload> MultiPaxos<C> {
         cx: &mut Cx<'_, C>,
     ) {
         while self.commit < commit && self.apply_next(Some(ballot), cx) {
-            cx.cite(HEARD);
+            cx.cite(FOLLOWER_COMMIT);
         }
         let next = self.commit.saturating_add(1);
-        if self.commit < commit && self.asked != next {
-            cx.cite(ASK);
-            self.asked = next;
-            cx.send(leader, Message::Ask(next));
+        if self.commit < commit && self.catch_up_from != next {
+            cx.cite(CATCH_UP);
+            self.catch_up_from = next;
+            cx.send(leader, Message::CatchUp(next));
         }
     }
 
-    /// Stops waiting for own commands once all that were pending are applied.
-    fn settle(&mut self, pending: bool, cx: &mut Cx<'_, C>) {
+    /// Cancels the client's retry timer if this process had unapplied commands (`pending`) and all
+    /// are now applied.
+    fn cancel_retry_if_done(&mut self, pending: bool, cx: &mut Cx<'_, C>) {
         if pending && !self.has_pending(cx) {
             cx.cancel_timer(Timer::Retry);
         }
     }
 
-    pub(super) fn on_ask(&mut self, from: Process, first: u64, cx: &mut Cx<'_, C>) {
+    pub(super) fn on_catch_up(&mut self, from: Process, first: u64, cx: &mut Cx<'_, C>) {
         if !matches!(self.role, Role::Leader(_)) || first == 0 || first > self.commit {
             return;
         }
-        cx.cite(TEACH);
+        cx.cite(SEND_CHOSEN);
         let (ballot, commit) = (self.ballot, self.commit);
         let stable = cx.stable();
         if first <= stable.snapshot.through {
@@ -139,7 +148,7 @@ impl<C: Payload> MultiPaxos<C> {
         &mut self,
         from: Process,
         ballot: Ballot,
-        (first, entries): (u64, Arc<[Entry<C>]>),
+        (first, entries): (u64, Arc<[SlotContent<C>]>),
         commit: u64,
         cx: &mut Cx<'_, C>,
     ) {
@@ -149,17 +158,17 @@ impl<C: Payload> MultiPaxos<C> {
         }
         cx.persist(Record::Learned(ballot, first, entries));
         while self.commit < last && self.apply_next(None, cx) {}
-        self.hear(from, ballot, commit, cx);
+        self.on_leader_commit(from, ballot, commit, cx);
     }
 
-    pub(super) fn install(&mut self, state: Snapshot, cx: &mut Cx<'_, C>) {
-        if state.through <= self.commit {
+    pub(super) fn install_snapshot(&mut self, snapshot: Snapshot, cx: &mut Cx<'_, C>) {
+        if snapshot.through <= self.commit {
             return;
         }
         cx.cite(INSTALL);
-        let (pending, own) = (self.has_pending(cx), state.done.of(cx.me));
-        cx.persist(Record::Snapshot(state.clone(), own));
-        self.enter(state, cx);
-        self.settle(pending, cx);
+        let (pending, own) = (self.has_pending(cx), snapshot.applied_commands.last_applied(cx.me));
+        cx.persist(Record::Snapshot(snapshot.clone(), own));
+        self.restore_snapshot(snapshot, cx);
+        self.cancel_retry_if_done(pending, cx);
     }
 }

@@ -1,28 +1,28 @@
-//! Paxos for a log of commands.
+//! Multi-Paxos: Paxos for a log of commands, with a stable leader.
 //!
 //! Problem: replicated log. Source: Lamport 1998; Lamport 2001, 3; Howard, Malkhi, Spiegelman 2016
-//! for quorums of two sizes; Chandra, Griesemer, Redstone 2007 for snapshots and catching up.
-//! Resilience: safe with any number of crashes and restarts, lost and repeated messages, as long
-//! as disks remember; applies all once a majority, n > 2f, is up and one leader is left alone.
+//! for flexible quorums; Chandra, Griesemer, Redstone 2007 for snapshots and catch-up. Resilience:
+//! safe with any number of crashes and restarts, and with lost and duplicated messages, provided
+//! that stable storage survives; live once a majority (n > 2f) is up and one leader is uncontended.
 //!
-//! Each slot of the log is a Paxos of its own. A leader does phase 1 once for all open slots, and
-//! then needs one exchange with a majority for each command. A new leader asks a majority first,
-//! which shares a process with every earlier one. So it learns every value that may have been
-//! chosen, and proposes it again in its slot.
+//! Each slot of the log is an instance of Paxos. A leader runs phase 1 once for all open slots, and
+//! then needs one round trip to a majority for each command. A new leader first queries a majority,
+//! which intersects every earlier one. So it learns every value that may have been chosen, and
+//! proposes it again in its slot.
 //!
-//! What differs: a slot holds a batch, commands of one process that follow each other, and one
-//! message as many slots as there is something for; acceptors answer up to which slot they have
-//! everything in the ballot, so that one answer serves for all before it. A command of a process
-//! takes effect only after the one before it: what comes too early or again does nothing, on all
-//! sides alike. A leader falls silent once all have said that they applied everything, and says
-//! so before; while somebody does not, it asks more and more rarely.
+//! What differs: a slot holds a batch of consecutive commands of one client, and one message may
+//! cover many slots. Acknowledgements are cumulative: an acceptor reports the slot up to which it
+//! has accepted everything in the ballot. A client's command takes effect only after its
+//! predecessor; a duplicate or premature command is a no-op on all replicas. When all followers
+//! have applied the whole log, the leader announces that it is quiescing and stops its heartbeats.
+//! Until then, its idle heartbeats back off exponentially.
 //!
 //! | message | from | to | when |
 //! | - | - | - | - |
 //! | Prepare, Promise | candidate, acceptor | acceptors, candidate | phase 1, for all open slots |
 //! | Accept, Accepted | leader, acceptor | acceptors, leader | phase 2, for the next slots |
 //! | Nack | acceptor | proposer | a larger ballot was promised |
-//! | Heartbeat, Applied | leader, follower | followers, leader | nothing else is to be said |
+//! | Heartbeat, Applied | leader, follower | followers, leader | there is nothing to propose |
 //! | Forward | client | leader | a command |
 //! | Ask, Learn, InstallSnapshot | follower, leader | leader, follower | commands are missing |
 
@@ -35,24 +35,24 @@ use quorate_kernel::{
     Context, Data, Description, Domain, Group, Process, Protocol, Renamed, Request, Round, Setup,
     Value, mutants, rules,
 };
-use quorate_problems::{Call, Payload, ReplicatedLog};
+use quorate_problems::{LogRequest, Payload, ReplicatedLog};
 
 use crate::ballot::Ballot;
-use crate::log::batch::{self, BATCH, Queue};
-pub use crate::log::batch::{Batch, Done, Entry};
-pub use crate::log::pace::Pace;
+use crate::log::batch::{self, MAX_BATCH_WEIGHT, ProposalQueue};
+pub use crate::log::batch::{AppliedCommands, CommandBatch, SlotContent};
+pub use crate::log::heartbeat_backoff::HeartbeatMode;
 
 mod client;
+mod description;
 mod election;
 mod learning;
-mod listed;
 mod replication;
 mod slots;
 pub(crate) mod stable;
 
-pub use election::Election;
+pub use election::CandidateState;
 pub use replication::LeaderState;
-pub use slots::Slots;
+pub use slots::SlotMap;
 pub use stable::{PersistentState, Record, Snapshot};
 
 rules! {
@@ -64,181 +64,203 @@ rules! {
         promised one";
     ADOPT = "2": "with promises from q1 processes, become leader: in each slot propose what was \
         accepted in the largest ballot";
-    FILL = "gap": "no process reported anything for a slot before the last one: the leader \
+    FILL_GAP = "gap": "no process reported anything for a slot before the last one: the leader \
         proposes a no-op";
     ACCEPT = "2a": "the leader proposes the waiting commands for the next slots, in one message";
     ACCEPTED = "2b": "accept and store, unless a larger ballot was promised; answer with the last \
         slot before the first gap";
     CHOSEN = "learn": "the leader learns that a command is chosen once q2 processes have accepted \
         it";
-    HEARD = "commit": "what was accepted in the leader's ballot is chosen, up to the slot that the \
-        leader names";
+    FOLLOWER_COMMIT = "commit": "what was accepted in the leader's ballot is chosen, up to the \
+        slot that the leader names";
     APPLY = "apply": "apply chosen commands slot by slot; skip a command that was applied before, \
         or whose predecessor was not applied";
     SNAPSHOT = "snapshot": "after enough slots, store a snapshot and delete the log that it covers";
-    ASK = "ask": "chosen commands are missing here: ask the leader for them";
-    TEACH = "teach": "the leader sends the missing commands, or a snapshot if they were deleted";
-    INSTALL = "install": "install a snapshot that is ahead of the own state";
+    CATCH_UP = "ask": "chosen commands are missing here: ask the leader for them";
+    SEND_CHOSEN = "teach": "the leader sends the missing commands, or a snapshot if they were \
+        deleted";
+    INSTALL = "install": "install a snapshot that is ahead of the local state";
     FORWARD = "forward": "forward client commands to the leader";
     RETRY = "retry": "commands are not applied after a while: send them again";
-    BEAT = "beat": "the leader sends heartbeats, which say up to where all is chosen";
-    REPEAT = "repeat": "the leader sends again what has not been answered for a while";
-    HAVE = "have": "everything that the leader calls chosen is applied here: tell it";
-    REST = "rest": "all followers have applied everything: the leader says so and stops its \
+    HEARTBEAT = "beat": "the leader sends heartbeats, which carry the slot up to which the log is \
+        chosen";
+    RETRANSMIT = "repeat": "the leader retransmits proposals that have not been acknowledged for a \
+        while";
+    REPORT_APPLIED = "have": "all slots that the leader reports as chosen are applied here: tell \
+        the leader";
+    QUIESCE = "rest": "all followers have applied everything: the leader says so and stops its \
         heartbeats; a follower that hears this expects none";
     SUSPECT = "suspect": "no message from a leader for a random time: choose a larger ballot";
 }
 
 mutants! {
-    HALF = "half-quorum" breaks CHOSEN: "calls a value chosen with one process fewer than q2", "";
-    FORGETS = "ignores-report" breaks ADOPT: "proposes its own commands in slots for which \
+    HALF_QUORUM = "half-quorum" breaks CHOSEN: "calls a value chosen with one process fewer than \
+        q2", "";
+    IGNORES_REPORT = "ignores-report" breaks ADOPT: "proposes its own commands in slots for which \
         others were reported", "";
-    GAP = "closes-gaps" breaks FILL: "puts the next command into a gap in place of a no-op", "";
+    CLOSES_GAPS = "closes-gaps" breaks FILL_GAP: "puts the next command into a gap in place of a \
+        no-op", "";
     DISKLESS = "reports-nothing" breaks PROMISE: "promises but reports nothing that it accepted, \
         as after the loss of its disk", "Michael et al. 2017, on recovery without a disk";
-    UNREFUSED = "heeds-smaller" breaks ACCEPTED: "accepts a ballot although a larger one was \
+    HEEDS_SMALLER = "heeds-smaller" breaks ACCEPTED: "accepts a ballot although a larger one was \
         promised", "";
-    ANY_BALLOT = "any-ballot" breaks HEARD: "calls a value chosen that it accepted in any \
-        earlier ballot", "";
-    TWICE = "applies-again" breaks APPLY: "applies a command each time that it is chosen", "";
-    LOWEST = "lowest-ballot" breaks ADOPT: "proposes what was accepted in the smallest ballot \
-        that was reported", "";
+    ANY_BALLOT = "any-ballot" breaks FOLLOWER_COMMIT: "calls a value chosen that it accepted in \
+        any earlier ballot", "";
+    APPLIES_AGAIN = "applies-again" breaks APPLY: "applies a command each time that it is chosen",
+        "";
+    LOWEST_BALLOT = "lowest-ballot" breaks ADOPT: "proposes what was accepted in the smallest \
+        ballot that was reported", "";
 }
 
-/// The configuration; it never changes.
+/// The immutable configuration of Multi-Paxos.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The payloads that commands may carry.
     pub domain: Domain,
-    /// The process that takes the first ballot at once.
+    /// The process that starts the first ballot without waiting for a timeout.
     pub leader: Process,
-    /// How many must promise.
+    /// The size of a phase 1 quorum. For safety, `q1 + q2` must exceed n.
     pub q1: u16,
-    /// How many must accept.
+    /// The size of a phase 2 quorum.
     pub q2: u16,
-    /// After how many slots to take a snapshot.
-    pub snapshot: u64,
-    /// The number of messages with proposals may be under way; more commands wait for the next.
+    /// The number of slots between snapshots. A smaller number keeps the log shorter and takes more
+    /// snapshots.
+    pub snapshot_interval: u64,
+    /// The maximum number of phase 2a messages in flight. Further commands wait in a queue.
     pub window: u16,
-    /// The number of commands to wait for before the next such message.
+    /// The number of waiting commands at which the leader proposes them at once, without waiting
+    /// for more.
     pub batch: u32,
-    /// How long at most.
+    /// The longest time that the leader waits to fill a batch.
     pub linger_ticks: u64,
-    /// The number of times that each process proposes its input, in runs of the catalogue.
-    pub each: u32,
-    /// How often a leader says so.
-    pub beat_ticks: u64,
-    /// How long at least to wait for a leader.
-    pub patience_ticks: u64,
+    /// The number of times that each process proposes its input in a simulated or checked run.
+    pub writes_per_process: u32,
+    /// The interval between heartbeats. It should exceed a round trip.
+    pub heartbeat_interval_ticks: u64,
+    /// The minimum election timeout, to which a random backoff is added. It should span several
+    /// heartbeats.
+    pub election_timeout_ticks: u64,
 }
 
-/// What was accepted in a slot, and in which ballot.
-pub type Vote<C = Value> = (Ballot, Entry<C>);
+/// An acceptor's vote in one slot: a ballot and the entry accepted in it.
+pub type Vote<C = Value> = (Ballot, SlotContent<C>);
 
-/// A message between two processes.
+/// A message of Multi-Paxos.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message<C: Payload = Value> {
-    /// Phase 1a: from this slot on.
+    /// Phase 1a: requests promises for a ballot, for all log slots from the given one on.
     Prepare(Ballot, u64),
-    /// Phase 1b: the state if it is ahead of that slot, and what was accepted after it.
+    /// Phase 1b: the acceptor's snapshot if it covers the first requested slot, and its votes by
+    /// slot.
     Promise(Ballot, Option<Snapshot>, Vec<(u64, Vote<C>)>),
-    /// Phase 2a.
-    Accept(Proposal<C>),
-    /// Phase 2b: in this ballot nothing is missing up to this slot.
+    /// Phase 2a: asks acceptors to accept entries for consecutive slots.
+    Accept(AcceptRequest<C>),
+    /// Phase 2b, cumulative: the acceptor has accepted every proposal of this ballot up to the
+    /// given slot.
     Accepted(Ballot, u64),
-    /// The ballot is rejected: that, and the larger one that was promised.
+    /// A rejection: the rejected ballot, and the higher ballot that the sender has promised.
     Nack(Ballot, Ballot),
     /// A heartbeat of the leader.
     Heartbeat {
         /// The leader's ballot.
         ballot: Ballot,
-        /// The first slot that it proposed for.
+        /// The first slot that the leader proposed in this ballot.
         start: u64,
-        /// Through which slot everything is chosen.
+        /// The slot up to which the log is chosen.
         commit: u64,
-        /// The time to the next one.
-        pace: Pace,
+        /// The leader's hint of when its next heartbeat will come, if at all.
+        pace: HeartbeatMode,
     },
-    /// Everything up to this slot is applied, in this ballot.
+    /// A follower's report, in this ballot, that it has applied all slots up to the given one.
     Applied(Ballot, u64),
-    /// Commands of the sender, from this number on.
+    /// Message that forwards client commands to the leader, with the sequence number of the first.
     Forward(u32, Arc<[C]>),
-    /// Asks for what is chosen from this slot on.
-    Ask(u64),
-    /// The answer: chosen commands.
+    /// Requests the chosen entries from the given slot on.
+    CatchUp(u64),
+    /// The reply to `CatchUp`: chosen entries for consecutive slots.
     Learn {
         /// The leader's ballot.
         ballot: Ballot,
-        /// The first of these slots.
+        /// The log slot of the first chosen entry in this message.
         first: u64,
-        /// What is chosen.
-        entries: Arc<[Entry<C>]>,
-        /// Through which slot everything is chosen.
+        /// The chosen log entries, one per slot, that the follower is missing.
+        entries: Arc<[SlotContent<C>]>,
+        /// The slot up to which the log is chosen.
         commit: u64,
     },
-    /// A snapshot in place of deleted commands.
+    /// Message that sends a lagging follower a snapshot in place of the log entries that the leader
+    /// has deleted.
     InstallSnapshot(Snapshot),
 }
 
-/// What a leader asks all to accept.
+/// A phase 2a request: a leader's entries for consecutive slots.
 #[derive(Clone, Data)]
-pub struct Proposal<C: Payload = Value> {
+pub struct AcceptRequest<C: Payload = Value> {
     /// The leader's ballot.
     pub ballot: Ballot,
-    /// The first slot that it proposed for.
+    /// The first slot that the leader proposed in this ballot.
     pub start: u64,
-    /// The first slot of this message.
+    /// The log slot of the first entry in this accept request.
     pub first: u64,
-    /// What it proposes, slot by slot.
-    pub entries: Arc<[Entry<C>]>,
-    /// Through which slot everything is chosen.
+    /// The proposed entries, one per slot.
+    pub entries: Arc<[SlotContent<C>]>,
+    /// The slot up to which the log is chosen.
     pub commit: u64,
 }
 
-fn slots<C: Payload>(first: u64, entries: &[Entry<C>], name: &dyn Fn(Value) -> String) -> String {
+fn format_slots<C: Payload>(
+    first: u64,
+    entries: &[SlotContent<C>],
+    name: &dyn Fn(Value) -> String,
+) -> String {
     match entries {
-        [None] => format!("{first} = no-op"),
-        [Some(batch)] => format!("{first} = {}", batch::show(&batch.payloads, name)),
-        _ => format!("{first}-{}", first.saturating_add(entries.len() as u64).saturating_sub(1)),
+        [None] => format!("slot {first} = no-op"),
+        [Some(batch)] => format!("slot {first} = {}", batch::show(&batch.payloads, name)),
+        _ => format!(
+            "slots {first}-{}",
+            first.saturating_add(entries.len() as u64).saturating_sub(1)
+        ),
     }
 }
 
 impl<C: Payload> quorate_kernel::Message for Message<C> {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
-            Self::Prepare(ballot, from) => format!("prepare {ballot} from {from}"),
+            Self::Prepare(ballot, from) => format!("prepare {ballot} from slot {from}"),
             Self::Promise(ballot, None, votes) => {
                 format!("promise {ballot}, {} votes", votes.len())
             }
-            Self::Promise(ballot, Some(state), votes) => {
-                format!("promise {ballot}, snapshot to {}, {} votes", state.through, votes.len())
+            Self::Promise(ballot, Some(snapshot), votes) => {
+                format!("promise {ballot}, snapshot to {}, {} votes", snapshot.through, votes.len())
             }
             Self::Accept(proposal) => {
-                let slots = slots(proposal.first, &proposal.entries, name);
-                format!("accept {}: {slots}", proposal.ballot)
+                let format_slots = format_slots(proposal.first, &proposal.entries, name);
+                format!("accept {}: {format_slots}", proposal.ballot)
             }
-            Self::Accepted(ballot, through) => format!("accepted {ballot} to {through}"),
-            Self::Nack(ballot, promised) => format!("nack {ballot}, promised {promised}"),
-            Self::Heartbeat { ballot, pace: Pace::Quiesce, .. } => format!("quiesce {ballot}"),
+            Self::Accepted(ballot, through) => format!("accepted {ballot} up to slot {through}"),
+            Self::Nack(ballot, promised) => format!("reject {ballot} (promised {promised})"),
+            Self::Heartbeat { ballot, pace: HeartbeatMode::Quiesce, .. } => {
+                format!("quiesce {ballot}")
+            }
             Self::Heartbeat { ballot, commit, .. } => {
-                format!("heartbeat {ballot}, chosen to {commit}")
+                format!("heartbeat {ballot}, commit {commit}")
             }
-            Self::Applied(ballot, commit) => format!("applied {ballot} to {commit}"),
+            Self::Applied(ballot, commit) => format!("applied {ballot} up to slot {commit}"),
             Self::Forward(_, payloads) => {
                 format!("command {}", batch::show(payloads, name))
             }
-            Self::Ask(from) => format!("chosen from {from}?"),
+            Self::CatchUp(from) => format!("catch-up from slot {from}"),
             Self::Learn { first, entries, .. } => {
-                format!("chosen {}", slots(*first, entries, name))
+                format!("chosen {}", format_slots(*first, entries, name))
             }
-            Self::InstallSnapshot(state) => format!("snapshot to {}", state.through),
+            Self::InstallSnapshot(snapshot) => format!("snapshot to {}", snapshot.through),
         }
     }
 
     fn items(&self, _: Process) -> u64 {
         match self {
-            Self::Accept(Proposal { entries, .. }) | Self::Learn { entries, .. } => {
+            Self::Accept(AcceptRequest { entries, .. }) | Self::Learn { entries, .. } => {
                 entries.iter().map(|entry| batch::weight(entry) as u64).sum()
             }
             Self::Promise(_, _, votes) => votes.len() as u64,
@@ -248,54 +270,56 @@ impl<C: Payload> quorate_kernel::Message for Message<C> {
     }
 }
 
-/// What a timer is for.
+/// A timer of Multi-Paxos.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Timer {
-    /// No leader was heard.
+    /// Fires when no leader has been heard for the election timeout.
     Election,
-    /// Say that one leads.
+    /// Fires when the leader's next heartbeat is due.
     Heartbeat,
-    /// Own commands are not applied.
+    /// Timer that fires when this process should resend its unapplied commands to the leader.
     Retry,
-    /// Commands wait for more.
-    Gather,
+    /// Fires when the leader has waited long enough to fill a batch.
+    Linger,
 }
 
 impl Renamed for Timer {}
 
-/// What part the process plays.
+/// The role of a Multi-Paxos process.
 #[derive(Clone, Data)]
 pub enum Role<C: Payload = Value> {
-    /// It follows.
+    /// The process follows a leader, or waits for one.
     Follower,
-    /// It waits for promises.
-    Candidate(Election<C>),
-    /// It leads.
+    /// The process is a candidate: it runs Paxos phase 1 and waits for promises.
+    Candidate(CandidateState<C>),
+    /// The process is the leader: it has completed Paxos phase 1 and proposes entries.
     Leader(LeaderState<C>),
 }
 
-/// Proposer, acceptor, learner and client in one.
+/// A Multi-Paxos process, which is proposer, acceptor, learner and client.
 #[derive(Clone, Data)]
 pub struct MultiPaxos<C: Payload = Value> {
     role: Role<C>,
-    /// The own ballot under way, or the last one.
+    /// The current or most recent ballot of this proposer.
     ballot: Ballot,
-    /// The largest round that another's ballot was seen in.
-    seen: Round,
-    /// The ballot of the leader that was heard last.
-    following: Ballot,
-    /// Up to which slot nothing is missing in that ballot.
+    /// The highest round seen in a rejection, or in a Prepare that this process answered with a
+    /// campaign of its own.
+    highest_round_seen: Round,
+    /// The ballot of the most recent known leader.
+    leader_ballot: Ballot,
+    /// The slot up to which this acceptor has accepted every proposal of the current leader's
+    /// ballot.
     accepted_to: u64,
-    /// Through which slot everything is chosen, and applied.
+    /// The slot up to which the log is chosen and applied.
     commit: u64,
-    /// The number of commands that are applied, with each slot that did nothing counted as one.
-    length: u64,
-    /// The commands that are applied.
-    done: Done,
-    /// From which slot on the leader was asked for what is chosen; 0 if it may be asked again.
-    asked: u64,
-    /// The number of times as long as usual to wait for a leader; 0 if nothing is expected of it.
-    patience: u32,
+    /// The number of applied commands. A slot that holds a no-op or only duplicates counts as one.
+    applied_count: u64,
+    /// The deduplication table of applied commands.
+    applied_commands: AppliedCommands,
+    /// The first slot of the outstanding catch-up request, or 0 if a new request may be sent.
+    catch_up_from: u64,
+    /// The factor by which the election timeout is stretched, or 0 while the leader is quiescent.
+    timeout_multiplier: u32,
 }
 
 type Cx<'a, C> = Context<'a, MultiPaxos<C>>;
@@ -312,26 +336,26 @@ impl<C: Payload> Protocol for MultiPaxos<C> {
     }
 
     fn round(&self) -> u32 {
-        self.ballot.round.max(self.following.round).0
+        self.ballot.round.max(self.leader_ballot.round).0
     }
 
     fn start(cx: &mut Cx<'_, C>) -> Self {
         let mut new = Self {
             role: Role::Follower,
             ballot: Ballot::default(),
-            seen: Round(0),
-            following: Ballot::default(),
+            highest_round_seen: Round(0),
+            leader_ballot: Ballot::default(),
             accepted_to: 0,
             commit: 0,
-            length: 0,
-            done: Done::default(),
-            asked: 0,
-            patience: 1,
+            applied_count: 0,
+            applied_commands: AppliedCommands::default(),
+            catch_up_from: 0,
+            timeout_multiplier: 1,
         };
-        new.resume(cx);
-        new.expect_heartbeat(1, cx);
+        new.recover(cx);
+        new.reset_election_timer(1, cx);
         if new.has_pending(cx) {
-            cx.set_timer(Timer::Retry, 2 * cx.config.patience_ticks);
+            cx.set_timer(Timer::Retry, 2 * cx.config.election_timeout_ticks);
         }
         let fresh = cx.stable().promised == Ballot::default();
         if fresh && cx.config.leader == cx.me {
@@ -340,8 +364,8 @@ impl<C: Payload> Protocol for MultiPaxos<C> {
         new
     }
 
-    fn on_input(&mut self, input: Call<C>, cx: &mut Cx<'_, C>) {
-        if let Call::Write(payload) = input
+    fn on_input(&mut self, input: LogRequest<C>, cx: &mut Cx<'_, C>) {
+        if let LogRequest::Write(payload) = input
             && payload.is_in(cx.config.domain)
         {
             self.propose(payload, cx);
@@ -354,8 +378,8 @@ impl<C: Payload> Protocol for MultiPaxos<C> {
         }
         match message {
             Message::Prepare(ballot, first) => self.on_prepare(from, ballot, first, cx),
-            Message::Promise(ballot, state, votes) => {
-                self.on_promise(from, ballot, state, votes, cx)
+            Message::Promise(ballot, snapshot, votes) => {
+                self.on_promise(from, ballot, snapshot, votes, cx)
             }
             Message::Accept(proposal) => self.on_accept(from, &proposal, cx),
             Message::Accepted(ballot, through) => self.on_accepted(from, ballot, through, cx),
@@ -363,66 +387,72 @@ impl<C: Payload> Protocol for MultiPaxos<C> {
             Message::Heartbeat { ballot, start, commit, pace } => {
                 self.on_heartbeat(from, (ballot, start), commit, pace, cx);
             }
-            Message::Applied(ballot, commit) => self.on_rested(from, ballot, commit, cx),
+            Message::Applied(ballot, commit) => self.on_applied(from, ballot, commit, cx),
             Message::Forward(first, payloads) => self.on_forward(from, first, payloads, cx),
-            Message::Ask(first) => self.on_ask(from, first, cx),
+            Message::CatchUp(first) => self.on_catch_up(from, first, cx),
             Message::Learn { ballot, first, entries, commit } => {
                 self.on_learn(from, ballot, (first, entries), commit, cx);
             }
-            Message::InstallSnapshot(state) => self.install(state, cx),
+            Message::InstallSnapshot(snapshot) => self.install_snapshot(snapshot, cx),
         }
     }
 
     fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_, C>) {
         match timer {
-            Timer::Election if matches!(self.role, Role::Leader(_)) || self.patience == 0 => {}
+            Timer::Election
+                if matches!(self.role, Role::Leader(_)) || self.timeout_multiplier == 0 => {}
             Timer::Election => {
                 cx.cite(SUSPECT);
                 self.campaign(cx);
             }
             Timer::Heartbeat => self.on_heartbeat_due(cx),
             Timer::Retry => self.retry(cx),
-            Timer::Gather => self.flush(cx),
+            Timer::Linger => self.flush(cx),
         }
     }
 
     fn describe() -> Description {
-        listed::describe()
+        description::describe()
     }
 
     fn configure(setup: &Setup) -> Result<Self::Config, String> {
-        listed::configure(setup)
+        description::configure(setup)
     }
 
-    /// One after the other, a delay apart.
-    fn requests(setup: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call<C>>> {
-        Request::cast(super::writes(config.each, setup, inputs))
+    /// Returns the client requests of a run: each process's writes, one message delay apart.
+    fn requests(
+        setup: &Setup,
+        config: &Config,
+        inputs: &[Option<Value>],
+    ) -> Vec<Request<LogRequest<C>>> {
+        Request::cast(super::write_requests(config.writes_per_process, setup, inputs))
     }
 
-    /// Each try is left alone with a chance of more than a half: after thirty, somebody was. Where
-    /// all is quiet the first comes eight times as late.
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        38 * (config.patience_ticks + 2 * u64::from(group.n) * config.beat_ticks)
+    /// Returns the time allowed for termination: thirty elections, each of which is uncontended
+    /// with probability above 1/2. Eight more timeouts cover the first election, whose timeout may
+    /// be stretched while the group is idle.
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        38 * (config.election_timeout_ticks
+            + 2 * u64::from(group.n) * config.heartbeat_interval_ticks)
     }
 }
 
-/// Everybody but the process itself.
-fn tell_others<C: Payload>(cx: &mut Cx<'_, C>, message: impl Fn() -> Message<C>) {
+fn send_to_others<C: Payload>(cx: &mut Cx<'_, C>, message: impl Fn() -> Message<C>) {
     for other in cx.group.others(cx.me) {
         cx.send(other, message());
     }
 }
 
 impl<C: Payload> MultiPaxos<C> {
-    /// The leader, as far as is known: a ballot is its leader's.
+    /// Returns the most recent known leader, which is the proposer of the leader's ballot.
     pub fn leader(&self) -> Option<Process> {
         match self.role {
             Role::Leader(_) => Some(self.ballot.proposer),
-            _ => (self.following.round.0 > 0).then_some(self.following.proposer),
+            _ => (self.leader_ballot.round.0 > 0).then_some(self.leader_ballot.proposer),
         }
     }
 
-    /// Through which slot everything is chosen, and applied.
+    /// Returns the slot up to which the log is chosen and applied.
     pub fn commit(&self) -> u64 {
         self.commit
     }

@@ -1,4 +1,4 @@
-//! What survives a crash.
+//! The stable storage of a Multi-Paxos process.
 
 use alloc::format;
 use alloc::sync::Arc;
@@ -8,20 +8,22 @@ use core::fmt::{self, Debug};
 use quorate_kernel::{Data, Stable, Value};
 use quorate_problems::Payload;
 
-use super::{BATCH, Done, Entry, Slots, Vote};
+use super::{AppliedCommands, MAX_BATCH_WEIGHT, SlotContent, SlotMap, Vote};
 use crate::ballot::Ballot;
-use crate::log::batch::{own_from, weight};
+use crate::log::batch::{own_commands_from, weight};
 
-/// The state that the log has made: which commands are in it.
+/// A snapshot of the replicated state: which commands have been applied.
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
 pub struct Snapshot {
-    /// The last slot that is in it.
+    /// The last slot that the snapshot covers.
     pub through: u64,
-    /// The number of commands that are in it, with each slot that did nothing counted as one.
-    pub length: u64,
-    /// The commands that are in it.
-    pub done: Done,
+    /// The number of applied commands that the snapshot covers. A slot that holds a no-op or only
+    /// duplicates counts as one.
+    pub applied_count: u64,
+    /// The snapshot's deduplication table: for each client, the sequence number of its last applied
+    /// command.
+    pub applied_commands: AppliedCommands,
 }
 
 impl Debug for Snapshot {
@@ -33,40 +35,45 @@ impl Debug for Snapshot {
     }
 }
 
-/// What survives: promise, votes, state, and the own commands that may not be applied.
+/// The state in stable storage: the promise, the votes, the last snapshot, and this process's
+/// commands that may not be applied yet.
 #[derive(Clone, Default, Data)]
 pub struct PersistentState<C: Payload = Value> {
-    /// No smaller ballot is heeded, and no ballot up to it was left unused.
+    /// The highest ballot that this process has promised or used. It rejects lower ballots, and
+    /// never proposes in a ballot up to this one again.
     pub promised: Ballot,
-    /// What was accepted in the slots after the snapshot.
-    pub log: Slots<Vote<C>>,
-    /// The last snapshot.
+    /// The acceptor's votes in the slots after the snapshot.
+    pub log: SlotMap<Vote<C>>,
+    /// The latest snapshot of the replicated state, which replaces the log slots that it covers.
     pub snapshot: Snapshot,
-    /// The number of the last own command.
-    pub number: u32,
-    /// The own commands after the snapshot, up to that number.
-    pub own: Vec<C>,
+    /// The sequence number of the last command submitted to this process.
+    pub last_sequence_number: u32,
+    /// This process's commands that the snapshot does not cover, up to `last_sequence_number`.
+    pub own_commands: Vec<C>,
 }
 
-/// A change of what survives.
+/// A disk record that updates a Multi-Paxos process's state in stable storage.
 #[derive(Clone, Data)]
 #[data(except(Debug))]
 pub enum Record<C: Payload = Value> {
-    /// It promised, or took a ballot of its own.
+    /// Disk record that stores the promise for a ballot, which may be the process's own.
     Promised(Ballot),
-    /// It accepted these for the slots from the first on.
-    Accepted(Ballot, u64, Arc<[Entry<C>]>),
-    /// It learned that these are chosen in the slots from the first on.
-    Learned(Ballot, u64, Arc<[Entry<C>]>),
-    /// It was given its next command.
-    Own(C),
-    /// It took a snapshot, or took one over; up to which own command that is.
+    /// Disk record that stores the acceptor's votes in a ballot for entries in consecutive slots,
+    /// starting at the given slot.
+    Accepted(Ballot, u64, Arc<[SlotContent<C>]>),
+    /// Disk record that stores entries learned to be chosen in consecutive slots, starting at the
+    /// given slot.
+    Learned(Ballot, u64, Arc<[SlotContent<C>]>),
+    /// Disk record that stores the next command submitted to this process.
+    OwnCommand(C),
+    /// Disk record that stores a snapshot that was taken or installed, with the sequence number of
+    /// this process's last command in it.
     Snapshot(Snapshot, u32),
 }
 
 impl<C: Payload> Debug for Record<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut slots = |what: &str, first: &u64, entries: &[Entry<C>]| {
+        let mut slots = |what: &str, first: &u64, entries: &[SlotContent<C>]| {
             write!(out, "{what} from slot {first}: ")?;
             entries.fmt(out)
         };
@@ -76,7 +83,7 @@ impl<C: Payload> Debug for Record<C> {
                 slots(&format!("accepted in {ballot}"), first, entries)
             }
             Self::Learned(_, first, entries) => slots("chosen", first, entries),
-            Self::Own(payload) => {
+            Self::OwnCommand(payload) => {
                 out.write_str("own command ")?;
                 payload.fmt(out)
             }
@@ -86,34 +93,35 @@ impl<C: Payload> Debug for Record<C> {
 }
 
 impl<C: Payload> PersistentState<C> {
-    /// The own commands from a number on, and the number of the first that is left of them.
-    pub(super) fn own_from(&self, number: u32) -> (u32, &[C]) {
-        own_from(&self.own, self.number, number)
+    /// Returns this process's retained commands from sequence number `number` on, with the number
+    /// of the first one returned.
+    pub(super) fn own_commands_from(&self, number: u32) -> (u32, &[C]) {
+        own_commands_from(&self.own_commands, self.last_sequence_number, number)
     }
 
-    /// What was accepted from one slot through another, as much as goes into one message.
-    pub(super) fn accepted(&self, first: u64, through: u64) -> Arc<[Entry<C>]> {
-        let mut room = BATCH;
+    /// Returns the accepted entries in slots `first..=through`, as many as fit in one message.
+    pub(super) fn accepted(&self, first: u64, through: u64) -> Arc<[SlotContent<C>]> {
+        let mut budget = MAX_BATCH_WEIGHT;
         let fits = |(_, (_, entry)): &(u64, &Vote<C>)| {
-            let fits = room > 0;
-            room = room.saturating_sub(weight(entry));
+            let fits = budget > 0;
+            budget = budget.saturating_sub(weight(entry));
             fits
         };
         let held = self.log.range(first, through).take_while(fits);
         held.map(|(_, (_, entry))| entry.clone()).collect()
     }
 
-    /// Takes over a state, and drops what made it.
+    /// Stores a snapshot, and drops the log slots and own commands that it covers.
     #[cold]
-    fn condense(&mut self, snapshot: &Snapshot, own: u32) {
-        let kept = self.own_from(own.saturating_add(1)).1.len();
-        self.own.drain(..self.own.len() - kept);
-        self.log.keep_from(snapshot.through.saturating_add(1));
+    fn compact(&mut self, snapshot: &Snapshot, own: u32) {
+        let kept = self.own_commands_from(own.saturating_add(1)).1.len();
+        self.own_commands.drain(..self.own_commands.len() - kept);
+        self.log.remove_before(snapshot.through.saturating_add(1));
         self.snapshot = snapshot.clone();
     }
 
     #[inline(never)]
-    fn store(&mut self, ballot: Ballot, first: u64, entries: &[Entry<C>]) {
+    fn store(&mut self, ballot: Ballot, first: u64, entries: &[SlotContent<C>]) {
         for (at, entry) in entries.iter().enumerate() {
             let slot = first.saturating_add(at as u64);
             let newer = self.log.get(slot).is_none_or(|(held, _)| *held <= ballot);
@@ -136,11 +144,11 @@ impl<C: Payload> Stable for PersistentState<C> {
                 self.store(*ballot, *first, entries);
             }
             Record::Learned(ballot, first, entries) => self.store(*ballot, *first, entries),
-            Record::Own(payload) => {
-                self.number = self.number.saturating_add(1);
-                self.own.push(payload.clone());
+            Record::OwnCommand(payload) => {
+                self.last_sequence_number = self.last_sequence_number.saturating_add(1);
+                self.own_commands.push(payload.clone());
             }
-            Record::Snapshot(snapshot, own) => self.condense(snapshot, *own),
+            Record::Snapshot(snapshot, own) => self.compact(snapshot, *own),
         }
     }
 }

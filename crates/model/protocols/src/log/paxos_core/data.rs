@@ -1,4 +1,4 @@
-//! Commands, records and messages.
+//! The configuration, stable state, messages and timers of minimal Multi-Paxos.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -10,30 +10,30 @@ use quorate_kernel::{Data, Domain, Process, Renamed, Stable, Value};
 
 use crate::ballot::Ballot;
 
-/// The configuration; it never changes.
+/// The immutable configuration of minimal Multi-Paxos.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that commands may carry.
     pub domain: Domain,
     /// The process that leads in the first ballot.
     pub leader: Process,
-    /// True if whoever restarts finds its disk damaged, and has lost what it promised and accepted.
+    /// True if every restart corrupts the disk, so that the process loses its promises and votes.
     pub damaged: bool,
-    /// The number of times that each process proposes its value.
-    pub times: u64,
+    /// The number of times that each process submits its input value as a write command.
+    pub writes_per_process: u64,
     /// Time between two heartbeats, in ticks.
-    pub beat_ticks: u64,
+    pub heartbeat_interval_ticks: u64,
 }
 
-/// A command: whose, its number among those of that process, from 1, and its value.
+/// A client command, identified by its client and sequence number.
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
 pub struct Command {
-    /// Whose.
+    /// The process that submitted the command.
     pub client: Process,
-    /// Which.
+    /// The client's sequence number for the command, from 1.
     pub number: u16,
-    /// What it says.
+    /// The value that the command writes.
     pub value: Value,
 }
 
@@ -43,40 +43,43 @@ impl Debug for Command {
     }
 }
 
-/// What is proposed for a slot; nothing if it only fills a gap.
-pub type Entry = Option<Command>;
+/// The content of a slot: a command, or `None` for a no-op that fills a gap.
+pub type SlotContent = Option<Command>;
 
-/// What was accepted in a slot, and in which ballot.
-pub type Vote = (Ballot, Entry);
+/// An acceptor's vote in one slot: a ballot and the entry accepted in it.
+pub type Vote = (Ballot, SlotContent);
 
-/// What survives a crash.
+/// The state in stable storage, which survives a crash.
 #[derive(Clone, Default, Data)]
 pub struct Durable {
     /// The number of times that the process has booted.
     pub boots: u32,
-    /// No smaller ballot is heeded.
+    /// The highest ballot promised. The acceptor rejects lower ballots.
     pub promised: Ballot,
-    /// What was accepted, by slot from 1.
+    /// The acceptor's votes, by slot. Slots are numbered from 1.
     pub votes: BTreeMap<u64, Vote>,
-    /// True if promises and votes were lost, and the process only learns.
+    /// True if disk corruption lost this process's promises and votes, so that it acts only as a
+    /// learner.
     pub learner: bool,
-    /// The commands of this process, in order.
-    pub own: Vec<Value>,
+    /// The commands submitted to this process, in order.
+    pub own_commands: Vec<Value>,
 }
 
-/// A change of what survives a crash.
+/// A disk record that updates the state in stable storage of a minimal Multi-Paxos process.
 #[derive(Clone, Data)]
 pub enum Record {
-    /// The process boots; true if its disk was damaged.
+    /// Disk record that counts a boot of the process. The flag is true if the disk was corrupted,
+    /// which erases all promises and votes.
     Boot(bool),
-    /// It promised to reject smaller ballots.
+    /// Disk record that stores the acceptor's promise to reject lower ballots.
     Promised(Ballot),
-    /// It accepted an entry for a slot.
-    Accepted(Ballot, u64, Entry),
-    /// It votes again.
-    Votes,
-    /// A command of this process.
-    Own(Value),
+    /// Disk record that stores the acceptor's vote in a ballot for an entry in a slot.
+    Accepted(Ballot, u64, SlotContent),
+    /// Disk record that makes a learner a voting acceptor again. Only mutants (deliberately faulty
+    /// variants) write it.
+    ResumeVoting,
+    /// Disk record that stores a command submitted to this process.
+    OwnCommand(Value),
 }
 
 impl Stable for Durable {
@@ -97,38 +100,40 @@ impl Stable for Durable {
                 self.promised = *ballot;
                 self.votes.insert(*slot, (*ballot, entry.clone()));
             }
-            Record::Votes => self.learner = false,
-            Record::Own(value) => self.own.push(*value),
+            Record::ResumeVoting => self.learner = false,
+            Record::OwnCommand(value) => self.own_commands.push(*value),
         }
     }
 }
 
-/// What is sent.
+/// A message of minimal Multi-Paxos.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// Phase 1a, for all slots after this one.
+    /// Phase 1a: requests promises for a ballot, for all log slots after the given one.
     Prepare(Ballot, u64),
-    /// Phase 1b: what was accepted there.
+    /// Phase 1b: the acceptor's votes in the requested slots.
     Promise(Ballot, Vec<(u64, Vote)>),
-    /// Phase 2a: the entry for a slot.
-    Accept(Ballot, u64, Entry),
-    /// Phase 2b.
+    /// Phase 2a: asks acceptors to accept, in a ballot, an entry for a log slot.
+    Accept(Ballot, u64, SlotContent),
+    /// Phase 2b: the sender has accepted the slot's entry in this ballot.
     Accepted(Ballot, u64),
-    /// The leader is there, and through this slot all is chosen.
+    /// The leader's heartbeat, with the slot up to which the log is chosen.
     Heartbeat(Ballot, u64),
-    /// What is chosen after this slot? The first number is that of the sender's boots.
-    Ask(u32, u64),
-    /// The answer: the number of boots, the slot, what is chosen after it, and the next slot that
-    /// the leader has proposed nothing for.
-    Chosen(u32, u64, Vec<Entry>, u64),
-    /// A command for the leader, with its number among those of the sender.
+    /// Requests the chosen entries after a slot. The fields are the sender's boot count and that
+    /// slot.
+    CatchUp(u32, u64),
+    /// The reply to `CatchUp`: the boot count and slot from the request, the chosen entries after
+    /// that slot, and the leader's next free slot.
+    Chosen(u32, u64, Vec<SlotContent>, u64),
+    /// Message that forwards a client command to the leader, with the sender's sequence number for
+    /// it.
     Forward(u16, Value),
 }
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
-        let show = |entry: &Entry| match entry {
+        let show = |entry: &SlotContent| match entry {
             None => String::from("no-op"),
             Some(command) => name(command.value),
         };
@@ -142,11 +147,11 @@ impl quorate_kernel::Message for Message {
                 format!("promise {ballot}: {votes}")
             }
             Self::Accept(ballot, slot, entry) => {
-                format!("accept {ballot}: {slot} = {}", show(entry))
+                format!("accept {ballot}: slot {slot} = {}", show(entry))
             }
-            Self::Accepted(ballot, slot) => format!("accepted {ballot}: {slot}"),
-            Self::Heartbeat(ballot, chosen) => format!("heartbeat {ballot}, chosen to {chosen}"),
-            Self::Ask(_, after) => format!("chosen after {after}?"),
+            Self::Accepted(ballot, slot) => format!("accepted {ballot}: slot {slot}"),
+            Self::Heartbeat(ballot, chosen) => format!("heartbeat {ballot}, commit {chosen}"),
+            Self::CatchUp(_, after) => format!("catch-up after slot {after}"),
             Self::Chosen(_, after, entries, _) => {
                 let all: Vec<String> = entries.iter().map(show).collect();
                 let all = if all.is_empty() { "nothing".into() } else { all.join(", ") };
@@ -157,12 +162,12 @@ impl quorate_kernel::Message for Message {
     }
 }
 
-/// What a timer is for.
+/// A timer of minimal Multi-Paxos.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Timer {
-    /// No leader was heard for a while.
+    /// Fires when no leader has been heard for the election timeout.
     Election,
-    /// The leader says that it is there.
+    /// Fires when the leader's next heartbeat is due.
     Heartbeat,
 }
 

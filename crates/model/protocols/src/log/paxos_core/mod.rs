@@ -1,33 +1,33 @@
-//! Multi-Paxos without anything that its safety does not need, and with disks that fail.
+//! Multi-Paxos reduced to the rules that its safety needs, with disks that can be corrupted.
 //!
 //! Problem: replicated log. Source: Lamport 2001, 3; Chandra, Griesemer, Redstone 2007, 5.1 for
-//! damaged disks. Resilience: safe with any number of crashes and restarts, lost and repeated
-//! messages; applies all once a majority, n > 2f, is up and one leader is left alone.
+//! corrupted disks. Resilience: safe with any number of crashes and restarts, and with lost and
+//! duplicated messages; live once a majority (n > 2f) is up and one leader is uncontended.
 //!
-//! Each slot of the log is a Paxos of its own, and a leader does phase 1 once for all slots. A
-//! process whose disk was damaged has forgotten what it promised and accepted. Nobody may count on
-//! it any more: it only learns what is chosen.
+//! Each slot of the log is an instance of Paxos, and a leader runs phase 1 once for all slots. A
+//! process whose disk was corrupted has lost its promises and votes. It must no longer count
+//! towards a quorum, so it becomes a learner.
 //!
-//! What differs: a run begins with a leader, p0, in the first ballot. Each command has a slot and a
-//! message of its own. To vote again after a damage, a process would have to join as a new member,
-//! which is left out here.
+//! What differs: a run starts with p0 as the leader of the first ballot. Each command has its own
+//! slot and message. To vote again after a corruption, a process would have to join as a new
+//! member, which is not modelled.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Links, Parameter, Process,
-    ProcessSet, Protocol, Request, Round, Search, Setup, Timing, Value, mutants, rules,
+    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
+    Parameter, Process, ProcessSet, Protocol, Request, Round, Setup, Timing, Value, mutants, rules,
 };
-use quorate_problems::{Applied, Call, ReplicatedLog};
+use quorate_problems::{LogOutput, LogRequest, ReplicatedLog};
 
 use crate::ballot::{Ballot, majority};
-use crate::log::later_writes;
+use crate::log::delayed_writes;
 use alloc::string::String;
 
 mod data;
 
-pub use data::{Command, Config, Durable, Entry, Message, Record, Timer, Vote};
+pub use data::{Command, Config, Durable, Message, Record, SlotContent, Timer, Vote};
 
 rules! {
     PREPARE = "1a": "no leader was heard for a while: choose a ballot larger than all seen, store \
@@ -39,56 +39,64 @@ rules! {
     ACCEPT = "2a": "the leader proposes a command for the next slot";
     ACCEPTED = "2b": "accept an entry, and store it, unless a larger ballot was promised";
     CHOSEN = "learn": "a majority has accepted the entry of a slot: it is chosen";
-    HEARD = "commit": "what was accepted in the leader's ballot is chosen, up to the slot that the \
-        leader names";
-    BEAT = "beat": "the leader says that it is there, and repeats what is not chosen";
-    ASK = "ask": "what is chosen is missing here: ask for it";
-    TEACH = "teach": "send what is chosen to whoever asks";
+    FOLLOWER_COMMIT = "commit": "what was accepted in the leader's ballot is chosen, up to the \
+        slot that the leader names";
+    HEARTBEAT = "beat": "the leader sends heartbeats, and retransmits proposals that are not yet \
+        chosen";
+    CATCH_UP = "ask": "chosen entries are missing here: ask the leader for them";
+    SEND_CHOSEN = "teach": "send the chosen entries to a process that asks";
     FORWARD = "forward": "send the leader a command that is not chosen";
-    LEARNS = "damage": "the disk was damaged: promise and accept nothing any more, and only learn";
+    LEARNER_ONLY = "damage": "the disk was damaged: promise and accept nothing any more, and only \
+        learn";
 }
 
 mutants! {
-    VOTES_AGAIN = "votes-again" breaks LEARNS: "takes part again once it has seen that a slot is \
-        chosen which was proposed after its return",
+    VOTES_AGAIN = "votes-again" breaks LEARNER_ONLY: "takes part again once it has seen that a \
+        slot is chosen which was proposed after its return",
         "Chandra, Griesemer, Redstone 2007, 5.1; found by Michael et al. 2017";
-    AT_ONCE = "votes-at-once" breaks LEARNS: "takes part as if nothing had been lost", "";
+    VOTES_AT_ONCE = "votes-at-once" breaks LEARNER_ONLY: "takes part as if nothing had been lost",
+        "";
 }
 
-/// What a process does.
+/// The role of a process in minimal Multi-Paxos: follower, candidate or leader.
 #[derive(Clone, Data)]
 pub enum Role {
-    /// It follows, or waits for a leader.
+    /// The process follows a leader, or waits for one.
     Follower,
-    /// It waits for promises: who has promised, and what was accepted in the largest ballot.
+    /// The process is a candidate in Paxos phase 1. Holds the processes that have promised, and the
+    /// highest-ballot vote reported for each slot.
     Candidate(ProcessSet, BTreeMap<u64, Vote>),
-    /// It leads: the next slot, and who has accepted what is not known to be chosen.
+    /// The process is the leader. Holds the next free slot, and the acceptors of each slot that is
+    /// not yet known to be chosen.
     Leader(u64, BTreeMap<u64, ProcessSet>),
 }
 
-/// Proposer, acceptor and learner in one.
+/// A process of minimal Multi-Paxos (only the rules that safety needs), which is proposer, acceptor
+/// and learner.
 #[derive(Clone, Data)]
-pub struct PaxosCore {
+pub struct MinimalMultiPaxos {
     role: Role,
-    /// The ballot that it leads or stands in, or that of the leader it heard last.
+    /// The process's own ballot while it leads or campaigns; otherwise that of the leader or
+    /// candidate that it last followed. After a start, it is the promised ballot.
     ballot: Ballot,
-    /// What is known to be chosen, from slot 1 on.
-    chosen: Vec<Entry>,
-    /// The first slot that was proposed after the last return; it is asked for where a disk was
-    /// damaged.
-    since: Option<u64>,
+    /// The entries known to be chosen, from slot 1 on.
+    chosen: Vec<SlotContent>,
+    /// After a restart with a corrupted disk, the leader's next free slot, as its first reply to a
+    /// catch-up request reported it; otherwise `None`. Only a mutant votes again once that slot is
+    /// chosen.
+    rejoin_slot: Option<u64>,
 }
 
-type Cx<'a> = Context<'a, PaxosCore>;
+type Cx<'a> = Context<'a, MinimalMultiPaxos>;
 
-impl PaxosCore {
-    /// Waits for a leader, for a random time.
-    fn wait(&self, cx: &mut Cx<'_>) {
-        let beats = 3 + u64::from(cx.choose(2 * u32::from(cx.group.n)));
-        cx.set_timer(Timer::Election, beats * cx.config.beat_ticks);
+impl MinimalMultiPaxos {
+    /// Sets the election timer to a random timeout.
+    fn reset_election_timer(&self, cx: &mut Cx<'_>) {
+        let intervals = 3 + u64::from(cx.choose(2 * u32::from(cx.group.n)));
+        cx.set_timer(Timer::Election, intervals * cx.config.heartbeat_interval_ticks);
     }
 
-    fn through(&self) -> u64 {
+    fn commit_index(&self) -> u64 {
         self.chosen.len() as u64
     }
 
@@ -98,12 +106,12 @@ impl PaxosCore {
         }
         self.role = Role::Follower;
         self.ballot = ballot;
-        self.wait(cx);
+        self.reset_election_timer(cx);
     }
 
-    /// Asks for promises, if it may vote.
-    fn stand(&mut self, cx: &mut Cx<'_>) {
-        self.wait(cx);
+    /// Starts phase 1 with a new ballot, unless this process is only a learner.
+    fn campaign(&mut self, cx: &mut Cx<'_>) {
+        self.reset_election_timer(cx);
         if cx.stable().learner {
             return;
         }
@@ -112,7 +120,7 @@ impl PaxosCore {
         self.ballot = Ballot { round, proposer: cx.me };
         cx.persist(Record::Promised(self.ballot));
         self.role = Role::Candidate(ProcessSet::new(), BTreeMap::new());
-        let after = self.through();
+        let after = self.commit_index();
         for other in cx.group.others(cx.me) {
             cx.send(other, Message::Prepare(self.ballot, after));
         }
@@ -147,22 +155,22 @@ impl PaxosCore {
         }
         cx.cite(ADOPT);
         let best = core::mem::take(best);
-        let first = self.through() + 1;
+        let first = self.commit_index() + 1;
         let next = best.last_key_value().map_or(first, |(slot, _)| (*slot + 1).max(first));
         self.role = Role::Leader(next, BTreeMap::new());
         cx.cancel_timer(Timer::Election);
-        cx.set_timer(Timer::Heartbeat, cx.config.beat_ticks);
+        cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
         for slot in first..next {
             let entry = best.get(&slot).and_then(|(_, entry)| entry.clone());
             self.propose(slot, entry, cx);
         }
-        for (number, value) in self.missing(cx) {
+        for (number, value) in self.unchosen_commands(cx) {
             self.append(Command { client: cx.me, number, value }, cx);
         }
     }
 
-    /// Asks all to accept an entry.
-    fn propose(&mut self, slot: u64, entry: Entry, cx: &mut Cx<'_>) {
+    /// Accepts `entry` in `slot` locally, and sends phase 2a to the others.
+    fn propose(&mut self, slot: u64, entry: SlotContent, cx: &mut Cx<'_>) {
         cx.persist(Record::Accepted(self.ballot, slot, entry.clone()));
         for other in cx.group.others(cx.me) {
             cx.send(other, Message::Accept(self.ballot, slot, entry.clone()));
@@ -170,7 +178,8 @@ impl PaxosCore {
         self.on_accepted(cx.me, slot, cx);
     }
 
-    /// Proposes a command for the next slot if it leads and has not proposed it.
+    /// Proposes `command` in the next slot, if this process is the leader and has not already
+    /// proposed it.
     fn append(&mut self, command: Command, cx: &mut Cx<'_>) {
         let Role::Leader(next, _) = &mut self.role else { return };
         let entry = Some(command);
@@ -188,14 +197,14 @@ impl PaxosCore {
         &mut self,
         from: Process,
         (ballot, slot): (Ballot, u64),
-        entry: Entry,
+        entry: SlotContent,
         cx: &mut Cx<'_>,
     ) {
         if cx.stable().learner || ballot < cx.stable().promised {
             return;
         }
         cx.cite(ACCEPTED);
-        if cx.stable().votes.get(&slot).is_none_or(|(held, _)| *held < ballot) {
+        if cx.stable().votes.get(&slot).is_none_or(|(vote_ballot, _)| *vote_ballot < ballot) {
             cx.persist(Record::Accepted(ballot, slot, entry));
         }
         self.follow(ballot, cx);
@@ -219,18 +228,17 @@ impl PaxosCore {
             self.learn(entry, cx);
         }
         if !new.is_empty() {
-            self.tell(cx);
+            self.send_heartbeats(cx);
         }
     }
 
-    /// Takes the entry of the next slot for chosen, and applies it. A command that was chosen
-    /// before does nothing.
-    fn learn(&mut self, entry: Entry, cx: &mut Cx<'_>) {
-        let slot = self.through() + 1;
-        let again = entry.is_some() && self.chosen.contains(&entry);
-        cx.output(match entry.as_ref().filter(|_| !again) {
-            None => Applied::Noop { slot },
-            Some(Command { client, number, value }) => Applied::Command {
+    /// Records `entry` as chosen in the next slot and applies it. A duplicate command is a no-op.
+    fn learn(&mut self, entry: SlotContent, cx: &mut Cx<'_>) {
+        let slot = self.commit_index() + 1;
+        let duplicate = entry.is_some() && self.chosen.contains(&entry);
+        cx.output(match entry.as_ref().filter(|_| !duplicate) {
+            None => LogOutput::Noop { slot },
+            Some(Command { client, number, value }) => LogOutput::Command {
                 slot,
                 client: *client,
                 number: u32::from(*number),
@@ -240,10 +248,10 @@ impl PaxosCore {
         self.chosen.push(entry);
     }
 
-    /// Says that it leads, and what is chosen.
-    fn tell(&self, cx: &mut Cx<'_>) {
+    /// Sends a heartbeat with the commit index to all other processes.
+    fn send_heartbeats(&self, cx: &mut Cx<'_>) {
         for other in cx.group.others(cx.me) {
-            cx.send(other, Message::Heartbeat(self.ballot, self.through()));
+            cx.send(other, Message::Heartbeat(self.ballot, self.commit_index()));
         }
     }
 
@@ -252,64 +260,67 @@ impl PaxosCore {
             return;
         }
         self.follow(ballot, cx);
-        while self.through() < chosen {
-            let next = cx.stable().votes.get(&(self.through() + 1));
-            let Some((_, entry)) = next.filter(|(held, _)| *held == ballot) else { break };
-            cx.cite(HEARD);
+        while self.commit_index() < chosen {
+            let next = cx.stable().votes.get(&(self.commit_index() + 1));
+            let Some((_, entry)) = next.filter(|(vote_ballot, _)| *vote_ballot == ballot) else {
+                break;
+            };
+            cx.cite(FOLLOWER_COMMIT);
             self.learn(entry.clone(), cx);
         }
-        let returns = cx.stable().learner && self.since.is_none();
-        if self.through() < chosen || returns {
-            cx.cite(ASK);
-            cx.send(from, Message::Ask(cx.stable().boots, self.through()));
+        let needs_rejoin_slot = cx.stable().learner && self.rejoin_slot.is_none();
+        if self.commit_index() < chosen || needs_rejoin_slot {
+            cx.cite(CATCH_UP);
+            cx.send(from, Message::CatchUp(cx.stable().boots, self.commit_index()));
         }
-        if let Some((number, value)) = self.missing(cx).first() {
+        if let Some((number, value)) = self.unchosen_commands(cx).first() {
             cx.cite(FORWARD);
             cx.send(from, Message::Forward(*number, *value));
         }
     }
 
-    fn on_ask(&self, from: Process, (boots, after): (u32, u64), cx: &mut Cx<'_>) {
+    fn on_catch_up(&self, from: Process, (boots, after): (u32, u64), cx: &mut Cx<'_>) {
         let Role::Leader(next, _) = &self.role else { return };
         let Some(entries) = self.chosen.get(after as usize..) else { return };
-        cx.cite(TEACH);
+        cx.cite(SEND_CHOSEN);
         cx.send(from, Message::Chosen(boots, after, entries.to_vec(), *next));
     }
 
     fn on_chosen(
         &mut self,
         (boots, after): (u32, u64),
-        (entries, next): (Vec<Entry>, u64),
+        (entries, next): (Vec<SlotContent>, u64),
         cx: &mut Cx<'_>,
     ) {
-        let known = self.through().saturating_sub(after) as usize;
-        if after <= self.through() {
+        let known = self.commit_index().saturating_sub(after) as usize;
+        if after <= self.commit_index() {
             entries.into_iter().skip(known).for_each(|entry| self.learn(entry, cx));
         }
         if !cx.stable().learner || boots != cx.stable().boots {
             return;
         }
-        cx.cite(LEARNS);
-        let since = *self.since.get_or_insert(next);
-        if cx.is_flawed(VOTES_AGAIN) && self.through() >= since {
-            cx.persist(Record::Votes);
+        cx.cite(LEARNER_ONLY);
+        let rejoin_slot = *self.rejoin_slot.get_or_insert(next);
+        if cx.has_mutation(VOTES_AGAIN) && self.commit_index() >= rejoin_slot {
+            cx.persist(Record::ResumeVoting);
         }
     }
 
-    /// The own commands that are not known to be chosen, with their numbers.
-    fn missing(&self, cx: &Cx<'_>) -> Vec<(u16, Value)> {
-        let all = (1..).zip(cx.stable().own.iter().copied());
+    /// Returns this process's commands that are not known to be chosen, with their sequence
+    /// numbers.
+    fn unchosen_commands(&self, cx: &Cx<'_>) -> Vec<(u16, Value)> {
+        let all = (1..).zip(cx.stable().own_commands.iter().copied());
         let command = |number, value| Some(Command { client: cx.me, number, value });
         all.filter(|(number, value)| !self.chosen.contains(&command(*number, *value))).collect()
     }
 
-    /// The heartbeat.
-    fn beat(&mut self, cx: &mut Cx<'_>) {
+    /// Sends heartbeats, and retransmits all proposals that are not yet chosen.
+    fn on_heartbeat_due(&mut self, cx: &mut Cx<'_>) {
         let Role::Leader(next, _) = &self.role else { return };
-        cx.cite(BEAT);
-        cx.set_timer(Timer::Heartbeat, cx.config.beat_ticks);
-        self.tell(cx);
-        for slot in self.through() + 1..*next {
+        cx.cite(HEARTBEAT);
+        cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
+        self.send_heartbeats(cx);
+        for slot in self.commit_index() + 1..*next {
             let entry = cx.stable().votes.get(&slot).and_then(|(_, entry)| entry.clone());
             for other in cx.group.others(cx.me) {
                 cx.send(other, Message::Accept(self.ballot, slot, entry.clone()));
@@ -318,13 +329,13 @@ impl PaxosCore {
     }
 }
 
-/// What was accepted after a slot.
+/// Returns the acceptor's votes in all slots after `slot`.
 fn accepted_after(slot: u64, cx: &Cx<'_>) -> Vec<(u64, Vote)> {
     let votes = cx.stable().votes.range(slot.saturating_add(1)..);
     votes.map(|(slot, vote)| (*slot, vote.clone())).collect()
 }
 
-impl Protocol for PaxosCore {
+impl Protocol for MinimalMultiPaxos {
     type Problem = ReplicatedLog;
     type Config = Config;
     type Message = Message;
@@ -335,8 +346,8 @@ impl Protocol for PaxosCore {
         config.domain
     }
 
-    /// Everybody has promised the first ballot.
-    fn blank(config: &Config) -> Durable {
+    /// Returns the initial stable state, in which the first leader's ballot is already promised.
+    fn initial_stable(config: &Config) -> Durable {
         let promised = Ballot { round: Round::FIRST, proposer: config.leader };
         Durable { promised, ..Durable::default() }
     }
@@ -346,26 +357,26 @@ impl Protocol for PaxosCore {
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        let again = cx.stable().boots > 0;
-        cx.persist(Record::Boot(again && cx.config.damaged));
-        if cx.stable().learner && cx.is_flawed(AT_ONCE) {
-            cx.persist(Record::Votes);
+        let restarted = cx.stable().boots > 0;
+        cx.persist(Record::Boot(restarted && cx.config.damaged));
+        if cx.stable().learner && cx.has_mutation(VOTES_AT_ONCE) {
+            cx.persist(Record::ResumeVoting);
         }
         let ballot = cx.stable().promised;
-        let mut new = Self { role: Role::Follower, ballot, chosen: Vec::new(), since: None };
-        if !again && cx.me == cx.config.leader {
+        let mut new = Self { role: Role::Follower, ballot, chosen: Vec::new(), rejoin_slot: None };
+        if !restarted && cx.me == cx.config.leader {
             new.role = Role::Leader(1, BTreeMap::new());
-            cx.set_timer(Timer::Heartbeat, cx.config.beat_ticks);
+            cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
         } else {
-            new.wait(cx);
+            new.reset_election_timer(cx);
         }
         new
     }
 
-    fn on_input(&mut self, input: Call, cx: &mut Cx<'_>) {
-        let Call::Write(value) = input else { return };
-        cx.persist(Record::Own(value));
-        let number = cx.stable().own.len() as u16;
+    fn on_input(&mut self, input: LogRequest, cx: &mut Cx<'_>) {
+        let LogRequest::Write(value) = input else { return };
+        cx.persist(Record::OwnCommand(value));
+        let number = cx.stable().own_commands.len() as u16;
         self.append(Command { client: cx.me, number, value }, cx);
     }
 
@@ -383,7 +394,7 @@ impl Protocol for PaxosCore {
             }
             Message::Promise(..) | Message::Accepted(..) => {}
             Message::Heartbeat(ballot, chosen) => self.on_heartbeat(from, ballot, chosen, cx),
-            Message::Ask(boots, after) => self.on_ask(from, (boots, after), cx),
+            Message::CatchUp(boots, after) => self.on_catch_up(from, (boots, after), cx),
             Message::Chosen(boots, after, entries, next) => {
                 self.on_chosen((boots, after), (entries, next), cx);
             }
@@ -395,14 +406,14 @@ impl Protocol for PaxosCore {
 
     fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_>) {
         match timer {
-            Timer::Election => self.stand(cx),
-            Timer::Heartbeat => self.beat(cx),
+            Timer::Election => self.campaign(cx),
+            Timer::Heartbeat => self.on_heartbeat_due(cx),
         }
     }
 
     fn describe() -> Description {
         Description {
-            form_of: Some("multi-paxos"),
+            variant_of: Some("multi-paxos"),
             aliases: &["paxos-made-live"],
             title: "the rules of Multi-Paxos that its safety rests on, with disks that may be \
                 damaged",
@@ -414,7 +425,7 @@ impl Protocol for PaxosCore {
             links: Links::Lossy,
             restarts: true,
             faults: Faults::Crash,
-            default_search: Some(Search::LEADER),
+            default_search: Some(DefaultSearch::LEADER),
             bound: Bound::HALF,
             rounds: "2 delays a command",
             messages: "3(n-1) a command",
@@ -428,34 +439,39 @@ impl Protocol for PaxosCore {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.only_or(&[DISKS], &["each"])?;
+        setup.check_known_with(&[DISKS], &["each"])?;
         Ok(Config {
             domain: setup.domain,
             leader: setup.special,
-            damaged: setup.word(&DISKS)? == "damaged",
-            times: setup.number("each", 1, 0, 1 << 10)?,
-            beat_ticks: 2 * setup.delay_ticks + 1,
+            damaged: setup.choice(&DISKS)? == "damaged",
+            writes_per_process: setup.number("each", 1, 0, 1 << 10)?,
+            heartbeat_interval_ticks: 2 * setup.delay_ticks + 1,
         })
     }
 
-    fn requests(setup: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
-        later_writes(config.times, setup, inputs)
+    fn requests(
+        setup: &Setup,
+        config: &Config,
+        inputs: &[Option<Value>],
+    ) -> Vec<Request<LogRequest>> {
+        delayed_writes(config.writes_per_process, setup, inputs)
     }
 
-    /// Each election is left alone with a chance of more than a half: of sixteen, one was.
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        16 * (4 + 2 * u64::from(group.n)) * config.beat_ticks
+    /// Returns the time allowed for termination: sixteen elections, each of which is uncontended
+    /// with probability above 1/2.
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        16 * (4 + 2 * u64::from(group.n)) * config.heartbeat_interval_ticks
     }
 }
 
 const DISKS: Parameter = Parameter {
     key: "disks",
-    words: &["kept", "damaged"],
-    text: "damaged: whoever restarts has lost what it promised and accepted, and knows it",
+    values: &["kept", "damaged"],
+    text: "damaged: a process that restarts has lost its promises and votes, and knows it",
 };
 
-/// What it keeps in any case.
-const SAFE: &[&str] =
+/// The safety requirements, which hold under any number of crashes and restarts.
+const SAFETY_REQUIREMENTS: &[&str] =
     &["log-agreement", "exactly-once", "in-order", "durability", "linearizability", "integrity"];
 
 fn claims() -> Vec<Claim> {
@@ -471,5 +487,5 @@ fn claims() -> Vec<Claim> {
         .with_restarts()
         .unless(&[("disks", "damaged")])
         .breaks(&[(2, 1), (4, 2)]);
-    SAFE.iter().map(safe).chain([applied]).collect()
+    SAFETY_REQUIREMENTS.iter().map(safe).chain([applied]).collect()
 }

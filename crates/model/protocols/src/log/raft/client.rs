@@ -1,81 +1,87 @@
-//! The process as a client: its own commands, until they are applied.
+//! The client role of a Raft server: it forwards its requests to the leader and retries until they
+//! are answered.
 
 use alloc::sync::Arc;
 
 use quorate_kernel::Process;
 use quorate_problems::Payload;
 
-use super::{AGAIN, Batch, Cx, FORWARD, Message, RETRY, Raft, Record, Role, Timer};
-use crate::log::batch::fitting;
+use super::{APPLIES_AGAIN, CommandBatch, Cx, FORWARD, Message, RETRY, Raft, Record, Role, Timer};
+use crate::log::batch::prefix_within_limit;
 
 impl<C: Payload> Raft<C> {
-    /// The number of the last own command that is applied.
-    pub(super) fn applied(&self, cx: &Cx<'_, C>) -> u32 {
-        self.done.of(cx.me)
+    /// Returns the sequence number of the last command that this process submitted and that is
+    /// applied here, or 0 if there is none.
+    pub(super) fn last_applied_own(&self, cx: &Cx<'_, C>) -> u32 {
+        self.applied_commands.last_applied(cx.me)
     }
 
-    /// The number of the last own command that is applied here, or has a reply.
-    fn answered(&self, cx: &Cx<'_, C>) -> u32 {
-        self.applied(cx).max(self.replied)
+    /// Returns the sequence number of this process's last command that is applied here or has a
+    /// reply.
+    fn last_answered(&self, cx: &Cx<'_, C>) -> u32 {
+        self.last_applied_own(cx).max(self.last_replied)
     }
 
     pub(super) fn has_pending(&self, cx: &Cx<'_, C>) -> bool {
-        self.answered(cx) < cx.stable().number
+        self.last_answered(cx) < cx.stable().last_sequence_number
     }
 
-    /// True if a call has no answer.
-    pub(super) fn waits(&self, cx: &Cx<'_, C>) -> bool {
-        self.has_pending(cx) || self.reads.are_open() || self.changes.are_open()
+    /// Returns true if a write, read or membership change of this process is unanswered.
+    pub(super) fn has_open_requests(&self, cx: &Cx<'_, C>) -> bool {
+        self.has_pending(cx) || self.reads.has_outstanding() || self.changes.has_outstanding()
     }
 
     pub(super) fn retry_ticks(cx: &Cx<'_, C>) -> u64 {
-        2 * u64::from(cx.config.patience) * cx.config.beat_ticks
+        2 * u64::from(cx.config.election_timeout) * cx.config.heartbeat_interval_ticks
     }
 
     pub(super) fn propose(&mut self, payload: C, cx: &mut Cx<'_, C>) {
-        self.begin_call(cx);
+        self.begin_request(cx);
         let first = !self.has_pending(cx);
-        cx.persist(Record::Own(payload));
+        cx.persist(Record::OwnCommand(payload));
         if self.session(cx).is_none() {
-            // One wish is enough until it is time to repeat it.
+            // One session request is enough until the retry timer fires.
             return if first {
-                self.ask_session(cx)
+                self.request_session(cx)
             };
         }
         if matches!(self.role, Role::Leader(_)) {
-            return self.gather(cx);
+            return self.flush_or_linger(cx);
         }
-        self.forward(cx.stable().number, cx);
+        self.forward(cx.stable().last_sequence_number, cx);
     }
 
-    /// Sees to it that a call is made again if it is not answered, and a leader expected.
-    pub(super) fn begin_call(&mut self, cx: &mut Cx<'_, C>) {
-        if !self.waits(cx) {
+    /// Prepares for a new client request: starts the retry timer unless another request is
+    /// outstanding, and restores the normal election timeout.
+    pub(super) fn begin_request(&mut self, cx: &mut Cx<'_, C>) {
+        if !self.has_open_requests(cx) {
             cx.set_timer(Timer::Retry, Self::retry_ticks(cx));
         }
-        if !matches!(self.role, Role::Leader(_)) && self.beats != 1 {
+        if !matches!(self.role, Role::Leader(_)) && self.timeout_multiplier != 1 {
             self.reset_election_timer(cx);
         }
     }
 
-    /// Sends the own commands from this number on to the leader, if one was heard.
+    /// If another server is known to lead, forwards as many of this process's commands from
+    /// sequence number `first` on as fit in one message. If a session is needed and this process
+    /// has none, requests one instead.
     fn forward(&mut self, first: u32, cx: &mut Cx<'_, C>) {
         let Some(leader) = self.leader.filter(|leader| *leader != cx.me) else { return };
-        let Some(session) = self.session(cx) else { return self.ask_session(cx) };
-        let (first, own) = cx.stable().own_from(first);
+        let Some(session) = self.session(cx) else { return self.request_session(cx) };
+        let (first, own) = cx.stable().own_commands_from(first);
         if !own.is_empty() {
-            let payloads = Arc::from(fitting(own));
+            let payloads = Arc::from(prefix_within_limit(own));
             cx.cite(FORWARD);
             cx.send(leader, Message::Forward { first, session, payloads });
         }
     }
 
-    /// Sends all own commands that are not applied to the leader.
+    /// Forwards this process's unanswered commands to the leader, as many as fit in one message.
     pub(super) fn forward_all(&mut self, cx: &mut Cx<'_, C>) {
         if !self.has_pending(cx) {
             return;
         }
-        let first = self.answered(cx).saturating_add(1);
+        let first = self.last_answered(cx).saturating_add(1);
         self.forward(first, cx);
     }
 
@@ -86,48 +92,52 @@ impl<C: Payload> Raft<C> {
         payloads: Arc<[C]>,
         cx: &mut Cx<'_, C>,
     ) {
-        let asks = payloads.is_empty();
-        if !cx.config.sessions && (asks || session > 0) {
+        let requests_session = payloads.is_empty();
+        if !cx.config.sessions && (requests_session || session > 0) {
             return;
         }
-        if asks && self.is_known(from, cx) {
+        if requests_session && self.has_session(from, cx) {
             return;
         }
-        let leads = matches!(self.role, Role::Leader(_));
+        let is_leader = matches!(self.role, Role::Leader(_));
         let last = first.saturating_add(payloads.len() as u32).saturating_sub(1);
-        if session > 0 && !asks && leads && self.reply(from, (last, session), cx) {
+        if session > 0
+            && !requests_session
+            && is_leader
+            && self.reply_if_duplicate(from, (last, session), cx)
+        {
             return;
         }
-        let Role::Leader(lead) = &mut self.role else { return };
+        let Role::Leader(leader_state) = &mut self.role else { return };
         if payloads.iter().all(|payload| payload.is_in(cx.config.domain)) {
-            let batch = Batch { client: from, first, session, payloads };
-            match asks || cx.is_flawed(AGAIN) {
-                true => lead.queue.push(batch),
-                false => lead.queue.enqueue(batch),
+            let batch = CommandBatch { client: from, first, session, payloads };
+            match requests_session || cx.has_mutation(APPLIES_AGAIN) {
+                true => leader_state.queue.push(batch),
+                false => leader_state.queue.enqueue(batch),
             }
-            self.gather(cx);
+            self.flush_or_linger(cx);
         }
     }
 
-    /// Makes calls again that are not answered.
+    /// Sends all unanswered client requests again.
     pub(super) fn retry(&mut self, cx: &mut Cx<'_, C>) {
-        if !self.waits(cx) {
+        if !self.has_open_requests(cx) {
             return;
         }
         cx.cite(RETRY);
-        let leads = matches!(self.role, Role::Leader(_));
-        if leads && self.has_pending(cx) && self.session(cx).is_none() {
-            self.ask_session(cx);
+        let is_leader = matches!(self.role, Role::Leader(_));
+        if is_leader && self.has_pending(cx) && self.session(cx).is_none() {
+            self.request_session(cx);
         }
         self.forward_all(cx);
-        self.read_again(cx);
-        self.repeat_change(cx);
+        self.request_read_index(cx);
+        self.send_pending_change(cx);
         cx.set_timer(Timer::Retry, Self::retry_ticks(cx));
     }
 
-    /// Stops waiting once all calls that were open are answered.
-    pub(super) fn settle(&mut self, was_open: bool, cx: &mut Cx<'_, C>) {
-        if was_open && !self.waits(cx) {
+    /// Cancels the retry timer if requests were outstanding and all are now answered.
+    pub(super) fn cancel_retry_if_done(&mut self, was_open: bool, cx: &mut Cx<'_, C>) {
+        if was_open && !self.has_open_requests(cx) {
             cx.cancel_timer(Timer::Retry);
         }
     }

@@ -1,84 +1,91 @@
-//! Who leads: questions, votes, and the log that a leader begins with.
+//! Raft leader election: PreVote, RequestVote, and the adoption of the voters' most up-to-date log.
 
 use alloc::sync::Arc;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{Data, Process, ProcessSet, Value};
-use quorate_problems::{Applied, Payload};
+use quorate_problems::{LogOutput, Payload};
 
-use super::data::members::Members;
+use super::data::members::ClusterConfig;
 use super::{
-    ADOPT, ASK, COUNTS_NO, Cx, EMPTY, IGNORES, KEEPS_TERM, LEAD, LOG, LeaderState, Message,
-    MissingLog, NAMED, OFFER, ONE_HALF, OUTSIDE, Pace, Raft, Record, Role, SHORTEST, STALE, STAND,
-    STICK, TIMEOUT, TWICE, Timer, UNSTORED, UNSTUCK, VOTE, VoteRequest, WOULD,
+    ADOPT, ASK_NEW_MEMBERS, BECOME_LEADER, CAMPAIGN, COUNTS_NO, Cx, GRANT_PRE_VOTE, HeartbeatMode,
+    IGNORE_VOTE_REQUEST, IGNORES_OFFER, KEEPS_TERM, LOG_UP_TO_DATE, LOWEST_OFFER, LeaderState,
+    Message, NEW_MAJORITY_ONLY, NO_VOTE_LEASE, NON_VOTER_CAMPAIGNS, OFFER_LOG, PRE_VOTE, Raft,
+    Record, Role, STALE, TIMEOUT, Timer, UNSTORED_VOTE, VOTE, VOTES_EMPTY, VOTES_TWICE,
+    VoteRequest, VoterLogSuffix,
 };
 
-/// An election that waits for votes, or for words on whether there would be any.
+/// The state of a candidate that is collecting votes or pre-votes.
 #[derive(Clone, Data)]
 #[data(except(Debug))]
-pub struct Election<C: Payload = Value> {
-    /// True if it is only asked who would vote.
+pub struct CandidateState<C: Payload = Value> {
+    /// True while the candidate collects pre-votes (PreVote) instead of real votes.
     pre: bool,
-    /// True if the leader asked for this election.
-    called: bool,
-    /// The processes that were asked.
+    /// True if the leader triggered this election with TimeoutNow.
+    transfer: bool,
+    /// The processes that have been sent a vote request.
     asked: ProcessSet,
-    /// The processes that voted for this one.
+    /// The processes that have granted their vote.
     votes: ProcessSet,
-    /// The most up to date log that came with a vote, if it is ahead of the own one.
-    best: Option<Arc<MissingLog<C>>>,
+    /// The most up-to-date log received with a vote, if any is ahead of the candidate's.
+    best: Option<Arc<VoterLogSuffix<C>>>,
 }
 
-impl<C: Payload> Debug for Election<C> {
+impl<C: Payload> Debug for CandidateState<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let what = if self.pre { "would vote" } else { "votes" };
         write!(out, "{what} {:?}", self.votes)
     }
 }
 
-impl<C: Payload> Election<C> {
-    /// True if a vote of this process is waited for.
-    pub(super) fn counts(&self, voter: Process) -> bool {
+impl<C: Payload> CandidateState<C> {
+    /// Returns true if this is a real election in which `voter` has not yet voted for the
+    /// candidate.
+    pub(super) fn awaits_vote_of(&self, voter: Process) -> bool {
         !self.pre && !self.votes.contains(voter)
     }
 }
 
 impl<C: Payload> Raft<C> {
-    /// A leader was heard: expects its next word within so many times the usual time.
-    pub(super) fn expect_heartbeat(&mut self, beats: u32, cx: &mut Cx<'_, C>) {
-        (self.contact, self.beats) = (cx.config.check_quorum, beats);
-        let least = u64::from(cx.config.patience) * u64::from(beats);
-        // What is random comes on top when that time is over, if it makes a difference that it is.
-        let random = if self.contact { 0 } else { Self::draw(cx) };
-        cx.set_timer(Timer::Election, cx.config.beat_ticks * (least + random));
+    /// Restarts the election timer after a message from the leader, with the timeout stretched by
+    /// `multiplier`.
+    pub(super) fn expect_heartbeat(&mut self, multiplier: u32, cx: &mut Cx<'_, C>) {
+        (self.leader_recently_heard, self.timeout_multiplier) =
+            (cx.config.check_quorum, multiplier);
+        let least = u64::from(cx.config.election_timeout) * u64::from(multiplier);
+        // With CheckQuorum, the jitter is added only when the minimum timeout expires, since that
+        // expiry also allows voting again.
+        let random = if self.leader_recently_heard { 0 } else { Self::random_jitter(cx) };
+        cx.set_timer(Timer::Election, cx.config.heartbeat_interval_ticks * (least + random));
     }
 
-    /// Nobody is heard: stands for election after the least time and a random one on top, so that
-    /// two candidates part in the end.
+    /// Restarts the election timer while no leader is known. The timeout is randomised, so that
+    /// split votes eventually end. A removed server that may not campaign cancels the timer
+    /// instead.
     pub(super) fn reset_election_timer(&mut self, cx: &mut Cx<'_, C>) {
         if !self.may_campaign(cx) && self.is_removed(cx) {
             return self.stop_campaigning(cx);
         }
-        (self.contact, self.beats) = (false, 1);
-        let beats = u64::from(cx.config.patience) + Self::draw(cx);
-        cx.set_timer(Timer::Election, cx.config.beat_ticks * beats);
+        (self.leader_recently_heard, self.timeout_multiplier) = (false, 1);
+        let intervals = u64::from(cx.config.election_timeout) + Self::random_jitter(cx);
+        cx.set_timer(Timer::Election, cx.config.heartbeat_interval_ticks * intervals);
     }
 
-    /// A random number of beats.
-    fn draw(cx: &mut Cx<'_, C>) -> u64 {
-        cx.choose(cx.config.spread).into()
+    /// Returns a random addition to the election timeout, in heartbeat intervals.
+    fn random_jitter(cx: &mut Cx<'_, C>) -> u64 {
+        cx.choose(cx.config.election_jitter).into()
     }
 
-    pub(super) fn on_election_due(&mut self, cx: &mut Cx<'_, C>) {
-        if matches!(self.role, Role::Leader(_)) || self.beats == 0 {
+    pub(super) fn on_election_timeout(&mut self, cx: &mut Cx<'_, C>) {
+        if matches!(self.role, Role::Leader(_)) || self.timeout_multiplier == 0 {
             return;
         }
-        if self.sticks {
-            return cx.set_timer(Timer::Election, cx.config.beat_ticks);
+        if self.in_vote_lease {
+            return cx.set_timer(Timer::Election, cx.config.heartbeat_interval_ticks);
         }
-        if core::mem::take(&mut self.contact) {
-            let random = Self::draw(cx);
-            return cx.set_timer(Timer::Election, cx.config.beat_ticks * random);
+        if core::mem::take(&mut self.leader_recently_heard) {
+            let random = Self::random_jitter(cx);
+            return cx.set_timer(Timer::Election, cx.config.heartbeat_interval_ticks * random);
         }
         if !self.may_campaign(cx) {
             return self.find_leader(cx);
@@ -87,61 +94,78 @@ impl<C: Payload> Raft<C> {
         self.campaign(cx);
     }
 
-    /// True if a leader was heard a short while ago; one that speaks hears itself.
-    fn hears_leader(&self, cx: &Cx<'_, C>) -> bool {
-        let leads = matches!(&self.role, Role::Leader(lead) if !lead.is_silent());
-        cx.config.check_quorum && (self.contact || self.sticks || leads) && !cx.is_flawed(UNSTUCK)
+    /// Returns true if CheckQuorum is on and a leader was heard recently. A leader that is not
+    /// quiescent counts as hearing itself.
+    fn has_active_leader(&self, cx: &Cx<'_, C>) -> bool {
+        let leads = matches!(&self.role, Role::Leader(leader) if !leader.is_quiesced());
+        cx.config.check_quorum
+            && (self.leader_recently_heard || self.in_vote_lease || leads)
+            && !cx.has_mutation(NO_VOTE_LEASE)
     }
 
-    /// Sticks to the leader that is heard, or may have been before a crash, for the least time of
-    /// an election. Whatever it says later does not shorten that: its lease rests on it.
-    pub(super) fn stick(&mut self, cx: &mut Cx<'_, C>) {
-        if cx.config.lease && cx.config.check_quorum && !cx.is_flawed(UNSTUCK) {
-            self.sticks = true;
-            cx.set_timer(Timer::Stick, u64::from(cx.config.patience) * cx.config.beat_ticks);
+    /// If leases are enabled, blocks voting for the minimum election timeout, after hearing a
+    /// leader or after a restart. No later message shortens this period, because the leader's read
+    /// lease relies on it. Only the election of a leadership transfer bypasses it.
+    pub(super) fn start_vote_lease(&mut self, cx: &mut Cx<'_, C>) {
+        if cx.config.lease && cx.config.check_quorum && !cx.has_mutation(NO_VOTE_LEASE) {
+            self.in_vote_lease = true;
+            cx.set_timer(
+                Timer::VoteLease,
+                u64::from(cx.config.election_timeout) * cx.config.heartbeat_interval_ticks,
+            );
         }
     }
 
     pub(super) fn campaign(&mut self, cx: &mut Cx<'_, C>) {
         if cx.config.pre_vote {
-            cx.cite(ASK);
+            cx.cite(PRE_VOTE);
             self.request_votes((true, false), &ProcessSet::new(), cx);
         } else {
             self.start_election(false, &ProcessSet::new(), cx);
         }
     }
 
-    /// Stands for election; asks its members, and these too.
-    pub(super) fn start_election(&mut self, called: bool, others: &ProcessSet, cx: &mut Cx<'_, C>) {
-        cx.cite(STAND);
+    /// Increments the term, votes for itself, and requests votes from the members and from
+    /// `others`.
+    pub(super) fn start_election(
+        &mut self,
+        transfer: bool,
+        others: &ProcessSet,
+        cx: &mut Cx<'_, C>,
+    ) {
+        cx.cite(CAMPAIGN);
         self.leader = None;
         self.term = self.term.saturating_add(1);
         cx.persist(Record::Term(self.term, Some(cx.me)));
-        self.request_votes((false, called), others, cx);
+        self.request_votes((false, transfer), others, cx);
     }
 
     fn request_votes(
         &mut self,
-        (pre, called): (bool, bool),
+        (pre, transfer): (bool, bool),
         others: &ProcessSet,
         cx: &mut Cx<'_, C>,
     ) {
         let (asked, votes) = (ProcessSet::new(), [cx.me].into_iter().collect());
-        self.role = Role::Candidate(Election { pre, called, asked, votes, best: None });
-        self.ask(self.active.members.all().chain(others.iter()).collect(), cx);
+        self.role = Role::Candidate(CandidateState { pre, transfer, asked, votes, best: None });
+        self.send_vote_requests(
+            self.active_config.members.all().chain(others.iter()).collect(),
+            cx,
+        );
         self.reset_election_timer(cx);
         self.count_votes(cx);
     }
 
-    /// As a candidate, asks those whom it has not asked yet; whether there were any.
-    fn ask(&mut self, whom: ProcessSet, cx: &mut Cx<'_, C>) -> bool {
+    /// Sends a vote request to each of `recipients` that has not had one. Returns true if it sent
+    /// any.
+    fn send_vote_requests(&mut self, recipients: ProcessSet, cx: &mut Cx<'_, C>) -> bool {
         let Role::Candidate(election) = &mut self.role else { return false };
-        let (pre, called, me) = (election.pre, election.called, cx.me);
+        let (pre, transfer, me) = (election.pre, election.transfer, cx.me);
         let term = if pre { self.term.saturating_add(1) } else { self.term };
         let request =
-            VoteRequest { term, pre, called, last: cx.stable().last(), commit: self.commit };
+            VoteRequest { term, pre, transfer, last: cx.stable().last(), commit: self.commit };
         let mut any = false;
-        for other in whom.iter().filter(|other| *other != me) {
+        for other in recipients.iter().filter(|other| *other != me) {
             if election.asked.insert(other) {
                 any = true;
                 cx.send(other, Message::RequestVote(request));
@@ -150,17 +174,17 @@ impl<C: Payload> Raft<C> {
         any
     }
 
-    /// Who asks for a vote, and is up to date, may be a member of whom a candidate's own log does
-    /// not know yet.
+    /// Asks a rival candidate with a more up-to-date log for its vote, since it may be a member
+    /// that is missing from the local configuration.
     fn request_vote_back(&mut self, from: Process, request: VoteRequest, cx: &mut Cx<'_, C>) {
-        let ahead = cx.config.pull && request.last > cx.stable().last();
-        if ahead && self.ask([from].into_iter().collect(), cx) {
-            cx.cite(NAMED);
+        let ahead = cx.config.pull_log && request.last > cx.stable().last();
+        if ahead && self.send_vote_requests([from].into_iter().collect(), cx) {
+            cx.cite(ASK_NEW_MEMBERS);
         }
     }
 
-    /// The question whether one would vote. Nothing changes by it, but that who asks misses a
-    /// leader: one that is silent speaks again, and who expects nothing waits for it.
+    /// Answers a PreVote without changing term or vote. The request shows that the sender hears no
+    /// leader, so it also ends quiescence.
     pub(super) fn on_request_pre_vote(
         &mut self,
         from: Process,
@@ -171,30 +195,33 @@ impl<C: Payload> Raft<C> {
             return;
         }
         self.on_leader_missing(cx);
-        let granted =
-            request.term > self.term && !self.hears_leader(cx) && self.may_vote_by_log(request, cx);
+        let granted = request.term > self.term
+            && !self.has_active_leader(cx)
+            && self.may_vote_by_log(request, cx);
         let term = if granted { request.term } else { self.term };
         if granted {
-            cx.cite(WOULD);
+            cx.cite(GRANT_PRE_VOTE);
         }
-        let missing = if granted { self.missing(request, cx) } else { None };
+        let missing = if granted { self.missing_log(request, cx) } else { None };
         cx.send(from, Message::Vote { term, pre: true, granted, missing });
         self.request_vote_back(from, request, cx);
     }
 
-    /// Somebody misses a leader: one that is silent speaks again, and who expects nothing waits.
+    /// Ends quiescence because some server hears no leader: a leader resumes its heartbeats, and a
+    /// follower restarts its election timer.
     pub(super) fn on_leader_missing(&mut self, cx: &mut Cx<'_, C>) {
-        if matches!(&self.role, Role::Leader(lead) if lead.is_silent()) {
+        if matches!(&self.role, Role::Leader(leader) if leader.is_quiesced()) {
             self.wake(cx);
-            self.send_heartbeats(Pace::Idle(1), cx);
-        } else if self.beats == 0 {
+            self.send_heartbeats(HeartbeatMode::Idle(1), cx);
+        } else if self.timeout_multiplier == 0 {
             self.reset_election_timer(cx);
         }
     }
 
-    /// True if the log is that of a new member, which has not caught up: no vote rests on it.
+    /// Returns true if this server joined with an empty log and has not caught up, so that it must
+    /// not vote.
     fn is_catching_up(&self, cx: &Cx<'_, C>) -> bool {
-        !cx.stable().is_whole() && !cx.is_flawed(EMPTY)
+        !cx.stable().is_log_complete() && !cx.has_mutation(VOTES_EMPTY)
     }
 
     pub(super) fn on_request_vote(
@@ -211,20 +238,21 @@ impl<C: Payload> Raft<C> {
             return self.refuse_vote(from, request, cx);
         }
         let later = request.term > self.term;
-        if !request.called && (self.sticks || (later && self.hears_leader(cx))) {
-            return cx.cite(STICK);
+        if !request.transfer && (self.in_vote_lease || (later && self.has_active_leader(cx))) {
+            return cx.cite(IGNORE_VOTE_REQUEST);
         }
         let voted_for = if later { None } else { cx.stable().voted_for };
-        let free = voted_for.is_none_or(|voted_for| voted_for == from) || cx.is_flawed(TWICE);
-        let suits = self.may_vote_by_log(request, cx);
-        let granted = free && suits;
-        let stored = Some(from).filter(|_| granted && !cx.is_flawed(UNSTORED));
+        let can_vote =
+            voted_for.is_none_or(|voted_for| voted_for == from) || cx.has_mutation(VOTES_TWICE);
+        let log_ok = self.may_vote_by_log(request, cx);
+        let granted = can_vote && log_ok;
+        let stored = Some(from).filter(|_| granted && !cx.has_mutation(UNSTORED_VOTE));
         if later || (stored.is_some() && voted_for.is_none()) {
             self.enter_term(request.term, stored, cx);
         }
         if !granted {
-            if !suits {
-                cx.cite(LOG);
+            if !log_ok {
+                cx.cite(LOG_UP_TO_DATE);
             }
             return self.refuse_vote(from, request, cx);
         }
@@ -233,7 +261,7 @@ impl<C: Payload> Raft<C> {
             self.role = Role::Follower;
         }
         self.reset_election_timer(cx);
-        let missing = self.missing(request, cx);
+        let missing = self.missing_log(request, cx);
         cx.send(from, Message::Vote { term: request.term, pre: false, granted, missing });
     }
 
@@ -243,23 +271,37 @@ impl<C: Payload> Raft<C> {
         self.request_vote_back(from, request, cx);
     }
 
-    /// What a candidate's log lacks. What it knows to be committed is in every log that is more
-    /// up to date than its own.
-    fn missing(&self, request: VoteRequest, cx: &Cx<'_, C>) -> Option<Arc<MissingLog<C>>> {
+    /// Returns the entries that the candidate may lack. Those up to its commit index are omitted,
+    /// since every more up-to-date log has the same ones. The answer to a PreVote holds only the
+    /// last entry id and the cluster configuration.
+    ///
+    /// Returns `None` if the candidate's log is at least as up to date, or if this server is a
+    /// witness.
+    fn missing_log(&self, request: VoteRequest, cx: &Cx<'_, C>) -> Option<Arc<VoterLogSuffix<C>>> {
         let (stable, last) = (cx.stable(), cx.stable().last());
         if last <= request.last || cx.config.is_witness(cx.me) {
             return None;
         }
-        cx.cite(OFFER);
-        let active = self.config_through(last.index, cx);
+        cx.cite(OFFER_LOG);
+        let active = self.config_at(last.index, cx);
         if request.pre {
-            return Some(Arc::new(MissingLog { last, active, ..MissingLog::default() }));
+            return Some(Arc::new(VoterLogSuffix {
+                last,
+                active_config: active,
+                ..VoterLogSuffix::default()
+            }));
         }
-        let snapshot = Some(&stable.snapshot).filter(|state| state.last.index > request.commit);
-        let through = snapshot.map_or(request.commit, |state| state.last.index);
+        let snapshot = Some(&stable.snapshot).filter(|taken| taken.last.index > request.commit);
+        let through = snapshot.map_or(request.commit, |taken| taken.last.index);
         let first = through.saturating_add(1);
-        let entries = stable.from(first).into();
-        Some(Arc::new(MissingLog { last, active, snapshot: snapshot.cloned(), first, entries }))
+        let entries = stable.entries_from(first).into();
+        Some(Arc::new(VoterLogSuffix {
+            last,
+            active_config: active,
+            snapshot: snapshot.cloned(),
+            first,
+            entries,
+        }))
     }
 
     pub(super) fn on_vote(
@@ -267,26 +309,26 @@ impl<C: Payload> Raft<C> {
         from: Process,
         (term, pre): (u32, bool),
         granted: bool,
-        missing: Option<Arc<MissingLog<C>>>,
+        missing: Option<Arc<VoterLogSuffix<C>>>,
         cx: &mut Cx<'_, C>,
     ) {
-        if !granted && term > self.term && !(pre && cx.is_flawed(KEEPS_TERM)) {
+        if !granted && term > self.term && !(pre && cx.has_mutation(KEEPS_TERM)) {
             return self.enter_term(term, None, cx);
         }
-        let granted = granted || (cx.is_flawed(COUNTS_NO) && term == self.term);
+        let granted = granted || (cx.has_mutation(COUNTS_NO) && term == self.term);
         let Role::Candidate(election) = &mut self.role else { return };
         let asked = if pre { self.term.saturating_add(1) } else { self.term };
         if !granted || pre != election.pre || term != asked || !election.votes.insert(from) {
             return;
         }
-        let lowest = cx.is_flawed(SHORTEST);
+        let lowest = cx.has_mutation(LOWEST_OFFER);
         if let Some(missing) = missing
             && election.best.as_ref().is_none_or(|best| (missing.last > best.last) != lowest)
         {
-            let named = missing.active.members.clone();
+            let config = missing.active_config.members.clone();
             election.best = Some(missing);
-            if self.ask(named.all().collect(), cx) {
-                cx.cite(NAMED);
+            if self.send_vote_requests(config.all().collect(), cx) {
+                cx.cite(ASK_NEW_MEMBERS);
             }
         }
         self.count_votes(cx);
@@ -294,13 +336,13 @@ impl<C: Payload> Raft<C> {
 
     fn count_votes(&mut self, cx: &mut Cx<'_, C>) {
         let Role::Candidate(election) = &self.role else { return };
-        let members = self.members_by(election.best.as_deref(), cx);
+        let members = self.effective_members(election.best.as_deref(), cx);
         let has = |p| election.votes.contains(p);
-        let one_half = cx.is_flawed(ONE_HALF);
-        if !members.is_quorum(&|voters| cx.config.electors(voters), one_half, has) {
+        let new_half_only = cx.has_mutation(NEW_MAJORITY_ONLY);
+        if !members.is_quorum(&|voters| cx.config.election_quorum(voters), new_half_only, has) {
             return;
         }
-        if !members.votes(cx.me) && cx.config.pull && !cx.is_flawed(OUTSIDE) {
+        if !members.is_voter(cx.me) && cx.config.pull_log && !cx.has_mutation(NON_VOTER_CAMPAIGNS) {
             self.role = Role::Follower;
             return self.stop_campaigning(cx);
         }
@@ -310,44 +352,49 @@ impl<C: Payload> Raft<C> {
             return self.start_election(false, &asked, cx);
         }
         let best = election.best.take();
-        self.adopt(best, cx);
-        self.lead(cx);
+        self.adopt_log(best, cx);
+        self.become_leader(cx);
     }
 
-    /// Who the members are by the log that one would lead with. A quorum is one of these: it is as
-    /// if who has that log had stood.
-    fn members_by(&self, best: Option<&MissingLog<C>>, cx: &Cx<'_, C>) -> Arc<Members> {
-        let missing = best.filter(|_| !cx.is_flawed(IGNORES));
-        missing.map_or(&self.active, |missing| &missing.active).members.clone()
+    /// Returns the configuration of the log that the candidate would lead with. Votes are counted
+    /// in that configuration, as if the owner of that log were the candidate.
+    fn effective_members(
+        &self,
+        best: Option<&VoterLogSuffix<C>>,
+        cx: &Cx<'_, C>,
+    ) -> Arc<ClusterConfig> {
+        let missing = best.filter(|_| !cx.has_mutation(IGNORES_OFFER));
+        missing.map_or(&self.active_config, |missing| &missing.active_config).members.clone()
     }
 
-    /// Makes the most up to date log of a quorum the own one.
-    fn adopt(&mut self, best: Option<Arc<MissingLog<C>>>, cx: &mut Cx<'_, C>) {
-        let Some(missing) = best.filter(|_| !cx.is_flawed(IGNORES)) else { return };
+    /// Replaces the local log with the most up-to-date log of the voters, if one is ahead of it.
+    fn adopt_log(&mut self, best: Option<Arc<VoterLogSuffix<C>>>, cx: &mut Cx<'_, C>) {
+        let Some(missing) = best.filter(|_| !cx.has_mutation(IGNORES_OFFER)) else { return };
         cx.cite(ADOPT);
         if let Some(snapshot) = &missing.snapshot {
-            self.install(snapshot, cx);
+            self.install_snapshot(snapshot, cx);
         }
         let last = cx.stable().last().index;
         if missing.first > self.commit && missing.first <= last.saturating_add(1) {
-            self.put(missing.first, missing.entries.clone(), cx);
+            self.replace_entries(missing.first, missing.entries.clone(), cx);
             self.update_config(missing.first, cx);
         }
     }
 
-    fn lead(&mut self, cx: &mut Cx<'_, C>) {
-        cx.cite(LEAD);
+    fn become_leader(&mut self, cx: &mut Cx<'_, C>) {
+        cx.cite(BECOME_LEADER);
         cx.cancel_timer(Timer::Election);
         let stable = cx.stable();
         let first = stable.last().index.saturating_add(1);
-        let open = stable.from(self.commit.saturating_add(1)).iter();
+        let open = stable.entries_from(self.commit.saturating_add(1)).iter();
         let open = open.filter_map(|entry| entry.batch.as_ref());
-        let (size, members) = (cx.group.size(), &self.active.members);
-        self.role = Role::Leader(LeaderState::new(size, members, first, &self.done, open));
+        let (size, members) = (cx.group.size(), &self.active_config.members);
+        self.role =
+            Role::Leader(LeaderState::new(size, members, first, &self.applied_commands, open));
         self.leader = Some(cx.me);
-        cx.output(Applied::Leads { term: self.term });
-        self.open_term(cx);
-        self.read_again(cx);
-        self.repeat_change(cx);
+        cx.output(LogOutput::Leads { term: self.term });
+        self.start_term(cx);
+        self.request_read_index(cx);
+        self.send_pending_change(cx);
     }
 }

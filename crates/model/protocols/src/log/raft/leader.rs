@@ -1,4 +1,5 @@
-//! The leader's work: what it sends, and what comes back.
+//! The leader's side of Raft log replication: AppendEntries, replies, heartbeats, CheckQuorum and
+//! quiescence.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -7,91 +8,95 @@ use core::fmt::{self, Debug};
 use quorate_kernel::{Data, Process, ProcessSet, Value};
 use quorate_problems::Payload;
 
-use super::data::members::Members;
-use super::data::pending::{PendingChange, RefusedChange};
-use super::reads::Waiting;
-use super::transfer::Transfer;
+use super::data::members::ClusterConfig;
+use super::data::pending::{PendingMembershipChange, RefusedMembershipChange};
+use super::reads::PendingRead;
+use super::transfer::LeadershipTransfer;
 use super::{
-    ANY_SESSION, APPEND, AppendEntries, BACK, BEAT, Batch, Cx, Done, Entry, GOES_BACK, LogId,
-    MATCH, Message, OLD_LEASE, Pace, QUORUM, REPEAT, REST, Raft, ReplyTo, Role, SEND, Timer,
-    UNHEARD,
+    ANY_SESSION, APPEND, AppendEntries, AppliedCommands, CHECK_QUORUM, CommandBatch, Cx, GOES_BACK,
+    HEARTBEAT, HeartbeatMode, LOWER_NEXT_INDEX, LogEntry, LogId, MATCH, Message, NO_CHECK_QUORUM,
+    OLD_LEASE, QUIESCE, RETRANSMIT, Raft, ReplyTag, Role, SEND_SNAPSHOT, Timer,
 };
-use crate::log::batch::Queue;
-use crate::log::pace::{SOON, beats};
+use crate::log::batch::ProposalQueue;
+use crate::log::heartbeat_backoff::{IDLE_HEARTBEATS_BEFORE_BACKOFF, backoff_intervals};
 
-/// What a leader knows of a follower.
+/// The leader's record of one follower's replication progress.
 #[derive(Clone, Default, Data)]
-pub struct Progress {
-    /// Through which index its log is the leader's.
+pub struct FollowerProgress {
+    /// matchIndex: the highest index at which the follower's log is known to match the leader's.
     pub(super) match_index: u64,
-    /// The index of what is sent next.
-    pub(super) next: u64,
-    /// True if one message at a time is sent, until it is known where the logs agree.
+    /// nextIndex: the index of the next entry to send.
+    pub(super) next_index: u64,
+    /// True while the leader sends one message at a time, to find where the logs match.
     pub(super) probing: bool,
-    /// What its answers are bound to: its membership, and the last round that it answered.
-    pub(super) reply_to: ReplyTo,
-    /// True if anything is sent to it: it is a member, or is to be one.
-    pub(super) linked: bool,
+    /// The follower's membership number (assigned anew each time that it joins), and the latest
+    /// heartbeat round that it has answered.
+    pub(super) reply_to: ReplyTag,
+    /// True if the leader replicates to this process, because it is a member or is being added.
+    pub(super) tracked: bool,
 }
 
-impl Progress {
-    /// One of which nothing is known yet, in a membership with this number.
-    pub(super) fn anew(session: u64, next: u64) -> Self {
-        let reply_to = ReplyTo { session, round: 0 };
-        Self { match_index: 0, next, probing: true, reply_to, linked: true }
+impl FollowerProgress {
+    /// Returns the progress of a newly added follower, whose log is unknown.
+    pub(super) fn new_member(membership: u64, next: u64) -> Self {
+        let reply_to = ReplyTag { membership, round: 0 };
+        Self { match_index: 0, next_index: next, probing: true, reply_to, tracked: true }
     }
 
-    /// True if an answer is one of its membership.
-    fn takes(&self, reply_to: ReplyTo) -> bool {
-        self.linked && reply_to.session == self.reply_to.session
+    /// Returns true if the leader replicates to this follower and a reply carries the follower's
+    /// current membership number, so that it does not predate a removal.
+    fn accepts_reply(&self, reply_to: ReplyTag) -> bool {
+        self.tracked && reply_to.membership == self.reply_to.membership
     }
 }
 
-/// What a leader keeps.
+/// The volatile state of a Raft leader.
 #[derive(Clone, Data)]
 #[data(except(Debug))]
 pub struct LeaderState<C: Payload = Value> {
-    /// The index of its first entry.
-    pub(super) first: u64,
-    /// Commands that wait to be appended.
-    pub(super) queue: Queue<C>,
-    /// True if what waits is appended soon, even if it is less than a batch.
-    gathers: bool,
-    pub(super) progress: Vec<Progress>,
-    /// The last index of every message that is under way.
-    pub(super) flights: Vec<u64>,
-    /// The last index when one said last that one leads.
-    mark: u64,
-    /// The processes that have answered since then.
-    heard: ProcessSet,
-    /// How often in a row that was no quorum.
-    missed: u32,
-    /// The processes that have applied everything.
-    rested: ProcessSet,
-    /// How often the others were asked whether they have.
-    asked: u32,
-    /// True if one has fallen silent.
-    silent: bool,
-    /// The last round of questions whether one still leads.
+    /// The index of the first entry of the leader's term.
+    pub(super) first_index: u64,
+    /// The client commands that wait at the leader to be appended to the log.
+    pub(super) queue: ProposalQueue<C>,
+    /// True while the linger timer runs, after which a partial batch is appended.
+    lingering: bool,
+    pub(super) progress: Vec<FollowerProgress>,
+    /// The last index of each appended batch that is not yet committed.
+    pub(super) in_flight: Vec<u64>,
+    /// The last log index at the time of the previous heartbeat.
+    last_at_heartbeat: u64,
+    /// The followers that have replied since the previous heartbeat.
+    recently_active: ProcessSet,
+    /// The number of consecutive heartbeat intervals without replies from a quorum.
+    missed_quorum_checks: u32,
+    /// The followers that have reported applying the whole log.
+    caught_up: ProcessSet,
+    /// The number of consecutive idle heartbeats, which determines their backoff.
+    idle_heartbeats: u32,
+    /// True while the leader sends no heartbeats.
+    quiesced: bool,
+    /// The latest heartbeat round for confirming leadership, on which reads and the lease rely.
     pub(super) round: u64,
-    /// Reads that wait for a round.
-    pub(super) reads: Vec<Waiting>,
-    /// To whom leadership is to be handed over.
-    pub(super) transfer: Option<Transfer>,
-    /// True if voters may no longer stick to this leader.
-    pub(super) no_lease: bool,
-    /// The number of memberships that have begun in this term.
-    pub(super) sessions: u64,
-    /// The change of the members that is asked for.
-    pub(super) pending: Option<PendingChange>,
-    /// Those that were refused, the last of each process.
-    pub(super) refused: Vec<RefusedChange>,
+    /// The reads that wait for a quorum to answer their heartbeat round.
+    pub(super) reads: Vec<PendingRead>,
+    /// The leadership transfer in progress, if any.
+    pub(super) transfer: Option<LeadershipTransfer>,
+    /// True if the leader must not serve reads from its lease, because voters may already elect
+    /// another leader.
+    pub(super) lease_revoked: bool,
+    /// The last membership number that the leader assigned in this term. Each newly added follower
+    /// gets the next one, so that its older replies can be ignored.
+    pub(super) last_membership: u64,
+    /// The requested membership change that is not yet in the log.
+    pub(super) pending: Option<PendingMembershipChange>,
+    /// The last refused membership change of each client.
+    pub(super) refused: Vec<RefusedMembershipChange>,
 }
 
-/// The state that the paper gives a leader.
+/// Prints the leader state that the paper defines: nextIndex and matchIndex.
 impl<C: Payload> Debug for LeaderState<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let next: Vec<u64> = self.progress.iter().map(|one| one.next).collect();
+        let next: Vec<u64> = self.progress.iter().map(|one| one.next_index).collect();
         let matched: Vec<u64> = self.progress.iter().map(|one| one.match_index).collect();
         write!(out, "nextIndex {next:?}, matchIndex {matched:?}")
     }
@@ -100,126 +105,136 @@ impl<C: Payload> Debug for LeaderState<C> {
 impl<C: Payload> LeaderState<C> {
     pub(super) fn new<'a>(
         size: usize,
-        members: &Members,
+        members: &ClusterConfig,
         first: u64,
-        done: &Done,
-        log: impl Iterator<Item = &'a Batch<C>>,
+        done: &AppliedCommands,
+        log: impl Iterator<Item = &'a CommandBatch<C>>,
     ) -> Self {
         let progress = |at| {
-            let linked = members.has(Process(at as u16));
-            Progress { next: first, linked, ..Progress::default() }
+            let tracked = members.contains(Process(at as u16));
+            FollowerProgress { next_index: first, tracked, ..FollowerProgress::default() }
         };
         Self {
-            first,
-            queue: Queue::after(done, log),
-            gathers: false,
+            first_index: first,
+            queue: ProposalQueue::after(done, log),
+            lingering: false,
             progress: (0..size).map(progress).collect(),
-            flights: Vec::new(),
-            mark: 0,
-            heard: ProcessSet::new(),
-            missed: 0,
-            rested: ProcessSet::new(),
-            asked: 0,
-            silent: true,
+            in_flight: Vec::new(),
+            last_at_heartbeat: 0,
+            recently_active: ProcessSet::new(),
+            missed_quorum_checks: 0,
+            caught_up: ProcessSet::new(),
+            idle_heartbeats: 0,
+            quiesced: true,
             round: 0,
             reads: Vec::new(),
             transfer: None,
-            no_lease: false,
-            sessions: 0,
+            lease_revoked: false,
+            last_membership: 0,
             pending: None,
             refused: Vec::new(),
         }
     }
 
-    /// True if it speaks at every beat.
-    pub(super) fn is_quick(&self) -> bool {
-        beats(self.asked) == 1
+    /// Returns true if the heartbeats are not backed off.
+    pub(super) fn has_normal_interval(&self) -> bool {
+        backoff_intervals(self.idle_heartbeats) == 1
     }
 
-    /// After a silence or long pauses: what was answered before says nothing of now, if voters'
-    /// words are used. That takes two rounds, since one before the last is recent.
-    fn start_membership(&mut self, lease: bool) {
+    /// If `lease` is set, invalidates the leader's read lease after heartbeats were stopped or
+    /// backed off. It skips two heartbeat rounds, because replies to the previous round also count
+    /// as recent.
+    fn expire_lease(&mut self, lease: bool) {
         self.round += if lease { 2 } else { 0 };
     }
 
-    /// True if it expects nothing of anybody.
-    pub(super) fn is_silent(&self) -> bool {
-        self.silent
+    /// Returns true if the leader has stopped its heartbeats.
+    pub(super) fn is_quiesced(&self) -> bool {
+        self.quiesced
     }
 }
 
 impl<C: Payload> Raft<C> {
-    /// Begins the term with an entry that does nothing, and what waits.
-    pub(super) fn open_term(&mut self, cx: &mut Cx<'_, C>) {
+    /// Appends the no-op entry that starts the term, followed by as many waiting commands as fit in
+    /// one message.
+    pub(super) fn start_term(&mut self, cx: &mut Cx<'_, C>) {
         let session = self.session(cx);
-        let Role::Leader(lead) = &mut self.role else { return };
+        let Role::Leader(leader) = &mut self.role else { return };
         let stable = cx.stable();
-        let own = lead.queue.take((cx.me, session), &stable.own, stable.number);
+        let own =
+            leader.queue.take((cx.me, session), &stable.own_commands, stable.last_sequence_number);
         let batches = core::iter::once(None).chain(own.map(Some));
-        let entries = batches.map(|batch| Entry::of(self.term, batch)).collect();
+        let entries = batches.map(|batch| LogEntry::with_batch(self.term, batch)).collect();
         self.append(entries, cx);
         if session.is_none() && self.has_pending(cx) {
-            self.ask_session(cx);
+            self.request_session(cx);
         }
     }
 
-    /// Appends what waits if it makes a batch; if not, waits for more.
-    pub(super) fn gather(&mut self, cx: &mut Cx<'_, C>) {
-        let Role::Leader(lead) = &mut self.role else { return };
-        let waiting = lead.queue.waiting(cx.me, cx.stable().number);
+    /// Appends the waiting commands if they fill a batch. Otherwise starts the linger timer, if any
+    /// command waits and the timer is not yet running.
+    pub(super) fn flush_or_linger(&mut self, cx: &mut Cx<'_, C>) {
+        let Role::Leader(leader) = &mut self.role else { return };
+        let waiting = leader.queue.waiting(cx.me, cx.stable().last_sequence_number);
         if waiting >= cx.config.batch as usize {
             return self.flush(cx);
         }
-        if waiting > 0 && !lead.gathers {
-            lead.gathers = true;
-            cx.set_timer(Timer::Gather, cx.config.linger_ticks);
+        if waiting > 0 && !leader.lingering {
+            leader.lingering = true;
+            cx.set_timer(Timer::Linger, cx.config.linger_ticks);
         }
     }
 
-    /// Appends what waits, unless enough is under way.
+    /// Appends waiting commands until none is left or the in-flight window is full. Does nothing
+    /// during a leadership transfer.
     pub(super) fn flush(&mut self, cx: &mut Cx<'_, C>) {
         loop {
-            let Role::Leader(lead) = &mut self.role else { return };
-            if core::mem::take(&mut lead.gathers) {
-                cx.cancel_timer(Timer::Gather);
+            let Role::Leader(leader) = &mut self.role else { return };
+            if core::mem::take(&mut leader.lingering) {
+                cx.cancel_timer(Timer::Linger);
             }
-            let full = lead.flights.len() >= usize::from(cx.config.window);
-            let waiting = lead.queue.waiting(cx.me, cx.stable().number);
-            if full || waiting == 0 || lead.transfer.is_some() {
+            let full = leader.in_flight.len() >= usize::from(cx.config.window);
+            let waiting = leader.queue.waiting(cx.me, cx.stable().last_sequence_number);
+            if full || waiting == 0 || leader.transfer.is_some() {
                 return;
             }
             let session = self.session(cx);
-            let Role::Leader(lead) = &mut self.role else { return };
+            let Role::Leader(leader) = &mut self.role else { return };
             let stable = cx.stable();
-            let batches = lead.queue.take((cx.me, session), &stable.own, stable.number);
+            let batches = leader.queue.take(
+                (cx.me, session),
+                &stable.own_commands,
+                stable.last_sequence_number,
+            );
             if batches.len() == 0 {
                 return;
             }
             cx.cite(APPEND);
             let term = self.term;
-            let entries = batches.map(|batch| Entry::of(term, Some(batch))).collect();
+            let entries = batches.map(|batch| LogEntry::with_batch(term, Some(batch))).collect();
             self.append(entries, cx);
         }
     }
 
-    /// Appends entries, and sends them to all that have what comes before, stored or under way.
-    pub(super) fn append(&mut self, entries: Arc<[Entry<C>]>, cx: &mut Cx<'_, C>) {
+    /// Appends entries to the log, and sends them to each follower that has been sent all earlier
+    /// entries and is not being probed.
+    pub(super) fn append(&mut self, entries: Arc<[LogEntry<C>]>, cx: &mut Cx<'_, C>) {
         let (term, prev) = (self.term, cx.stable().last());
         let first = prev.index.saturating_add(1);
         let last = prev.index.saturating_add(entries.len() as u64);
-        self.put(first, entries.clone(), cx);
+        self.replace_entries(first, entries.clone(), cx);
         self.update_config(first, cx);
-        let Role::Leader(lead) = &mut self.role else { return };
-        lead.flights.push(last);
-        let (commit, round) = (self.commit, lead.round);
+        let Role::Leader(leader) = &mut self.role else { return };
+        leader.in_flight.push(last);
+        let (commit, round) = (self.commit, leader.round);
         for other in cx.group.others(cx.me) {
-            let progress = &mut lead.progress[other.index()];
-            if !progress.linked || progress.probing || progress.next != first {
+            let progress = &mut leader.progress[other.index()];
+            if !progress.tracked || progress.probing || progress.next_index != first {
                 continue;
             }
-            progress.next = last.saturating_add(1);
-            let reply_to = ReplyTo { round, ..progress.reply_to };
-            let (entries, pace) = (Self::entries_for(other, &entries, cx), Pace::Busy);
+            progress.next_index = last.saturating_add(1);
+            let reply_to = ReplyTag { round, ..progress.reply_to };
+            let (entries, mode) = (Self::entries_for(other, &entries, cx), HeartbeatMode::Busy);
             cx.send(
                 other,
                 Message::AppendEntries(AppendEntries {
@@ -228,7 +243,7 @@ impl<C: Payload> Raft<C> {
                     prev,
                     entries,
                     commit,
-                    pace,
+                    pace: mode,
                 }),
             );
         }
@@ -236,74 +251,89 @@ impl<C: Payload> Raft<C> {
         self.advance_commit(cx);
     }
 
-    /// Sends a follower what comes next, as much as goes into one message; the state if that is
-    /// gone.
+    /// Sends a follower one message of entries from its next index on, or the snapshot if those
+    /// entries are compacted.
     pub(super) fn send_entries(&mut self, to: Process, cx: &mut Cx<'_, C>) {
-        let Role::Leader(lead) = &mut self.role else { return };
-        let progress = &mut lead.progress[to.index()];
-        let (term, reply_to) = (self.term, ReplyTo { round: lead.round, ..progress.reply_to });
+        let Role::Leader(leader) = &mut self.role else { return };
+        let progress = &mut leader.progress[to.index()];
+        let (term, reply_to) = (self.term, ReplyTag { round: leader.round, ..progress.reply_to });
         let stable = cx.stable();
         let Some(prev) = stable
-            .mark(progress.next.saturating_sub(1))
+            .log_id(progress.next_index.saturating_sub(1))
             .filter(|prev| prev.index >= stable.snapshot.last.index)
         else {
-            cx.cite(SEND);
+            cx.cite(SEND_SNAPSHOT);
             let snapshot = Self::snapshot_for(to, cx);
-            progress.next = snapshot.last.index.saturating_add(1);
+            progress.next_index = snapshot.last.index.saturating_add(1);
             progress.probing = true;
             return cx.send(to, Message::InstallSnapshot { term, reply_to, snapshot });
         };
-        let entries = Self::entries_for(to, &stable.chunk(progress.next, cx.config.chunk), cx);
+        let entries = Self::entries_for(
+            to,
+            &stable.chunk(progress.next_index, cx.config.max_commands_per_message),
+            cx,
+        );
         if !progress.probing {
-            progress.next = progress.next.saturating_add(entries.len() as u64);
+            progress.next_index = progress.next_index.saturating_add(entries.len() as u64);
         }
-        let (commit, pace) = (self.commit, Pace::Busy);
+        let (commit, mode) = (self.commit, HeartbeatMode::Busy);
         cx.send(
             to,
-            Message::AppendEntries(AppendEntries { term, reply_to, prev, entries, commit, pace }),
+            Message::AppendEntries(AppendEntries {
+                term,
+                reply_to,
+                prev,
+                entries,
+                commit,
+                pace: mode,
+            }),
         );
     }
 
     pub(super) fn on_append_accepted(
         &mut self,
         from: Process,
-        reply_to: ReplyTo,
+        reply_to: ReplyTag,
         (through, applied): (u64, u64),
         cx: &mut Cx<'_, C>,
     ) {
-        let Role::Leader(lead) = &mut self.role else { return };
+        let Role::Leader(leader) = &mut self.role else { return };
         let last = cx.stable().last().index;
-        let progress = &mut lead.progress[from.index()];
-        if !progress.takes(reply_to) && !cx.is_flawed(ANY_SESSION) {
+        let progress = &mut leader.progress[from.index()];
+        if !progress.accepts_reply(reply_to) && !cx.has_mutation(ANY_SESSION) {
             return;
         }
         cx.cite(MATCH);
-        lead.heard.insert(from);
-        progress.reply_to.round = progress.reply_to.round.max(reply_to.round.min(lead.round));
+        leader.recently_active.insert(from);
+        progress.reply_to.round = progress.reply_to.round.max(reply_to.round.min(leader.round));
         let late = progress.match_index < last && through >= last && self.commit == last;
-        let (known, next) =
-            if cx.is_flawed(GOES_BACK) { (0, 0) } else { (progress.match_index, progress.next) };
+        let (known, next) = if cx.has_mutation(GOES_BACK) {
+            (0, 0)
+        } else {
+            (progress.match_index, progress.next_index)
+        };
         progress.match_index = known.max(through.min(last));
-        let found = progress.probing && progress.match_index.saturating_add(1) >= progress.next;
+        let found =
+            progress.probing && progress.match_index.saturating_add(1) >= progress.next_index;
         if found {
             progress.probing = false;
         }
-        progress.next = next.max(progress.match_index.saturating_add(1));
-        let lacks = !progress.probing && progress.next <= last;
+        progress.next_index = next.max(progress.match_index.saturating_add(1));
+        let lacks = !progress.probing && progress.next_index <= last;
         let ahead = progress.match_index > self.commit;
         if applied == last && self.commit == last {
-            lead.rested.insert(from);
+            leader.caught_up.insert(from);
         }
         if lacks {
             self.send_entries(from, cx);
         }
-        self.work(cx);
+        self.advance_membership(cx);
         if ahead {
             self.advance_commit(cx);
         } else if late && applied < last && self.is_idle(cx) {
-            self.send_heartbeat(from, Pace::Idle(1), cx);
+            self.send_heartbeat(from, HeartbeatMode::Idle(1), cx);
         }
-        self.confirm(cx);
+        self.confirm_reads(cx);
         self.send_timeout_now(cx);
         self.quiesce_if_idle(cx);
     }
@@ -311,171 +341,194 @@ impl<C: Payload> Raft<C> {
     pub(super) fn on_append_rejected(
         &mut self,
         from: Process,
-        reply_to: ReplyTo,
+        reply_to: ReplyTag,
         at: u64,
         conflict: LogId,
         cx: &mut Cx<'_, C>,
     ) {
-        let Role::Leader(lead) = &mut self.role else { return };
-        let progress = &mut lead.progress[from.index()];
-        if !progress.takes(reply_to) {
+        let Role::Leader(leader) = &mut self.role else { return };
+        let progress = &mut leader.progress[from.index()];
+        if !progress.accepts_reply(reply_to) {
             return;
         }
-        lead.heard.insert(from);
-        // What was refused before is not asked again: messages may have passed each other.
-        let asked = !progress.probing || at.saturating_add(1) == progress.next;
-        let known = if cx.is_flawed(GOES_BACK) { 0 } else { progress.match_index };
-        if at <= known || at >= progress.next || !asked {
+        leader.recently_active.insert(from);
+        // Ignore stale rejections, since messages can be reordered.
+        let is_current = !progress.probing || at.saturating_add(1) == progress.next_index;
+        let known = if cx.has_mutation(GOES_BACK) { 0 } else { progress.match_index };
+        if at <= known || at >= progress.next_index || !is_current {
             return;
         }
-        cx.cite(BACK);
+        cx.cite(LOWER_NEXT_INDEX);
         let stable = cx.stable();
-        // The leader's own last entry of that term, if it has one, is where they may agree.
-        let reaches = |index: &u64| stable.mark(*index).is_some_and(|m| m.term <= conflict.term);
-        // A liar can name any index: only those in the log are looked at.
+        // The logs may match at the leader's last entry of the conflicting term, if it has one.
+        let reaches = |index: &u64| stable.log_id(*index).is_some_and(|m| m.term <= conflict.term);
+        // A Byzantine follower can name any index, so the search is limited to the log.
         let first = conflict.index.max(stable.snapshot.last.index);
         let through = at.min(stable.last().index);
         let last = (first..=through).rev().take_while(|_| conflict.term > 0).find(reaches);
-        let own = last.filter(|at| stable.mark(*at).is_some_and(|m| m.term == conflict.term));
+        let own = last.filter(|at| stable.log_id(*at).is_some_and(|m| m.term == conflict.term));
         let next = own.map_or(conflict.index, |index| index.saturating_add(1));
-        progress.next = next.min(at).max(known.saturating_add(1));
+        progress.next_index = next.min(at).max(known.saturating_add(1));
         progress.probing = true;
         self.send_entries(from, cx);
     }
 
-    /// As the leader, whether everything is committed, and nothing waits.
+    /// Returns true if this server is the leader, its whole log is committed, and no request is
+    /// waiting.
     fn is_idle(&self, cx: &Cx<'_, C>) -> bool {
-        let Role::Leader(lead) = &self.role else { return false };
+        let Role::Leader(leader) = &self.role else { return false };
         let stable = cx.stable();
-        let waits = lead.queue.waiting(cx.me, stable.number) > 0;
-        let waits =
-            waits || !lead.reads.is_empty() || lead.transfer.is_some() || lead.pending.is_some();
-        let waits = waits || self.active.members.is_joint();
+        let waits = leader.queue.waiting(cx.me, stable.last_sequence_number) > 0;
+        let waits = waits
+            || !leader.reads.is_empty()
+            || leader.transfer.is_some()
+            || leader.pending.is_some();
+        let waits = waits || self.active_config.members.is_joint();
         self.commit == stable.last().index && !waits
     }
 
-    /// Ends the leader's silence, or its long pauses.
+    /// Resumes heartbeats at the normal interval after quiescence or backoff.
     pub(super) fn wake(&mut self, cx: &mut Cx<'_, C>) {
-        let Role::Leader(lead) = &mut self.role else { return };
-        if lead.silent {
-            lead.heard = ProcessSet::new();
-            lead.missed = 0;
+        let Role::Leader(leader) = &mut self.role else { return };
+        if leader.quiesced {
+            leader.recently_active = ProcessSet::new();
+            leader.missed_quorum_checks = 0;
         }
-        if lead.silent || lead.asked > SOON {
-            cx.set_timer(Timer::Heartbeat, cx.config.beat_ticks);
-            lead.start_membership(cx.config.lease && !cx.is_flawed(OLD_LEASE));
+        if leader.quiesced || leader.idle_heartbeats > IDLE_HEARTBEATS_BEFORE_BACKOFF {
+            cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
+            leader.expire_lease(cx.config.lease && !cx.has_mutation(OLD_LEASE));
         }
-        lead.silent = false;
-        lead.rested = ProcessSet::new();
-        lead.asked = 0;
+        leader.quiesced = false;
+        leader.caught_up = ProcessSet::new();
+        leader.idle_heartbeats = 0;
     }
 
-    /// Says that one leads, and what is committed: to each after what it surely has.
-    pub(super) fn send_heartbeats(&mut self, pace: Pace, cx: &mut Cx<'_, C>) {
-        cx.cite(BEAT);
+    /// Sends every follower a heartbeat with the commit index.
+    pub(super) fn send_heartbeats(&mut self, mode: HeartbeatMode, cx: &mut Cx<'_, C>) {
+        cx.cite(HEARTBEAT);
         for other in cx.group.others(cx.me) {
-            self.send_heartbeat(other, pace, cx);
+            self.send_heartbeat(other, mode, cx);
         }
     }
 
-    /// The same to one, if it is a member or is to be one.
-    pub(super) fn send_heartbeat(&mut self, to: Process, pace: Pace, cx: &mut Cx<'_, C>) {
-        let Role::Leader(lead) = &self.role else { return };
-        let progress = &lead.progress[to.index()];
-        if !progress.linked {
+    /// Sends a heartbeat to `to`, if the leader replicates to that process. The heartbeat's
+    /// previous entry is the one at the follower's match index, or index 0 if that entry is
+    /// compacted.
+    pub(super) fn send_heartbeat(&mut self, to: Process, mode: HeartbeatMode, cx: &mut Cx<'_, C>) {
+        let Role::Leader(leader) = &self.role else { return };
+        let progress = &leader.progress[to.index()];
+        if !progress.tracked {
             return;
         }
-        let (term, reply_to) = (self.term, ReplyTo { round: lead.round, ..progress.reply_to });
-        let prev = cx.stable().mark(progress.match_index).unwrap_or_default();
+        let (term, reply_to) = (self.term, ReplyTag { round: leader.round, ..progress.reply_to });
+        let prev = cx.stable().log_id(progress.match_index).unwrap_or_default();
         let (entries, commit) = (Arc::default(), self.commit);
         cx.send(
             to,
-            Message::AppendEntries(AppendEntries { term, reply_to, prev, entries, commit, pace }),
+            Message::AppendEntries(AppendEntries {
+                term,
+                reply_to,
+                prev,
+                entries,
+                commit,
+                pace: mode,
+            }),
         );
     }
 
-    /// All is committed: says so at once to those who have all, and to others when they do.
-    pub(super) fn announce(&mut self, cx: &mut Cx<'_, C>) {
+    /// If the leader is idle, sends the commit index at once to the followers that have the whole
+    /// log. The others get it when they catch up.
+    pub(super) fn announce_commit(&mut self, cx: &mut Cx<'_, C>) {
         if !self.is_idle(cx) {
             return;
         }
-        cx.cite(BEAT);
+        cx.cite(HEARTBEAT);
         for other in cx.group.others(cx.me) {
-            let Role::Leader(lead) = &self.role else { return };
-            if lead.progress[other.index()].match_index == self.commit {
-                self.send_heartbeat(other, Pace::Idle(1), cx);
+            let Role::Leader(leader) = &self.role else { return };
+            if leader.progress[other.index()].match_index == self.commit {
+                self.send_heartbeat(other, HeartbeatMode::Idle(1), cx);
             }
         }
         self.quiesce_if_idle(cx);
     }
 
     pub(super) fn on_heartbeat_due(&mut self, cx: &mut Cx<'_, C>) {
-        if self.quiesce_if_idle(cx) || self.loses_quorum(cx) {
+        if self.quiesce_if_idle(cx) || self.step_down_without_quorum(cx) {
             return;
         }
-        self.time_transfer_out(cx);
+        self.tick_transfer(cx);
         self.count_catch_up_time(cx);
         let idle = self.is_idle(cx);
-        let Role::Leader(lead) = &mut self.role else { return };
-        // Where voters' words are used each beat is a round.
-        lead.round += u64::from(cx.config.lease);
-        if !idle && !lead.is_quick() {
-            lead.start_membership(cx.config.lease && !cx.is_flawed(OLD_LEASE));
+        let Role::Leader(leader) = &mut self.role else { return };
+        // With leases, every heartbeat starts a new round.
+        leader.round += u64::from(cx.config.lease);
+        if !idle && !leader.has_normal_interval() {
+            leader.expire_lease(cx.config.lease && !cx.has_mutation(OLD_LEASE));
         }
-        lead.asked = if idle { lead.asked.saturating_add(1) } else { 0 };
-        let beats = beats(lead.asked);
+        leader.idle_heartbeats = if idle { leader.idle_heartbeats.saturating_add(1) } else { 0 };
+        let intervals = backoff_intervals(leader.idle_heartbeats);
         let last = cx.stable().last().index;
-        let mark = core::mem::replace(&mut lead.mark, last);
-        let first = lead.first;
-        cx.cite(BEAT);
+        let last_at_heartbeat = core::mem::replace(&mut leader.last_at_heartbeat, last);
+        let first = leader.first_index;
+        cx.cite(HEARTBEAT);
         for other in cx.group.others(cx.me) {
-            let Role::Leader(lead) = &mut self.role else { return };
-            let progress = &mut lead.progress[other.index()];
-            if !progress.linked {
+            let Role::Leader(leader) = &mut self.role else { return };
+            let progress = &mut leader.progress[other.index()];
+            if !progress.tracked {
                 continue;
             }
-            if progress.match_index >= mark.min(last) && progress.match_index >= first {
-                self.send_heartbeat(other, if idle { Pace::Idle(beats) } else { Pace::Busy }, cx);
+            if progress.match_index >= last_at_heartbeat.min(last) && progress.match_index >= first
+            {
+                self.send_heartbeat(
+                    other,
+                    if idle { HeartbeatMode::Idle(intervals) } else { HeartbeatMode::Busy },
+                    cx,
+                );
                 continue;
             }
-            cx.cite(REPEAT);
+            cx.cite(RETRANSMIT);
             // With `trim`, entries that were sent may be gone, and a follower that is only slow
             // would get the whole state. So the leader goes on, and goes back if that is rejected.
             if !progress.probing && cx.config.trim == 0 {
                 let known = progress.match_index > 0;
-                progress.next = if known { progress.match_index.saturating_add(1) } else { first };
+                progress.next_index =
+                    if known { progress.match_index.saturating_add(1) } else { first };
             }
             self.send_entries(other, cx);
         }
-        cx.set_timer(Timer::Heartbeat, u64::from(beats) * cx.config.beat_ticks);
+        cx.set_timer(Timer::Heartbeat, u64::from(intervals) * cx.config.heartbeat_interval_ticks);
     }
 
-    /// Follows if no quorum has answered for as long as an election takes at least.
-    fn loses_quorum(&mut self, cx: &mut Cx<'_, C>) -> bool {
-        let Role::Leader(lead) = &mut self.role else { return true };
-        let heard = core::mem::take(&mut lead.heard);
-        let members = &self.active.members;
-        let hears = |p| p == cx.me || heard.contains(p);
-        let checks = cx.config.check_quorum && !cx.is_flawed(UNHEARD);
-        if !checks || members.is_quorum(&|n| cx.config.keepers(n), false, hears) {
-            lead.missed = 0;
+    /// Implements CheckQuorum: steps down if no quorum has replied for the minimum election
+    /// timeout. Returns true if this server is no longer the leader.
+    fn step_down_without_quorum(&mut self, cx: &mut Cx<'_, C>) -> bool {
+        let Role::Leader(leader) = &mut self.role else { return true };
+        let recently_active = core::mem::take(&mut leader.recently_active);
+        let members = &self.active_config.members;
+        let hears = |p| p == cx.me || recently_active.contains(p);
+        let checks = cx.config.check_quorum && !cx.has_mutation(NO_CHECK_QUORUM);
+        if !checks || members.is_quorum(&|n| cx.config.commit_quorum(n), false, hears) {
+            leader.missed_quorum_checks = 0;
             return false;
         }
-        lead.missed += 1;
-        if lead.missed < cx.config.patience {
+        leader.missed_quorum_checks += 1;
+        if leader.missed_quorum_checks < cx.config.election_timeout {
             return false;
         }
-        cx.cite(QUORUM);
+        cx.cite(CHECK_QUORUM);
         self.step_down(cx);
         true
     }
 
-    /// Falls silent once nobody misses anything; true if so.
+    /// Stops the heartbeats if the leader is idle and all followers have applied the log. Returns
+    /// true if it did.
     #[inline]
     fn quiesce_if_idle(&mut self, cx: &mut Cx<'_, C>) -> bool {
-        let Role::Leader(lead) = &self.role else { return false };
-        let rests = |p: Process| lead.rested.contains(p) || !lead.progress[p.index()].linked;
-        let quiesce = !lead.silent && cx.group.others(cx.me).all(rests) && self.is_idle(cx);
+        let Role::Leader(leader) = &self.role else { return false };
+        let is_caught_up =
+            |p: Process| leader.caught_up.contains(p) || !leader.progress[p.index()].tracked;
+        let quiesce =
+            !leader.quiesced && cx.group.others(cx.me).all(is_caught_up) && self.is_idle(cx);
         if quiesce {
             self.quiesce(cx);
         }
@@ -484,10 +537,10 @@ impl<C: Payload> Raft<C> {
 
     #[inline(never)]
     fn quiesce(&mut self, cx: &mut Cx<'_, C>) {
-        cx.cite(REST);
-        let Role::Leader(lead) = &mut self.role else { return };
-        lead.silent = true;
+        cx.cite(QUIESCE);
+        let Role::Leader(leader) = &mut self.role else { return };
+        leader.quiesced = true;
         cx.cancel_timer(Timer::Heartbeat);
-        self.send_heartbeats(Pace::Quiesce, cx);
+        self.send_heartbeats(HeartbeatMode::Quiesce, cx);
     }
 }

@@ -1,98 +1,104 @@
-//! Reads that see all that had happened, without an entry in the log (thesis, 6.4).
+//! Linearizable reads without log entries: ReadIndex and leader leases (thesis, 6.4).
 
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{Data, Process};
-use quorate_problems::{Applied, Payload};
+use quorate_problems::{LogOutput, Payload};
 
 use super::{
-    ANSWER, AT_ONCE, CONFIRM, Cx, LEASE, Message, OLD_ROUND, Pace, READ, Raft, Record, RequestId,
-    Role, TOO_SOON,
+    ANSWER, CONFIRM, Cx, HeartbeatMode, LEASE, Message, OLD_ROUND, READ, READS_AT_ONCE,
+    READS_BEFORE_TERM, Raft, Record, RequestId, Role,
 };
 
-/// The own reads. One attempt is for all that are open when it is made; whatever answers an
-/// earlier one comes too late.
+/// The state of this process's own reads. One ReadIndex request covers all reads outstanding when
+/// it is sent, and replies to earlier requests are ignored.
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
-pub struct Reads {
-    /// How many were asked for in this life, and how many of them are answered.
-    asked: u64,
+pub struct ClientReadState {
+    /// The number of reads requested since the last restart. `answered` counts those that are
+    /// complete.
+    requested: u64,
     answered: u64,
-    /// The last attempt, and how many had been asked for by then.
-    attempt: RequestId,
-    covers: u64,
-    /// Through which index must be applied what it reads, once the leader has said so.
-    index: Option<u64>,
+    /// The id of the latest ReadIndex request. `covered` is the number of reads requested when it
+    /// was sent.
+    request_id: RequestId,
+    covered: u64,
+    /// The log index that must be applied before the reads of the latest ReadIndex request are
+    /// served, once the leader has replied.
+    read_index: Option<u64>,
 }
 
-impl Debug for Reads {
+impl Debug for ClientReadState {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.asked {
+        match self.requested {
             0 => out.write_str("-"),
-            asked => write!(out, "{} of {asked} answered", self.answered),
+            requested => write!(out, "{} of {requested} answered", self.answered),
         }
     }
 }
 
-impl Reads {
-    /// The last attempt.
-    pub(super) fn attempt(&self) -> RequestId {
-        self.attempt
+impl ClientReadState {
+    /// Returns the id of the latest ReadIndex request.
+    pub(super) fn request_id(&self) -> RequestId {
+        self.request_id
     }
 
-    /// True if some are not answered.
-    pub(super) fn are_open(&self) -> bool {
-        self.answered < self.asked
+    pub(super) fn has_outstanding(&self) -> bool {
+        self.answered < self.requested
     }
 
-    /// The life that names attempts; 0 before the first.
-    pub(super) fn life(&self) -> u64 {
-        self.attempt.life
+    /// Returns the incarnation number used in request ids, or 0 before the first request.
+    pub(super) fn incarnation(&self) -> u64 {
+        self.request_id.incarnation
     }
 }
 
-/// A read that waits at the leader until it knows that it still leads.
+/// A read that waits at the leader until a quorum confirms its leadership.
 #[derive(Clone, Data)]
-pub(super) struct Waiting {
+pub(super) struct PendingRead {
     client: Process,
-    attempt: RequestId,
-    /// Through which index must be applied what is read.
-    index: u64,
-    /// The round that must be answered.
+    request_id: RequestId,
+    /// The index that must be applied before the read is served.
+    read_index: u64,
+    /// The heartbeat round that a quorum must answer before this read is served, which proves that
+    /// the leader still leads.
     round: u64,
 }
 
 impl<C: Payload> Raft<C> {
     pub(super) fn read(&mut self, cx: &mut Cx<'_, C>) {
-        self.begin_call(cx);
-        self.begin_life(cx);
-        let under_way = self.reads.are_open();
-        self.reads.asked += 1;
-        // One attempt at a time: who asks all the time would never be answered otherwise.
-        if !under_way {
-            self.read_again(cx);
+        self.begin_request(cx);
+        self.ensure_incarnation(cx);
+        let in_flight = self.reads.has_outstanding();
+        self.reads.requested += 1;
+        // Keep one request in flight. Otherwise a client that reads continually would never be
+        // answered.
+        if !in_flight {
+            self.request_read_index(cx);
         }
     }
 
-    /// Sees to it that attempts of this life have names of their own.
-    pub(super) fn begin_life(&mut self, cx: &mut Cx<'_, C>) {
-        if self.reads.attempt.life == 0 {
-            cx.persist(Record::Reads);
-            self.reads.attempt.life = cx.stable().lives;
+    /// Persists a new incarnation number on first use after a start, so that request ids are
+    /// unique.
+    pub(super) fn ensure_incarnation(&mut self, cx: &mut Cx<'_, C>) {
+        if self.reads.request_id.incarnation == 0 {
+            cx.persist(Record::NewIncarnation);
+            self.reads.request_id.incarnation = cx.stable().incarnations;
         }
     }
 
-    /// Asks where to read, under a new name.
-    pub(super) fn read_again(&mut self, cx: &mut Cx<'_, C>) {
-        if !self.reads.are_open() {
+    /// Sends the leader a ReadIndex request with a new id, if any reads are outstanding. If no
+    /// leader is known, only the id is renewed.
+    pub(super) fn request_read_index(&mut self, cx: &mut Cx<'_, C>) {
+        if !self.reads.has_outstanding() {
             return;
         }
-        self.reads.attempt.number += 1;
-        (self.reads.covers, self.reads.index) = (self.reads.asked, None);
-        let attempt = self.reads.attempt;
+        self.reads.request_id.number += 1;
+        (self.reads.covered, self.reads.read_index) = (self.reads.requested, None);
+        let request_id = self.reads.request_id;
         match self.leader {
-            Some(leader) if leader == cx.me => self.on_read_index(leader, attempt, cx),
-            Some(leader) => cx.send(leader, Message::ReadIndex(attempt)),
+            Some(leader) if leader == cx.me => self.on_read_index(leader, request_id, cx),
+            Some(leader) => cx.send(leader, Message::ReadIndex(request_id)),
             None => {}
         }
     }
@@ -100,7 +106,7 @@ impl<C: Payload> Raft<C> {
     pub(super) fn on_read_index(
         &mut self,
         client: Process,
-        attempt: RequestId,
+        request_id: RequestId,
         cx: &mut Cx<'_, C>,
     ) {
         if !matches!(self.role, Role::Leader(_)) {
@@ -108,108 +114,117 @@ impl<C: Payload> Raft<C> {
         }
         if self.has_lease(cx) {
             cx.cite(LEASE);
-            return self.say_where((client, attempt), self.commit, cx);
+            return self.send_read_index((client, request_id), self.commit, cx);
         }
-        let Role::Leader(lead) = &mut self.role else { return };
+        let Role::Leader(leader_state) = &mut self.role else { return };
         cx.cite(READ);
-        let least = if cx.is_flawed(TOO_SOON) { 0 } else { lead.first };
-        if lead.round == 0 || !cx.is_flawed(OLD_ROUND) {
-            lead.round += 1;
+        let least = if cx.has_mutation(READS_BEFORE_TERM) { 0 } else { leader_state.first_index };
+        if leader_state.round == 0 || !cx.has_mutation(OLD_ROUND) {
+            leader_state.round += 1;
         }
-        let (index, round) = (self.commit.max(least), lead.round);
-        lead.reads.retain(|one| one.client != client);
-        lead.reads.push(Waiting { client, attempt, index, round });
+        let (index, round) = (self.commit.max(least), leader_state.round);
+        leader_state.reads.retain(|one| one.client != client);
+        leader_state.reads.push(PendingRead { client, request_id, read_index: index, round });
         self.wake(cx);
-        self.send_heartbeats(Pace::Busy, cx);
-        self.confirm(cx);
+        self.send_heartbeats(HeartbeatMode::Busy, cx);
+        self.confirm_reads(cx);
     }
 
-    /// Says where to read to those whose round a quorum has answered.
+    /// Sends the read index for every pending read whose heartbeat round a quorum has answered and
+    /// whose read index is committed.
     #[inline]
-    pub(super) fn confirm(&mut self, cx: &mut Cx<'_, C>) {
-        if matches!(&self.role, Role::Leader(lead) if !lead.reads.is_empty()) {
-            self.confirm_some(cx);
+    pub(super) fn confirm_reads(&mut self, cx: &mut Cx<'_, C>) {
+        if matches!(&self.role, Role::Leader(leader_state) if !leader_state.reads.is_empty()) {
+            self.confirm_reads_slow(cx);
         }
     }
 
     #[inline(never)]
-    fn confirm_some(&mut self, cx: &mut Cx<'_, C>) {
-        let Role::Leader(lead) = &mut self.role else { return };
-        let members = &self.active.members;
+    fn confirm_reads_slow(&mut self, cx: &mut Cx<'_, C>) {
+        let Role::Leader(leader_state) = &mut self.role else { return };
+        let members = &self.active_config.members;
         let answered = |round: u64| {
-            let has = |p: Process| p == cx.me || lead.progress[p.index()].reply_to.round >= round;
-            members.is_quorum(&|voters| cx.config.keepers(voters), false, has)
+            let has =
+                |p: Process| p == cx.me || leader_state.progress[p.index()].reply_to.round >= round;
+            members.is_quorum(&|voters| cx.config.commit_quorum(voters), false, has)
         };
-        let at_once = cx.is_flawed(AT_ONCE);
+        let at_once = cx.has_mutation(READS_AT_ONCE);
         let commit = self.commit;
-        let is_ready = |one: &Waiting| one.index <= commit && (at_once || answered(one.round));
-        let (ready, waiting) = core::mem::take(&mut lead.reads).into_iter().partition(is_ready);
-        lead.reads = waiting;
-        let ready: alloc::vec::Vec<Waiting> = ready;
+        let is_ready =
+            |one: &PendingRead| one.read_index <= commit && (at_once || answered(one.round));
+        let (ready, waiting) =
+            core::mem::take(&mut leader_state.reads).into_iter().partition(is_ready);
+        leader_state.reads = waiting;
+        let ready: alloc::vec::Vec<PendingRead> = ready;
         for one in ready {
             cx.cite(CONFIRM);
-            self.say_where((one.client, one.attempt), one.index, cx);
+            self.send_read_index((one.client, one.request_id), one.read_index, cx);
         }
     }
 
-    fn say_where(
+    fn send_read_index(
         &mut self,
-        (client, attempt): (Process, RequestId),
+        (client, request_id): (Process, RequestId),
         index: u64,
         cx: &mut Cx<'_, C>,
     ) {
         if client == cx.me {
-            self.on_read_index_reply(attempt, index, cx);
+            self.on_read_index_reply(request_id, index, cx);
         } else {
-            cx.send(client, Message::ReadIndexReply(attempt, index));
+            cx.send(client, Message::ReadIndexReply(request_id, index));
         }
     }
 
-    /// True if it is taken that no other leads yet. A voter that answered a beat sticks to this
-    /// leader for `patience` beats of its own clock from then on, through a crash too. So does a
-    /// quorum until the second beat after it, if clocks differ by less than a factor of
-    /// patience / 2 in speed: it has answered the last round, or the one before. After a silence,
-    /// or long pauses, rounds begin anew. That no more time has passed than between two beats is
-    /// not known to a leader that was stopped, or whose clock was set back.
+    /// Returns true if the leader holds a lease, so that it may assume that no other leader exists.
+    ///
+    /// A voter that answers a heartbeat refuses to vote for `election_timeout` intervals of its own
+    /// clock, even across a crash. The lease holds if a quorum has answered the latest round or the
+    /// one before, which is safe if clock rates differ by less than a factor of `election_timeout /
+    /// 2`. Quiescence and backoff invalidate earlier rounds. A leader that was paused, or whose
+    /// clock was set back, cannot detect that more than one interval has passed.
     fn has_lease(&self, cx: &Cx<'_, C>) -> bool {
-        let Role::Leader(lead) = &self.role else { return false };
-        let usable = cx.config.lease && cx.config.check_quorum && !lead.no_lease;
-        let speaks = usable && !lead.is_silent() && lead.is_quick();
+        let Role::Leader(leader_state) = &self.role else { return false };
+        let usable = cx.config.lease && cx.config.check_quorum && !leader_state.lease_revoked;
+        let heartbeating =
+            usable && !leader_state.is_quiesced() && leader_state.has_normal_interval();
         let recent = |p: Process| {
-            let round = lead.progress[p.index()].reply_to.round;
-            p == cx.me || (round > 0 && round.saturating_add(1) >= lead.round)
+            let round = leader_state.progress[p.index()].reply_to.round;
+            p == cx.me || (round > 0 && round.saturating_add(1) >= leader_state.round)
         };
-        let keepers = |voters: usize| cx.config.keepers(voters);
-        let members = &self.active.members;
-        speaks && self.commit >= lead.first && members.is_quorum(&keepers, false, recent)
+        let quorum_size = |voters: usize| cx.config.commit_quorum(voters);
+        let members = &self.active_config.members;
+        heartbeating
+            && self.commit >= leader_state.first_index
+            && members.is_quorum(&quorum_size, false, recent)
     }
 
     pub(super) fn on_read_index_reply(
         &mut self,
-        attempt: RequestId,
+        request_id: RequestId,
         index: u64,
         cx: &mut Cx<'_, C>,
     ) {
-        if attempt == self.reads.attempt {
-            self.reads.index = Some(index);
+        if request_id == self.reads.request_id {
+            self.reads.read_index = Some(index);
             self.answer_reads(cx);
         }
     }
 
-    /// Answers what can be.
+    /// Answers the reads that the latest ReadIndex request covers, once the log is applied up to
+    /// their read index.
     pub(super) fn answer_reads(&mut self, cx: &mut Cx<'_, C>) {
-        if self.reads.index.is_none_or(|index| index > self.commit) {
+        if self.reads.read_index.is_none_or(|index| index > self.commit) {
             return;
         }
         cx.cite(ANSWER);
-        let open = self.reads.are_open();
-        self.reads.index = None;
-        for number in self.reads.answered + 1..=self.reads.covers {
-            let (slot, value) = (self.length, self.value.clone());
-            cx.output(Applied::Answer { number: number as u32, slot, value });
+        let open = self.reads.has_outstanding();
+        self.reads.read_index = None;
+        for number in self.reads.answered + 1..=self.reads.covered {
+            let (slot, value) = (self.applied_count, self.last_command.clone());
+            cx.output(LogOutput::Answer { number: number as u32, slot, value });
         }
-        self.reads.answered = self.reads.covers;
-        self.settle(open, cx);
-        self.read_again(cx);
+        self.reads.answered = self.reads.covered;
+        self.cancel_retry_if_done(open, cx);
+        self.request_read_index(cx);
     }
 }

@@ -1,74 +1,81 @@
-//! The state that the log has made, in its place.
+//! Restoring a Raft server from a snapshot, after a restart or on InstallSnapshot (paper, 7).
 
 use alloc::sync::Arc;
 
 use quorate_kernel::Process;
-use quorate_problems::{Applied, Payload};
+use quorate_problems::{LogOutput, Payload};
 
-use super::{APPLIED, Cx, INSTALL, Message, Raft, Record, ReplyTo, Snapshot};
+use super::{CONFIG_WHEN_APPLIED, Cx, INSTALL, Message, Raft, Record, ReplyTag, Snapshot};
 
 impl<C: Payload> Raft<C> {
-    /// Begins a life with the state that was stored.
-    pub(super) fn resume(&mut self, cx: &mut Cx<'_, C>) {
+    /// Restores the volatile state from the stored snapshot and log at start-up.
+    pub(super) fn recover(&mut self, cx: &mut Cx<'_, C>) {
         if cx.stable().joins > 0 {
-            // The crash may have come before it was said.
-            cx.output(Applied::Anew { time: cx.stable().joins });
+            // Report the log reset again, since the crash may have come before the first report.
+            cx.output(LogOutput::Reset { time: cx.stable().joins });
         }
         if cx.stable().snapshot.last.index > 0 {
-            let state = cx.stable().snapshot.clone();
-            self.take_over(&state, cx);
+            let snapshot = cx.stable().snapshot.clone();
+            self.restore_snapshot(&snapshot, cx);
         }
         if cx.stable().last().index > 0 {
-            self.tell_log(cx);
+            self.output_log(cx);
         }
-        let last = if cx.is_flawed(APPLIED) { self.commit } else { cx.stable().last().index };
-        self.active = self.config_through(last, cx);
+        let last = if cx.has_mutation(CONFIG_WHEN_APPLIED) {
+            self.commit
+        } else {
+            cx.stable().last().index
+        };
+        self.active_config = self.config_at(last, cx);
     }
 
-    fn take_over(&mut self, state: &Snapshot<C>, cx: &mut Cx<'_, C>) {
-        self.commit = state.last.index;
-        self.length = state.length;
-        self.done = state.done.clone();
-        self.value = state.value.clone();
-        self.sessions = state.sessions.clone();
+    fn restore_snapshot(&mut self, snapshot: &Snapshot<C>, cx: &mut Cx<'_, C>) {
+        self.commit = snapshot.last.index;
+        self.applied_count = snapshot.applied_count;
+        self.applied_commands = snapshot.applied_commands.clone();
+        self.last_command = snapshot.last_command.clone();
+        self.sessions = snapshot.sessions.clone();
         if cx.config.is_witness(cx.me) {
             return;
         }
-        let applied = self.done.iter().collect();
-        let members = state.active.as_ref().map(|active| active.members.shown().into());
-        cx.output(Applied::Installed { through: self.length, applied, members });
+        let applied = self.applied_commands.iter().collect();
+        let members =
+            snapshot.active_config.as_ref().map(|active| active.members.to_membership().into());
+        cx.output(LogOutput::Installed { through: self.applied_count, applied, members });
     }
 
-    pub(super) fn install(&mut self, state: &Arc<Snapshot<C>>, cx: &mut Cx<'_, C>) {
-        if state.last.index <= self.commit {
+    pub(super) fn install_snapshot(&mut self, snapshot: &Arc<Snapshot<C>>, cx: &mut Cx<'_, C>) {
+        if snapshot.last.index <= self.commit {
             return;
         }
         cx.cite(INSTALL);
-        let (pending, own) = (self.has_pending(cx), state.done.of(cx.me));
-        let reply = Self::own_reply(&state.sessions, cx);
-        let told = self.answers(reply, cx);
-        cx.persist(Record::Snapshot(self.term, state.clone(), own));
-        self.take_over(state, cx);
-        self.take_reply(reply, told, cx);
-        self.tell_log(cx);
-        self.tell_commit(cx);
-        self.settle(pending, cx);
-        self.adopt_snapshot_config(state, cx);
+        let (pending, own) = (self.has_pending(cx), snapshot.applied_commands.last_applied(cx.me));
+        let reply = Self::own_reply(&snapshot.sessions, cx);
+        let outputs = self.outputs_for_reply(reply, cx);
+        cx.persist(Record::Snapshot(self.term, snapshot.clone(), own));
+        self.restore_snapshot(snapshot, cx);
+        self.record_reply(reply, outputs, cx);
+        self.output_log(cx);
+        self.output_commit(cx);
+        self.cancel_retry_if_done(pending, cx);
+        self.adopt_snapshot_config(snapshot, cx);
     }
 
     pub(super) fn on_install_snapshot(
         &mut self,
         from: Process,
-        (term, reply_to): (u32, ReplyTo),
-        state: &Arc<Snapshot<C>>,
+        (term, reply_to): (u32, ReplyTag),
+        snapshot: &Arc<Snapshot<C>>,
         cx: &mut Cx<'_, C>,
     ) {
-        // A membership begins with entries.
-        if !self.follow(from, (term, reply_to), cx) || reply_to.session != cx.stable().session {
+        // Only AppendEntries can start a new membership, so a snapshot must carry the current
+        // number.
+        if !self.follow(from, (term, reply_to), cx) || reply_to.membership != cx.stable().membership
+        {
             return;
         }
-        let through = state.last.index;
-        self.install(state, cx);
+        let through = snapshot.last.index;
+        self.install_snapshot(snapshot, cx);
         self.answer_reads(cx);
         let applied = self.commit;
         cx.send(from, Message::AppendAccepted { term: self.term, reply_to, through, applied });

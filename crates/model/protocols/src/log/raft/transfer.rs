@@ -1,73 +1,75 @@
-//! Leadership is handed over (thesis, 3.10).
+//! Raft leadership transfer (thesis, 3.10).
 
 use quorate_kernel::{Data, Process, ProcessSet};
 use quorate_problems::Payload;
 
-use super::{CALL, CALLED, Cx, KEEPS_LEASE, Message, Raft, Role};
+use super::{Cx, KEEPS_LEASE, Message, Raft, Role, TIMEOUT_NOW, TRANSFER};
 
-/// A process to which leadership is to be handed over.
+/// A leadership transfer in progress.
 #[derive(Clone, Default, Data)]
-pub(super) struct Transfer {
-    /// Which.
+pub(super) struct LeadershipTransfer {
+    /// The process to which leadership is being transferred.
     pub(super) process: Process,
-    /// True if it was told to stand.
-    told: bool,
-    /// For how many beats commands have waited for that.
-    beats: u32,
+    /// True once TimeoutNow has been sent to the target.
+    timeout_now_sent: bool,
+    /// The number of heartbeat intervals for which the transfer has blocked new commands.
+    intervals: u32,
 }
 
 impl<C: Payload> Raft<C> {
-    pub(super) fn ask_to_lead(&mut self, cx: &mut Cx<'_, C>) {
+    pub(super) fn request_leadership(&mut self, cx: &mut Cx<'_, C>) {
         if let Some(leader) = self.leader.filter(|leader| *leader != cx.me) {
             cx.send(leader, Message::TransferLeadership(self.term));
         }
     }
 
     pub(super) fn on_transfer_leadership(&mut self, from: Process, term: u32, cx: &mut Cx<'_, C>) {
-        let Role::Leader(lead) = &mut self.role else { return };
-        let may = self.active.members.votes(from) && !cx.config.is_witness(from);
-        if term != self.term || lead.transfer.is_some() || !may {
+        let Role::Leader(leader_state) = &mut self.role else { return };
+        let eligible = self.active_config.members.is_voter(from) && !cx.config.is_witness(from);
+        if term != self.term || leader_state.transfer.is_some() || !eligible {
             return;
         }
-        cx.cite(CALL);
-        lead.transfer = Some(Transfer { process: from, told: false, beats: 0 });
+        cx.cite(TRANSFER);
+        leader_state.transfer =
+            Some(LeadershipTransfer { process: from, timeout_now_sent: false, intervals: 0 });
         self.wake(cx);
         self.send_timeout_now(cx);
     }
 
-    /// Tells the heir to stand once it has everything.
+    /// Sends TimeoutNow to the transfer target once it has the whole log.
     pub(super) fn send_timeout_now(&mut self, cx: &mut Cx<'_, C>) {
-        let Role::Leader(lead) = &mut self.role else { return };
-        let Some(transfer) = &mut lead.transfer else { return };
-        let match_index = lead.progress[transfer.process.index()].match_index;
-        if transfer.told || match_index < cx.stable().last().index {
+        let Role::Leader(leader_state) = &mut self.role else { return };
+        let Some(transfer) = &mut leader_state.transfer else { return };
+        let match_index = leader_state.progress[transfer.process.index()].match_index;
+        if transfer.timeout_now_sent || match_index < cx.stable().last().index {
             return;
         }
-        cx.cite(CALL);
-        transfer.told = true;
-        // From now on somebody may stand whom no voter makes wait.
-        lead.no_lease = !cx.is_flawed(KEEPS_LEASE);
+        cx.cite(TRANSFER);
+        transfer.timeout_now_sent = true;
+        // The target's election bypasses the voters' vote leases, so the read lease is no longer
+        // safe.
+        leader_state.lease_revoked = !cx.has_mutation(KEEPS_LEASE);
         cx.send(transfer.process, Message::TimeoutNow(self.term));
     }
 
-    /// A beat later: whether the heir still has time.
-    pub(super) fn time_transfer_out(&mut self, cx: &mut Cx<'_, C>) {
-        let Role::Leader(lead) = &mut self.role else { return };
-        let Some(transfer) = &mut lead.transfer else { return };
-        transfer.beats += 1;
-        if transfer.beats >= cx.config.patience {
-            cx.cite(CALL);
-            lead.transfer = None;
+    /// Counts one heartbeat interval, and aborts the transfer after the minimum election timeout.
+    pub(super) fn tick_transfer(&mut self, cx: &mut Cx<'_, C>) {
+        let Role::Leader(leader_state) = &mut self.role else { return };
+        let Some(transfer) = &mut leader_state.transfer else { return };
+        transfer.intervals += 1;
+        if transfer.intervals >= cx.config.election_timeout {
+            cx.cite(TRANSFER);
+            leader_state.transfer = None;
             self.flush(cx);
-            self.work(cx);
+            self.advance_membership(cx);
         }
     }
 
     pub(super) fn on_timeout_now(&mut self, from: Process, term: u32, cx: &mut Cx<'_, C>) {
-        // What was said in an earlier term, or by who does not lead, is over.
-        let leads = term == self.term && self.leader == Some(from);
-        if leads && matches!(self.role, Role::Follower) {
-            cx.cite(CALLED);
+        // Ignore TimeoutNow unless it comes from the leader of the current term.
+        let from_leader = term == self.term && self.leader == Some(from);
+        if from_leader && matches!(self.role, Role::Follower) {
+            cx.cite(TIMEOUT_NOW);
             self.start_election(true, &ProcessSet::new(), cx);
         }
     }

@@ -1,81 +1,82 @@
-//! Voters that keep no commands: of each entry they have the term, and who the members are.
+//! Raft witnesses: voters that store each entry's term and the configuration, but no commands.
 //!
-//! A witness stores its vote and its log like others, and its word counts for elections and
-//! commits. It cannot bring a candidate what that lacks, and so votes only for one whose log is at
-//! least as up to date as its own; it applies nothing, leads nobody, and is no client.
+//! A witness persists its vote and log like any server, and counts towards election and commit
+//! quorums. It cannot send a candidate missing entries, so it votes only for a log that is at least
+//! as up to date as its own. It applies nothing, never leads, and is not a client.
 
 use alloc::sync::Arc;
 
 use quorate_kernel::Process;
-use quorate_problems::{Applied, Membership, Payload};
+use quorate_problems::{LogOutput, Membership, Payload};
 
-use super::{BARE, BLIND, Config, Cx, Entry, Raft, Snapshot, VoteRequest};
+use super::{BLIND_WITNESS, Config, Cx, LogEntry, Raft, Snapshot, VoteRequest, WITNESS_ENTRIES};
 
 impl Config {
-    /// True if a process keeps no commands.
     pub(super) fn is_witness(&self, p: Process) -> bool {
         self.witnesses.contains(p)
     }
 }
 
-impl<C: Payload> Entry<C> {
-    /// The same, without its commands.
-    fn bare(&self) -> Self {
+impl<C: Payload> LogEntry<C> {
+    fn without_commands(&self) -> Self {
         Self { term: self.term, batch: None, members: self.members.clone() }
     }
 }
 
 impl<C: Payload> Snapshot<C> {
-    /// The same, without what commands have made.
-    fn bare(&self) -> Self {
-        Self { last: self.last, active: self.active.clone(), ..Self::default() }
+    /// Returns a copy of the snapshot for a witness, with only the last log id and the cluster
+    /// configuration.
+    fn without_commands(&self) -> Self {
+        Self { last: self.last, active_config: self.active_config.clone(), ..Self::default() }
     }
 }
 
 impl<C: Payload> Raft<C> {
-    /// Entries, as a process gets them.
+    /// Returns the entries to send to `to`. A witness gets them without commands.
     pub(super) fn entries_for(
         to: Process,
-        entries: &Arc<[Entry<C>]>,
+        entries: &Arc<[LogEntry<C>]>,
         cx: &Cx<'_, C>,
-    ) -> Arc<[Entry<C>]> {
+    ) -> Arc<[LogEntry<C>]> {
         if !cx.config.is_witness(to) {
             return entries.clone();
         }
-        cx.cite(BARE);
-        entries.iter().map(Entry::bare).collect()
+        cx.cite(WITNESS_ENTRIES);
+        entries.iter().map(LogEntry::without_commands).collect()
     }
 
-    /// The own state, as a process gets it.
+    /// Returns the snapshot to send to `to`. A witness gets it without the state machine.
     pub(super) fn snapshot_for(to: Process, cx: &Cx<'_, C>) -> Arc<Snapshot<C>> {
-        let state = &cx.stable().snapshot;
+        let snapshot = &cx.stable().snapshot;
         if !cx.config.is_witness(to) {
-            return state.clone();
+            return snapshot.clone();
         }
-        cx.cite(BARE);
-        state.bare().into()
+        cx.cite(WITNESS_ENTRIES);
+        snapshot.without_commands().into()
     }
 
-    /// True if the logs allow a vote: where votes bring what is lacking, any do, but one with an
-    /// entry of the term that is asked for. Somebody leads in that, and may have changed the
-    /// members.
+    /// Returns true if the candidate's log permits a vote. If the vote can carry missing entries, a
+    /// log that is behind is acceptable. The vote is always refused if the local log has an entry
+    /// of the requested term or a later one: that term already has a leader, which may have changed
+    /// the configuration.
     pub(super) fn may_vote_by_log(&self, request: VoteRequest, cx: &Cx<'_, C>) -> bool {
         if cx.stable().last().term >= request.term {
             return false;
         }
-        let brings = cx.config.pull && !cx.config.is_witness(cx.me);
-        let blind = cx.config.is_witness(cx.me) && cx.is_flawed(BLIND);
-        brings || blind || request.last >= cx.stable().last()
+        let sends_log = cx.config.pull_log && !cx.config.is_witness(cx.me);
+        let blind = cx.config.is_witness(cx.me) && cx.has_mutation(BLIND_WITNESS);
+        sends_log || blind || request.last >= cx.stable().last()
     }
 
-    /// Says who the members are in the beginning, if that is not everybody, or is to change.
-    pub(super) fn tell_members(&self, cx: &mut Cx<'_, C>) {
+    /// Reports the initial cluster configuration to the safety monitors, unless every process is a
+    /// voter, none is a witness, and no membership change is scripted.
+    pub(super) fn output_initial_members(&self, cx: &mut Cx<'_, C>) {
         let config = cx.config;
-        let all = config.members.voters() >= cx.group.size() && config.witnesses.is_empty();
-        if !config.script.is_empty() || !all {
+        let all = config.members.voter_count() >= cx.group.size() && config.witnesses.is_empty();
+        if !config.scripted_changes.is_empty() || !all {
             let witnesses = config.witnesses.iter().collect();
-            let members = Membership { witnesses, ..config.members.shown() };
-            cx.output(Applied::Members { slot: 0, members: members.into() });
+            let members = Membership { witnesses, ..config.members.to_membership() };
+            cx.output(LogOutput::Members { slot: 0, members: members.into() });
         }
     }
 }

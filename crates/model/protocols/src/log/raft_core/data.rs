@@ -1,4 +1,4 @@
-//! Entries, records and messages.
+//! The configuration, log entries, stable state, messages and timers of minimal Raft.
 
 use alloc::format;
 use alloc::string::String;
@@ -7,190 +7,199 @@ use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{Data, Domain, Process, ProcessSet, Renamed, Stable, Value};
-use quorate_problems::{Applied, Line, LogPosition, Membership};
+use quorate_problems::{EntrySummary, LogOutput, LogPosition, Membership};
 
-use crate::log::raft::Step;
+use crate::log::raft::ScriptedMembershipChange;
 
-/// The configuration; it never changes.
+/// The immutable configuration of minimal Raft.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that commands may carry.
     pub domain: Domain,
     /// The process that leads in term 1.
     pub leader: Process,
-    /// The members in the beginning.
+    /// The processes in the initial cluster configuration.
     pub members: ProcessSet,
-    /// True if every configuration from the last committed one on needs a majority of its own, and
-    /// not the last one alone.
-    pub each: bool,
+    /// True if a quorum needs a majority of every cluster configuration from the last committed one
+    /// on, and not only of the latest.
+    pub majority_of_each: bool,
     /// True if commands are forwarded to the leader. If not, they wait until their process leads.
     pub forward: bool,
-    /// The number of times that each process proposes its value.
-    pub times: u64,
-    /// True if each process is asked for a read.
+    /// The number of times that each process submits its input value as a write command.
+    pub writes_per_process: u64,
+    /// True if each process with an input also issues a read.
     pub reads: bool,
-    /// The changes of the members that are asked for.
-    pub changes: Vec<Step>,
+    /// The membership changes requested during the run.
+    pub changes: Vec<ScriptedMembershipChange>,
     /// Time between two heartbeats, in ticks.
-    pub beat_ticks: u64,
+    pub heartbeat_interval_ticks: u64,
 }
 
-/// What an entry of the log says.
+/// The content of a log entry.
 #[derive(Clone, Data)]
-pub enum Item {
-    /// Nothing.
+pub enum EntryPayload {
+    /// A no-op log entry, which has no effect when applied.
     Noop,
-    /// A command: whose, its number among those of that process, from 1, and its value.
+    /// A log entry with a client command: its client, the client's sequence number (from 1), and
+    /// its value.
     Command(Process, u16, Value),
-    /// The members from now on.
+    /// A log entry with a new cluster configuration: the set of voting members.
     Members(ProcessSet),
 }
 
 /// An entry of the log, with the term of the leader that made it.
 #[derive(Clone, Data)]
 #[data(except(Debug))]
-pub struct Entry {
-    /// The term.
+pub struct LogEntry {
+    /// The term of the leader that created the entry.
     pub term: u32,
-    /// What it says.
-    pub item: Item,
+    /// The content of the log entry: a no-op, a client command or a cluster configuration.
+    pub item: EntryPayload,
 }
 
-impl Debug for Entry {
+impl Debug for LogEntry {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}", self.term)?;
         match &self.item {
-            Item::Noop => Ok(()),
-            Item::Command(_, _, value) => write!(out, ":{value:?}"),
-            Item::Members(members) => write!(out, ":members {}", names(members)),
+            EntryPayload::Noop => Ok(()),
+            EntryPayload::Command(_, _, value) => write!(out, ":{value:?}"),
+            EntryPayload::Members(members) => write!(out, ":members {}", format_members(members)),
         }
     }
 }
 
-/// Processes, for people.
-fn names(members: &ProcessSet) -> String {
+/// Formats a set of processes as a space-separated list.
+fn format_members(members: &ProcessSet) -> String {
     let names: Vec<String> = members.iter().map(|p| format!("{p}")).collect();
     names.join(" ")
 }
 
-impl Entry {
-    /// It, as far as it tells logs apart.
-    pub(super) fn line(&self) -> Line {
-        let line = Line { term: self.term, ..Line::default() };
+impl LogEntry {
+    /// Returns the summary of this log entry (term, kind, client and sequence number) by which the
+    /// safety monitors compare different logs.
+    pub(super) fn summary(&self) -> EntrySummary {
+        let summary = EntrySummary { term: self.term, ..EntrySummary::default() };
         match &self.item {
-            Item::Noop => line,
-            Item::Command(client, number, _) => {
-                Line { client: *client, first: u32::from(*number), count: 1, ..line }
+            EntryPayload::Noop => summary,
+            EntryPayload::Command(client, number, _) => {
+                EntrySummary { client: *client, first: u32::from(*number), count: 1, ..summary }
             }
-            Item::Members(_) => Line { members: true, ..line },
+            EntryPayload::Members(_) => EntrySummary { members: true, ..summary },
         }
     }
 
-    /// What applying it in a slot is.
-    pub(super) fn applied(&self, slot: u64) -> Applied {
+    /// Returns the output that reports this entry as applied in `slot`.
+    pub(super) fn to_output(&self, slot: u64) -> LogOutput {
         match &self.item {
-            Item::Noop => Applied::Noop { slot },
-            Item::Command(client, number, value) => Applied::Command {
+            EntryPayload::Noop => LogOutput::Noop { slot },
+            EntryPayload::Command(client, number, value) => LogOutput::Command {
                 slot,
                 client: *client,
                 number: u32::from(*number),
                 payload: *value,
             },
-            Item::Members(members) => {
+            EntryPayload::Members(members) => {
                 let voters = members.iter().collect();
                 let members = Arc::new(Membership { voters, ..Membership::default() });
-                Applied::Members { slot, members }
+                LogOutput::Members { slot, members }
             }
         }
     }
 
-    /// It, for people.
+    /// Formats the entry for a message label.
     fn show(&self, name: &dyn Fn(Value) -> String) -> String {
         match &self.item {
-            Item::Noop => "no-op".into(),
-            Item::Command(_, _, value) => name(*value),
-            Item::Members(members) => format!("members {}", names(members)),
+            EntryPayload::Noop => "no-op".into(),
+            EntryPayload::Command(_, _, value) => name(*value),
+            EntryPayload::Members(members) => format!("members {}", format_members(members)),
         }
     }
 }
 
-/// A place in the log: an index, from 1, and the term of its entry; 0 and 0 before the first.
+/// The term and index of a log entry. Indices start at 1, and both fields are 0 for an empty log.
 #[derive(Clone, Copy, Default, Data)]
-pub struct Place {
-    /// The term comes first: the log with the greater last place is more up to date (5.4.1).
+pub struct LogId {
+    /// The entry's term. It is compared first, so that the log with the greater last id is more up
+    /// to date (5.4.1).
     pub term: u32,
-    /// The index.
+    /// The entry's index in the log, from 1; 0 for an empty log.
     pub index: u64,
 }
 
-impl From<Place> for LogPosition {
-    fn from(place: Place) -> Self {
-        Self { index: place.index, term: place.term }
+impl From<LogId> for LogPosition {
+    fn from(id: LogId) -> Self {
+        Self { index: id.index, term: id.term }
     }
 }
 
-/// What survives a crash.
+/// The state in stable storage, which survives a crash.
 #[derive(Clone, Default, Data)]
 pub struct Durable {
-    /// The current term.
+    /// The latest Raft term that this server has seen (currentTerm).
     pub term: u32,
-    /// The candidate that got the vote of this term.
+    /// The candidate that this server voted for in the current term, if any.
     pub vote: Option<Process>,
-    /// The log.
-    pub log: Vec<Entry>,
-    /// The commands of this process, in order.
-    pub own: Vec<Value>,
-    /// True once the first leader has led.
+    /// The server's Raft log entries, from index 1 on.
+    pub log: Vec<LogEntry>,
+    /// The commands submitted to this process, in order.
+    pub own_commands: Vec<Value>,
+    /// True once this process has taken its role as first leader, so that it does not resume that
+    /// role after a restart.
     pub led: bool,
 }
 
 impl Durable {
-    /// The place of an index; `None` if the log does not reach so far.
-    pub(super) fn place(&self, index: u64) -> Option<Place> {
-        let Some(before) = index.checked_sub(1) else { return Some(Place::default()) };
+    /// Returns the id of the entry at `index`, or `None` if the log is shorter.
+    pub(super) fn log_id(&self, index: u64) -> Option<LogId> {
+        let Some(before) = index.checked_sub(1) else { return Some(LogId::default()) };
         let entry = self.log.get(usize::try_from(before).ok()?)?;
-        Some(Place { term: entry.term, index })
+        Some(LogId { term: entry.term, index })
     }
 
-    /// The place of the last entry.
-    pub(super) fn last(&self) -> Place {
-        self.place(self.log.len() as u64).unwrap_or_default()
+    /// Returns the term and index of the last log entry.
+    pub(super) fn last(&self) -> LogId {
+        self.log_id(self.log.len() as u64).unwrap_or_default()
     }
 
-    /// The own commands that are not in the log through an index, with their numbers.
-    pub(super) fn missing(&self, me: Process, through: u64) -> Vec<(u16, Value)> {
-        let all = (1..).zip(self.own.iter().copied());
+    /// Returns this process's commands that are not in the log up to index `through`, with their
+    /// sequence numbers.
+    pub(super) fn unlogged_commands(&self, me: Process, through: u64) -> Vec<(u16, Value)> {
+        let all = (1..).zip(self.own_commands.iter().copied());
         all.filter(|(number, _)| !self.has(me, *number, through)).collect()
     }
 
-    /// True if a command is in the log through an index.
+    /// Returns true if the client's command `number` is in the log up to index `through`.
     pub(super) fn has(&self, client: Process, number: u16, through: u64) -> bool {
         self.log.iter().zip(1..=through).any(|(entry, _)| match entry.item {
-            Item::Command(whose, which, _) => (whose, which) == (client, number),
+            EntryPayload::Command(entry_client, entry_number, _) => {
+                (entry_client, entry_number) == (client, number)
+            }
             _ => false,
         })
     }
 
-    /// The last members that the log names through an index, and the index of their entry.
+    /// Returns the latest configuration in the log up to index `through`, with the index of its
+    /// entry.
     pub(super) fn members(&self, through: u64) -> Option<(u64, &ProcessSet)> {
         let all = (1..=through).zip(&self.log).filter_map(|(index, entry)| match &entry.item {
-            Item::Members(members) => Some((index, members)),
+            EntryPayload::Members(members) => Some((index, members)),
             _ => None,
         });
         all.last()
     }
 }
 
-/// A change of what survives a crash.
+/// A disk record that updates the state in stable storage of a minimal Raft server.
 #[derive(Clone, Data)]
 pub enum Record {
-    /// A term, and the vote in it.
+    /// Disk record that stores the current term and the candidate voted for in it.
     Term(u32, Option<Process>),
-    /// Entries after an index, in the place of all that stood there.
-    Log(u64, Vec<Entry>),
-    /// A command of this process.
-    Own(Value),
-    /// The first leader has led.
+    /// Disk record that replaces all log entries after the given index with the given ones.
+    Log(u64, Vec<LogEntry>),
+    /// Disk record that stores a command submitted to this process.
+    OwnCommand(Value),
+    /// Disk record that notes that this process has acted as the initial leader, so that it does
+    /// not resume that role after a restart.
     Led,
 }
 
@@ -204,31 +213,36 @@ impl Stable for Durable {
                 self.log.truncate(usize::try_from(*after).unwrap_or(usize::MAX));
                 self.log.extend_from_slice(entries);
             }
-            Record::Own(value) => self.own.push(*value),
+            Record::OwnCommand(value) => self.own_commands.push(*value),
             Record::Led => self.led = true,
         }
     }
 }
 
-/// What is sent; the first number is the sender's term.
+/// A message of minimal Raft. The first field is the sender's term, except in `Forward`.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// A candidate asks for a vote, and says where its log ends.
-    RequestVote(u32, Place),
-    /// A vote.
+    /// A candidate's request for a vote, with the id of its last log entry.
+    RequestVote(u32, LogId),
+    /// Message that grants the sender's vote to a candidate in the given term.
     Vote(u32),
-    /// The leader sends entries: the place before them, and through which index all is committed.
-    Append(u32, Place, Vec<Entry>, u64),
-    /// The log is the leader's through this index.
+    /// AppendEntries: the id of the preceding entry, the new entries, and the leader's commit
+    /// index.
+    Append(u32, LogId, Vec<LogEntry>, u64),
+    /// A follower's acknowledgement of AppendEntries: its term, and the index up to which its log
+    /// matches the leader's.
     Accepted(u32, u64),
-    /// The log does not have that place; it may be the leader's through this index.
+    /// A follower's rejection of AppendEntries after a failed consistency check: its term, and the
+    /// highest index at which the logs may match.
     Rejected(u32, u64),
-    /// The leader asks whether it still leads, for a read with this number.
-    Confirm(u32, u16),
-    /// It does.
-    Confirmed(u32, u16),
-    /// A command for the leader, with its number among those of the sender.
+    /// Asks a follower to confirm the sender's leadership, for the read with this number.
+    ConfirmLeader(u32, u16),
+    /// A follower's reply that the receiver is still the leader of this term, for the read with
+    /// this number.
+    LeaderConfirmed(u32, u16),
+    /// Message that forwards a client command to the leader, with the sender's sequence number for
+    /// it.
     Forward(u16, Value),
 }
 
@@ -236,35 +250,41 @@ impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
             Self::RequestVote(term, last) => {
-                format!("RequestVote {term}, log to {} of term {}", last.index, last.term)
+                format!(
+                    "RequestVote (term {term}, last entry {} of term {})",
+                    last.index, last.term
+                )
             }
-            Self::Vote(term) => format!("vote {term}"),
+            Self::Vote(term) => format!("vote (term {term})"),
             Self::Append(term, before, entries, commit) => {
                 let all: Vec<String> = entries.iter().map(|entry| entry.show(name)).collect();
                 let first = before.index + 1;
                 let all = match all.is_empty() {
-                    true => "nothing".into(),
-                    false => format!("{first} = {}", all.join(", ")),
+                    true => "no entries".into(),
+                    false => format!("entry {first} = {}", all.join(", ")),
                 };
-                format!("Append {term}: {all}; commit {commit}")
+                format!("Append (term {term}, commit {commit}): {all}")
             }
-            Self::Accepted(term, through) => format!("accepted {term}: to {through}"),
-            Self::Rejected(term, through) => format!("rejected {term}: to {through}"),
-            Self::Confirm(term, read) => format!("still leader {term}? read {read}"),
-            Self::Confirmed(term, read) => format!("yes {term}, read {read}"),
+            Self::Accepted(term, through) => format!("ack up to entry {through} (term {term})"),
+            Self::Rejected(term, through) => format!("reject (term {term}, hint {through})"),
+            Self::ConfirmLeader(term, read) => format!("leader check (term {term}, read {read})"),
+            Self::LeaderConfirmed(term, read) => {
+                format!("leader confirmed (term {term}, read {read})")
+            }
             Self::Forward(_, value) => format!("command {}", name(*value)),
         }
     }
 }
 
-/// What a timer is for.
+/// A timer of minimal Raft.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Timer {
-    /// No leader was heard for a while.
+    /// Fires when no leader has been heard for the election timeout.
     Election,
-    /// The leader repeats what was not answered.
+    /// Fires when the leader is to retransmit unacknowledged entries and requests.
     Heartbeat,
-    /// Entries that are committed are applied; only where that is late by mistake.
+    /// Timer that makes a follower apply committed entries after a delay. Only the injected bug
+    /// `members-when-applied` sets it.
     Apply,
 }
 

@@ -1,25 +1,25 @@
-//! Viewstamped Replication: a log without disks.
+//! Viewstamped Replication (VR): a replicated log that is not stored on disk.
 //!
-//! Problem: replicated log. Source: Liskov, Cowling 2012 (rules named by its sections), with two
-//! repairs. Resilience: safe with any number of crashes and restarts, lost and repeated messages;
-//! applies all if a majority, n > 2f, never crashes. A process that comes back has lost its log and
-//! takes it over from the others, which needs a majority of them.
+//! Problem: replicated log. Source: Liskov, Cowling 2012 (rules are named after its sections), with
+//! two repairs. Resilience: safe with any number of crashes and restarts, and with lost and
+//! duplicated messages; live if a majority (n > 2f) never crashes. A replica that restarts has lost
+//! its log, and needs a majority of the replicas to recover it.
 //!
-//! Views have numbers, and the processes take turns as the primary. It puts commands into an order,
-//! and a command is committed once a majority has it. To change the view, a majority gives up the
-//! earlier ones and tells the next primary what it has. The two majorities share a process, so the
-//! new view begins with all that was committed.
+//! Views are numbered, and the primary rotates with the view. It orders the commands, and a command
+//! is committed once a majority has it. In a view change, a majority abandons the earlier views and
+//! sends its logs to the next primary. The two majorities intersect, so the new view starts with
+//! every committed command.
 //!
-//! What differs: views are counted from 1, and entries carry the view that they were made in. Two
-//! rules are repaired. A process stores the number of its view, since one that forgets that it gave
-//! up a view can take part in it again while its old messages still count against it. And a process
-//! that is behind stays in its view, with its log, until it has what it lacks.
+//! What differs: views are numbered from 1, and each entry carries the view in which it was
+//! created. Two rules are repaired. A replica persists its view number; otherwise it could rejoin a
+//! view that it had abandoned, while its view-change messages still count. And a replica that is
+//! behind keeps its view and log until the state transfer has arrived.
 //!
 //! | message | from | to | when |
 //! | - | - | - | - |
 //! | Request | client | primary | a command, until it is in the log |
 //! | Prepare, PrepareOk | primary, backup | backups, primary | a new entry |
-//! | Commit | primary | backups | nothing else is to be said |
+//! | Commit | primary | backups | there is no entry to prepare |
 //! | StartViewChange | replica | all | the primary was not heard, or another replica says so |
 //! | DoViewChange | replica | next primary | a majority gives up the earlier views |
 //! | StartView | primary | backups | a majority has reported |
@@ -30,22 +30,22 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Links, Process, ProcessSet,
-    Protocol, Request, Search, Setup, Timing, Value, mutants, rules,
+    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Links, Process,
+    ProcessSet, Protocol, Request, Setup, Timing, Value, mutants, rules,
 };
-use quorate_problems::{Applied, Call, ReplicatedLog};
+use quorate_problems::{LogOutput, LogRequest, ReplicatedLog};
 
 use super::Config;
-use super::entry::{self, Entry, applied, place};
+use super::entry::{self, CommandEntry, applied_outputs, position_at};
 use crate::ballot::majority;
-use crate::log::{SAFE, later_writes, safe};
+use crate::log::{SAFETY_REQUIREMENTS, delayed_writes, safety_claims};
 use crate::views::leader;
 use alloc::string::String;
 
 mod data;
-mod views;
+mod view_change;
 
-pub use data::{Durable, Message, Record, Report, Timer};
+pub use data::{Durable, Message, Record, Timer, ViewChangeReport};
 
 rules! {
     REQUEST = "4.1.1": "a client sends its command to the primary, and again until the log has it";
@@ -53,85 +53,90 @@ rules! {
     STORE = "4.1.4": "a backup that has all earlier entries adds the new one, and says so";
     COMMIT = "4.1.5": "a majority, the primary included, has an entry: it is committed, with all \
         before it";
-    BEAT = "4.1.6": "the primary repeats the last entry if it is not committed; otherwise it says \
-        through which index all is";
-    HEARD = "4.1.7": "a backup commits what the primary has committed";
-    CHANGE = "4.2.1": "the primary was not heard for a while, or another replica changes to a \
-        later view: store the number of the new view, give up the earlier ones, and tell all";
-    REPORT = "4.2.2": "a majority changes to the view: send its primary the log, and the last view \
-        in which the replica was normal";
-    LEAD = "4.2.3": "a majority has reported: take the log of the latest normal view, the longest \
-        of these, and begin the view with it";
+    HEARTBEAT = "4.1.6": "the primary resends the last entry if it is not committed; otherwise it \
+        sends its commit number";
+    BACKUP_COMMIT = "4.1.7": "a backup commits what the primary has committed";
+    START_VIEW_CHANGE = "4.2.1": "the primary was not heard for a while, or another replica \
+        changes to a later view: store the number of the new view, give up the earlier ones, and \
+        tell all";
+    DO_VIEW_CHANGE = "4.2.2": "a majority changes to the view: send its primary the log, and the \
+        last view in which the replica was normal";
+    START_VIEW = "4.2.3": "a majority has reported: take the log of the latest normal view, the \
+        longest of these, and begin the view with it";
     FOLLOW = "4.2.5": "the view begins: take over its log";
     RECOVER = "4.3.1": "after a restart: ask all for their state, and take part in nothing else";
     ANSWER = "4.3.2": "a normal replica says in which view it is; its primary sends the log too";
     RECOVERED = "4.3.3": "a majority has answered, with the primary of the latest view among them: \
         take its log; go on in that view, or change to a later one that was stored";
-    BEHIND = "5.2 ask": "entries are missing, or there is a later view: ask for all after the last \
-        entry that is surely the same";
-    BRING = "5.2 answer": "a normal replica of that view sends what is missing";
-    TAKE = "5.2 take": "what was missing is here: put it into the log, and enter the view";
+    GET_STATE = "5.2 ask": "entries are missing, or there is a later view: ask for all entries \
+        after the last one that is known to match";
+    NEW_STATE = "5.2 answer": "a normal replica of that view sends what is missing";
+    INSTALL_STATE = "5.2 take": "what was missing is here: put it into the log, and enter the view";
 }
 
 mutants! {
-    FORGETS = "forgets-view" breaks CHANGE, RECOVERED: "does not store the number of its view: \
-        after a restart it goes on in a view that it had given up",
+    FORGETS_VIEW = "forgets-view" breaks START_VIEW_CHANGE, RECOVERED: "does not store the number \
+        of its view: after a restart it goes on in a view that it had given up",
         "Liskov, Cowling 2012; found by Michael et al. 2017";
-    CUTS = "cuts-first" breaks BEHIND: "cuts its log and enters the later view before it has what \
-        it lacks", "Liskov, Cowling 2012, 5.2; found by Vanlightly 2022";
+    TRUNCATES_FIRST = "cuts-first" breaks GET_STATE: "cuts its log and enters the later view \
+        before it has what it lacks", "Liskov, Cowling 2012, 5.2; found by Vanlightly 2022";
 }
 
-/// What a replica does in its view.
+/// The status of a Viewstamped Replication replica: normal, view-change or recovering.
 #[derive(Clone, Data)]
-pub enum Status {
-    /// It takes part. As the primary it knows through which index each other one has the log.
+pub enum ReplicaStatus {
+    /// Normal operation. At the primary, holds the highest index that each backup has acknowledged.
     Normal(BTreeMap<Process, u64>),
-    /// The view has not begun: who else changes to it, and what the primary has been told.
-    Changing(ProcessSet, BTreeMap<Process, Report>),
-    /// It has lost its log: the number of its boots, and the answers to that recovery.
-    Recovering(u32, BTreeMap<Process, Answer>),
+    /// A view change. Holds the other senders of `StartViewChange` and, at the new primary, the
+    /// `DoViewChange` reports.
+    ViewChange(ProcessSet, BTreeMap<Process, ViewChangeReport>),
+    /// Recovery after a restart. Holds the boot count, which is the recovery nonce, and the replies
+    /// so far.
+    Recovering(u32, BTreeMap<Process, RecoveryReply>),
 }
 
-/// The answer to a recovery: a view, and of its primary the log and through which index it is
-/// committed.
-pub type Answer = (u32, Option<(Vec<Entry>, u64)>);
+/// The content of a `RecoveryResponse`: the sender's view and, from the primary, its log and commit
+/// number.
+pub type RecoveryReply = (u32, Option<(Vec<CommandEntry>, u64)>);
 
-/// One replica, with its client.
+/// The state of a Viewstamped Replication replica, which also acts as a client.
 #[derive(Clone, Data)]
-pub struct Viewstamped {
-    status: Status,
-    /// The view that it is in, or changes to; while it recovers, the one that was stored.
+pub struct ViewstampedReplica {
+    status: ReplicaStatus,
+    /// The current view, or the one being changed to. During recovery, the view from stable
+    /// storage.
     view: u32,
-    /// The last view in which it was normal.
-    normal: u32,
-    log: Vec<Entry>,
-    /// Through which index all is committed, and applied.
+    /// The last view in which the replica's status was normal.
+    last_normal_view: u32,
+    log: Vec<CommandEntry>,
+    /// The commit number: the index up to which the log is committed and applied.
     commit: u64,
 }
 
-type Cx<'a> = Context<'a, Viewstamped>;
+type Cx<'a> = Context<'a, ViewstampedReplica>;
 
-impl Viewstamped {
+impl ViewstampedReplica {
     fn is_normal(&self) -> bool {
-        matches!(self.status, Status::Normal(_))
+        matches!(self.status, ReplicaStatus::Normal(_))
     }
 
-    fn leads(&self, cx: &Cx<'_>) -> bool {
-        self.is_normal() && leader(self.view, cx.config.first, cx.group) == cx.me
+    fn is_primary(&self, cx: &Cx<'_>) -> bool {
+        self.is_normal() && leader(self.view, cx.config.first_leader, cx.group) == cx.me
     }
 
-    fn last(&self) -> u64 {
+    fn op_number(&self) -> u64 {
         self.log.len() as u64
     }
 
-    /// Waits for the primary, or for the end of what it has begun.
-    fn wait(&self, cx: &mut Cx<'_>) {
-        cx.set_timer(Timer::Patience, 4 * cx.config.beat_ticks);
+    /// Restarts the timeout for hearing from the primary, or for completing a view change or
+    /// recovery.
+    fn reset_view_timer(&self, cx: &mut Cx<'_>) {
+        cx.set_timer(Timer::ViewTimeout, 4 * cx.config.heartbeat_interval_ticks);
     }
 
-    /// Goes on to a view, and stores its number.
-    fn enter(&mut self, view: u32, status: Status, cx: &mut Cx<'_>) {
-        if self.leads(cx) {
+    /// Moves to `view` with the given status, and persists the view number.
+    fn enter_view(&mut self, view: u32, status: ReplicaStatus, cx: &mut Cx<'_>) {
+        if self.is_primary(cx) {
             cx.cancel_timer(Timer::Heartbeat);
         }
         self.view = view;
@@ -139,105 +144,114 @@ impl Viewstamped {
         if cx.stable().view != view {
             cx.persist(Record::View(view));
         }
-        self.wait(cx);
+        self.reset_view_timer(cx);
     }
 
-    /// Puts entries into the log after an index, in the place of all that stands there.
-    fn put(&mut self, after: u64, entries: &[Entry], cx: &mut Cx<'_>) {
-        let place = place(after, &self.log);
+    /// Replaces all log entries after index `after` with `entries`.
+    fn replace_entries(&mut self, after: u64, entries: &[CommandEntry], cx: &mut Cx<'_>) {
+        let position = position_at(after, &self.log);
         self.log.truncate(usize::try_from(after).unwrap_or(usize::MAX));
         self.log.extend_from_slice(entries);
-        cx.output(Applied::Stored {
-            after: place,
-            lines: entries.iter().map(Entry::line).collect(),
+        cx.output(LogOutput::Stored {
+            after: position,
+            entries: entries.iter().map(CommandEntry::summary).collect(),
         });
     }
 
-    /// Takes all through an index for committed, and applies it.
+    /// Raises the commit number to `index`, at most to the end of the log, and applies the entries.
     fn commit_through(&mut self, index: u64, cx: &mut Cx<'_>) {
-        let index = index.min(self.last());
+        let index = index.min(self.op_number());
         if index <= self.commit {
             return;
         }
-        cx.output(Applied::Committed { term: self.view, through: place(index, &self.log) });
+        cx.output(LogOutput::Committed { term: self.view, through: position_at(index, &self.log) });
         let from = core::mem::replace(&mut self.commit, index);
-        applied(&self.log, from, index).into_iter().for_each(|one| cx.output(one));
+        applied_outputs(&self.log, from, index).into_iter().for_each(|one| cx.output(one));
     }
 
-    /// True if a command is in the log.
+    /// Returns true if the client's command `number` is in the log.
     fn has(&self, client: Process, number: u16) -> bool {
         self.log.iter().any(|entry| (entry.client, entry.number) == (client, number))
     }
 
-    /// The commands of the own client that are not in the log, with their numbers.
-    fn missing(&self, cx: &Cx<'_>) -> Vec<(u16, Value)> {
-        entry::missing(&cx.stable().own, cx.me, &self.log)
+    /// Returns this process's commands that are not in the log, with their sequence numbers.
+    fn unlogged_commands(&self, cx: &Cx<'_>) -> Vec<(u16, Value)> {
+        entry::unlogged_commands(&cx.stable().own_commands, cx.me, &self.log)
     }
 
-    /// Adds a command to the log if it leads and the log does not have it.
+    /// Appends and replicates a command, if this replica is the primary and the command is not a
+    /// duplicate.
     fn append(&mut self, client: Process, number: u16, value: Value, cx: &mut Cx<'_>) {
-        if !self.leads(cx) || self.has(client, number) {
+        if !self.is_primary(cx) || self.has(client, number) {
             return;
         }
         cx.cite(PREPARE);
-        let entry = Entry { term: self.view, client, number, value };
-        self.put(self.last(), core::slice::from_ref(&entry), cx);
+        let entry = CommandEntry { term: self.view, client, number, value };
+        self.replace_entries(self.op_number(), core::slice::from_ref(&entry), cx);
         for other in cx.group.others(cx.me) {
-            let prepare = Message::Prepare(self.view, self.last(), entry.clone(), self.commit);
+            let prepare = Message::Prepare(self.view, self.op_number(), entry.clone(), self.commit);
             cx.send(other, prepare);
         }
-        self.advance(cx);
+        self.advance_commit(cx);
     }
 
-    /// Commits what a majority has.
-    fn advance(&mut self, cx: &mut Cx<'_>) {
-        let Status::Normal(confirmed) = &self.status else { return };
+    /// Commits all entries that a majority has.
+    fn advance_commit(&mut self, cx: &mut Cx<'_>) {
+        let ReplicaStatus::Normal(confirmed) = &self.status else { return };
         let has = |index: &u64| {
             1 + confirmed.values().filter(|through| *through >= index).count() >= majority(cx.group)
         };
-        if let Some(through) = (self.commit + 1..=self.last()).rev().find(has) {
+        if let Some(through) = (self.commit + 1..=self.op_number()).rev().find(has) {
             cx.cite(COMMIT);
             self.commit_through(through, cx);
         }
     }
 
     fn on_prepare_ok(&mut self, from: Process, through: u64, cx: &mut Cx<'_>) {
-        let Status::Normal(confirmed) = &mut self.status else { return };
+        let ReplicaStatus::Normal(confirmed) = &mut self.status else { return };
         let known = confirmed.entry(from).or_default();
         *known = through.max(*known);
-        self.advance(cx);
+        self.advance_commit(cx);
     }
 
-    /// The heartbeat.
-    fn beat(&mut self, cx: &mut Cx<'_>) {
-        cx.cite(BEAT);
-        cx.set_timer(Timer::Heartbeat, cx.config.beat_ticks);
-        let open = self.log.last().filter(|_| self.commit < self.last());
+    /// Resends the last entry if it is uncommitted. Otherwise sends the commit number.
+    fn on_heartbeat_due(&mut self, cx: &mut Cx<'_>) {
+        cx.cite(HEARTBEAT);
+        cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
+        let open = self.log.last().filter(|_| self.commit < self.op_number());
         let message = match open {
-            Some(entry) => Message::Prepare(self.view, self.last(), entry.clone(), self.commit),
+            Some(entry) => {
+                Message::Prepare(self.view, self.op_number(), entry.clone(), self.commit)
+            }
             None => Message::Commit(self.view, self.commit),
         };
         cx.group.others(cx.me).for_each(|other| cx.send(other, message.clone()));
     }
 
-    /// True if it is in the view of a primary that it hears, and its log reaches an index. If not,
-    /// it asks for what it lacks.
-    fn keeps_up(&mut self, primary: Process, view: u32, through: u64, cx: &mut Cx<'_>) -> bool {
-        if view < self.view || matches!(self.status, Status::Recovering(..)) {
+    /// Returns true if this replica is normal in `view` and its log reaches index `through`.
+    /// Otherwise it requests a state transfer, unless `view` is stale or the replica is recovering.
+    fn ensure_up_to_date(
+        &mut self,
+        primary: Process,
+        view: u32,
+        through: u64,
+        cx: &mut Cx<'_>,
+    ) -> bool {
+        if view < self.view || matches!(self.status, ReplicaStatus::Recovering(..)) {
             return false;
         }
-        self.wait(cx);
+        self.reset_view_timer(cx);
         let same = |process: &Self| view == process.view && process.is_normal();
-        if same(self) && through <= self.last() {
+        if same(self) && through <= self.op_number() {
             return true;
         }
-        cx.cite(BEHIND);
-        if !same(self) && cx.is_flawed(CUTS) {
-            self.put(self.commit, &[], cx);
-            self.enter(view, Status::Normal(BTreeMap::new()), cx);
-            self.normal = view;
+        cx.cite(GET_STATE);
+        if !same(self) && cx.has_mutation(TRUNCATES_FIRST) {
+            self.replace_entries(self.commit, &[], cx);
+            self.enter_view(view, ReplicaStatus::Normal(BTreeMap::new()), cx);
+            self.last_normal_view = view;
         }
-        let after = if same(self) { self.last() } else { self.commit };
+        let after = if same(self) { self.op_number() } else { self.commit };
         cx.send(primary, Message::GetState(view, after));
         false
     }
@@ -246,36 +260,36 @@ impl Viewstamped {
         &mut self,
         from: Process,
         (view, index): (u32, u64),
-        entry: Entry,
+        entry: CommandEntry,
         cx: &mut Cx<'_>,
     ) {
-        if self.keeps_up(from, view, index.saturating_sub(1), cx) {
+        if self.ensure_up_to_date(from, view, index.saturating_sub(1), cx) {
             cx.cite(STORE);
-            if self.last() < index {
-                self.put(self.last(), &[entry], cx);
+            if self.op_number() < index {
+                self.replace_entries(self.op_number(), &[entry], cx);
             }
-            cx.send(from, Message::PrepareOk(view, self.last()));
+            cx.send(from, Message::PrepareOk(view, self.op_number()));
         }
     }
 
     fn on_commit(&mut self, from: Process, (view, commit): (u32, u64), cx: &mut Cx<'_>) {
-        if !self.keeps_up(from, view, commit, cx) {
+        if !self.ensure_up_to_date(from, view, commit, cx) {
             return;
         }
         if commit > self.commit {
-            cx.cite(HEARD);
+            cx.cite(BACKUP_COMMIT);
             self.commit_through(commit, cx);
         }
-        if let Some((number, value)) = self.missing(cx).first() {
+        if let Some((number, value)) = self.unlogged_commands(cx).first() {
             cx.cite(REQUEST);
             cx.send(from, Message::Request(*number, *value));
         }
     }
 
     fn on_get_state(&self, from: Process, (view, after): (u32, u64), cx: &mut Cx<'_>) {
-        let from_there = usize::try_from(after).ok().and_then(|after| self.log.get(after..));
-        if let Some(entries) = from_there.filter(|_| view == self.view && self.is_normal()) {
-            cx.cite(BRING);
+        let suffix = usize::try_from(after).ok().and_then(|after| self.log.get(after..));
+        if let Some(entries) = suffix.filter(|_| view == self.view && self.is_normal()) {
+            cx.cite(NEW_STATE);
             cx.send(from, Message::NewState(view, after, entries.to_vec(), self.commit));
         }
     }
@@ -284,41 +298,41 @@ impl Viewstamped {
         &mut self,
         from: Process,
         (view, after): (u32, u64),
-        (entries, commit): (Vec<Entry>, u64),
+        (entries, commit): (Vec<CommandEntry>, u64),
         cx: &mut Cx<'_>,
     ) {
         let through = after.saturating_add(entries.len() as u64);
-        let recovers = matches!(self.status, Status::Recovering(..));
+        let recovers = matches!(self.status, ReplicaStatus::Recovering(..));
         let wanted = match view == self.view && self.is_normal() {
-            true => after <= self.last() && through > self.last(),
+            true => after <= self.op_number() && through > self.op_number(),
             false => view >= self.view && after <= self.commit && !recovers,
         };
         if wanted {
-            cx.cite(TAKE);
-            self.put(after, &entries, cx);
+            cx.cite(INSTALL_STATE);
+            self.replace_entries(after, &entries, cx);
             self.follow(from, (view, commit), cx);
         }
     }
 
-    /// Takes part in a view whose log it has.
+    /// Becomes a normal backup in a view whose log it has installed.
     fn follow(&mut self, primary: Process, (view, commit): (u32, u64), cx: &mut Cx<'_>) {
-        self.enter(view, Status::Normal(BTreeMap::new()), cx);
-        self.normal = view;
+        self.enter_view(view, ReplicaStatus::Normal(BTreeMap::new()), cx);
+        self.last_normal_view = view;
         self.commit_through(commit, cx);
-        if self.commit < self.last() {
-            cx.send(primary, Message::PrepareOk(view, self.last()));
+        if self.commit < self.op_number() {
+            cx.send(primary, Message::PrepareOk(view, self.op_number()));
         }
     }
 }
 
-impl Protocol for Viewstamped {
+impl Protocol for ViewstampedReplica {
     type Problem = ReplicatedLog;
     type Config = Config;
     type Message = Message;
     type Timer = Timer;
     type Stable = Durable;
 
-    const PAST: bool = true;
+    const HAS_OBSOLETE_MESSAGES: bool = true;
 
     fn domain(config: &Config) -> Domain {
         config.domain
@@ -331,31 +345,31 @@ impl Protocol for Viewstamped {
     fn start(cx: &mut Cx<'_>) -> Self {
         cx.persist(Record::Boot);
         let Durable { boots, view, .. } = *cx.stable();
-        let status = Status::Normal(BTreeMap::new());
-        let mut new = Self { status, view: 1, normal: 1, log: Vec::new(), commit: 0 };
+        let status = ReplicaStatus::Normal(BTreeMap::new());
+        let mut new = Self { status, view: 1, last_normal_view: 1, log: Vec::new(), commit: 0 };
         if boots > 1 {
-            cx.output(Applied::Anew { time: u64::from(boots) - 1 });
-            new.status = Status::Recovering(boots, BTreeMap::new());
-            new.view = if cx.is_flawed(FORGETS) { 0 } else { view };
+            cx.output(LogOutput::Reset { time: u64::from(boots) - 1 });
+            new.status = ReplicaStatus::Recovering(boots, BTreeMap::new());
+            new.view = if cx.has_mutation(FORGETS_VIEW) { 0 } else { view };
             new.recover(cx);
-        } else if new.leads(cx) {
-            cx.output(Applied::Leads { term: 1 });
-            cx.set_timer(Timer::Heartbeat, cx.config.beat_ticks);
+        } else if new.is_primary(cx) {
+            cx.output(LogOutput::Leads { term: 1 });
+            cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
         } else {
-            new.wait(cx);
+            new.reset_view_timer(cx);
         }
         new
     }
 
-    fn on_input(&mut self, input: Call, cx: &mut Cx<'_>) {
-        let Call::Write(value) = input else { return };
-        cx.persist(Record::Own(value));
-        let number = cx.stable().own.len() as u16;
-        if self.leads(cx) {
+    fn on_input(&mut self, input: LogRequest, cx: &mut Cx<'_>) {
+        let LogRequest::Write(value) = input else { return };
+        cx.persist(Record::OwnCommand(value));
+        let number = cx.stable().own_commands.len() as u16;
+        if self.is_primary(cx) {
             self.append(cx.me, number, value, cx);
         } else if self.is_normal() {
             cx.cite(REQUEST);
-            let primary = leader(self.view, cx.config.first, cx.group);
+            let primary = leader(self.view, cx.config.first_leader, cx.group);
             cx.send(primary, Message::Request(number, value));
         }
     }
@@ -366,12 +380,12 @@ impl Protocol for Viewstamped {
             Message::Prepare(view, index, entry, commit) => {
                 self.on_prepare(from, (view, index), entry, cx);
                 if self.is_normal() && view == self.view && commit > self.commit {
-                    cx.cite(HEARD);
+                    cx.cite(BACKUP_COMMIT);
                     self.commit_through(commit, cx);
                 }
             }
             Message::PrepareOk(view, through) => {
-                if view == self.view && self.leads(cx) {
+                if view == self.view && self.is_primary(cx) {
                     self.on_prepare_ok(from, through, cx);
                 }
             }
@@ -392,13 +406,13 @@ impl Protocol for Viewstamped {
         }
     }
 
-    /// What is of an earlier view, what a view needs only before it begins, and answers to an
-    /// earlier recovery.
-    fn is_past(&self, _: Process, message: &Message) -> bool {
+    /// Returns true for messages of an earlier view, view-change messages of a view that has
+    /// started, and replies to an earlier recovery.
+    fn is_obsolete(&self, _: Process, message: &Message) -> bool {
         match message {
             Message::Request(..) | Message::Recovery(_) => false,
             Message::RecoveryResponse(boots, ..) => {
-                !matches!(&self.status, Status::Recovering(now, _) if now == boots)
+                !matches!(&self.status, ReplicaStatus::Recovering(now, _) if now == boots)
             }
             Message::StartViewChange(view)
             | Message::DoViewChange(view, _)
@@ -415,9 +429,11 @@ impl Protocol for Viewstamped {
 
     fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_>) {
         match timer {
-            Timer::Heartbeat => self.beat(cx),
-            Timer::Patience if matches!(self.status, Status::Recovering(..)) => self.recover(cx),
-            Timer::Patience => self.change(self.view.saturating_add(1), cx),
+            Timer::Heartbeat => self.on_heartbeat_due(cx),
+            Timer::ViewTimeout if matches!(self.status, ReplicaStatus::Recovering(..)) => {
+                self.recover(cx)
+            }
+            Timer::ViewTimeout => self.start_view_change(self.view.saturating_add(1), cx),
         }
     }
 
@@ -427,18 +443,19 @@ impl Protocol for Viewstamped {
             title: "the primary of a view orders commands, and a replica that crashed asks the \
                 others",
             source: "Liskov, Cowling 2012; repaired: Michael et al. 2017, Vanlightly 2022",
-            notes: "It is older than Paxos (Oki, Liskov 1988), and has the same idea: who leads \
-                next asks a majority. The next primary is known beforehand, so that nobody stands \
-                for election, and the whole log is told and not single slots. Entries are not on \
-                disks: a process that crashed comes back with an empty log and needs answers of a \
-                majority of the others. If too many crash at once, all stops for ever, but nothing \
-                is wrong. The number of the view is stored here; the paper does without, and loses \
-                commands. --set each=TIMES says how often each process proposes its value.",
+            notes: "VR is older than Paxos (Oki, Liskov 1988) and has the same idea: the next \
+                leader queries a majority. The next primary is known in advance, so there is no \
+                election. A view change transfers whole logs instead of single slots.\n\n\
+                Entries are not on disk. A replica that crashed restarts with an empty log and \
+                needs replies from a majority. If too many crash at once, the system stops for \
+                ever, but stays safe. The view number is stored on disk here; the paper does not \
+                store it, and can lose commands.\n\n\
+                --set each=TIMES sets how often each process proposes its value.",
             timing: Timing::Partial,
             links: Links::Lossy,
             restarts: true,
             faults: Faults::Crash,
-            default_search: Some(Search::LEADER),
+            default_search: Some(DefaultSearch::LEADER),
             bound: Bound::HALF,
             rounds: "2 delays a command",
             messages: "2(n-1) a command, n-1 a heartbeat, n(n-1) and more a new view",
@@ -454,14 +471,20 @@ impl Protocol for Viewstamped {
         Config::new(setup)
     }
 
-    fn requests(setup: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
-        later_writes(config.times, setup, inputs)
+    fn requests(
+        setup: &Setup,
+        config: &Config,
+        inputs: &[Option<Value>],
+    ) -> Vec<Request<LogRequest>> {
+        delayed_writes(config.writes_per_process, setup, inputs)
     }
 
-    /// Of f+2 primaries in a row one is up and has all its time; then each heartbeat brings a
-    /// command of each process.
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        (4 * (u64::from(group.f) + 5) + 2 * config.times) * 2 * config.beat_ticks
+    /// Returns the time allowed for termination: f+2 successive primaries, one of which is up for a
+    /// whole view, and then one heartbeat for each command of a process.
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        (4 * (u64::from(group.f) + 5) + 2 * config.writes_per_process)
+            * 2
+            * config.heartbeat_interval_ticks
     }
 }
 
@@ -470,5 +493,5 @@ fn claims() -> Vec<Claim> {
         .timed(Timing::Partial)
         .over(Links::Lossy)
         .breaks(&[(2, 1), (4, 2)]);
-    safe(SAFE).into_iter().chain([applied]).collect()
+    safety_claims(SAFETY_REQUIREMENTS).into_iter().chain([applied]).collect()
 }

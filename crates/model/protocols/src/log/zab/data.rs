@@ -1,4 +1,4 @@
-//! Records and messages.
+//! The stable state, messages and timers of Zab.
 
 use alloc::format;
 use alloc::string::String;
@@ -6,30 +6,31 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{Data, Renamed, Stable, Value};
 
-use crate::log::entry::{Entry, values};
+use crate::log::entry::{CommandEntry, format_values};
 
-/// The state that survives a crash.
+/// The state that a Zab process keeps in stable storage, which survives a crash.
 #[derive(Clone, Default, Data)]
 pub struct Durable {
-    /// The latest epoch that it has promised to take part in.
+    /// The latest epoch that the process has promised (acceptedEpoch).
     pub promised: u32,
-    /// The epoch that its log is of: the last one whose history it took over.
+    /// The last epoch whose history the process has adopted (currentEpoch).
     pub epoch: u32,
-    /// The log, or history.
-    pub log: Vec<Entry>,
-    /// The commands of its client, in order.
-    pub own: Vec<Value>,
+    /// The process's log of commands, which Zab calls its history.
+    pub log: Vec<CommandEntry>,
+    /// The commands submitted to this process, in order.
+    pub own_commands: Vec<Value>,
 }
 
-/// A change of what survives a crash.
+/// A disk record that updates a Zab process's state in stable storage.
 #[derive(Clone, Data)]
 pub enum Record {
-    /// A promise to take part in no earlier epoch.
+    /// Disk record that stores the promise to take part in no epoch before the given one.
     Promise(u32),
-    /// The log is of this epoch, and after an index it has these entries.
-    Log(u32, u64, Vec<Entry>),
-    /// A command of its client.
-    Own(Value),
+    /// Disk record that sets the log's epoch, and replaces all entries after the index with the
+    /// given ones.
+    Log(u32, u64, Vec<CommandEntry>),
+    /// Disk record that stores a command submitted to this process.
+    OwnCommand(Value),
 }
 
 impl Stable for Durable {
@@ -43,55 +44,61 @@ impl Stable for Durable {
                 self.log.truncate(usize::try_from(*after).unwrap_or(usize::MAX));
                 self.log.extend_from_slice(entries);
             }
-            Record::Own(value) => self.own.push(*value),
+            Record::OwnCommand(value) => self.own_commands.push(*value),
         }
     }
 }
 
-/// A message; the first number is an epoch, except in a request.
+/// A Zab message. The first field is an epoch, except in `Request`.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
-    /// The sender wants to lead this epoch.
+    /// A prospective leader's proposal of a new epoch.
     NewEpoch(u32),
-    /// The sender takes part in no earlier one; its log, and the epoch that this is of.
-    AckEpoch(u32, u32, Vec<Entry>),
-    /// The log of the epoch, and through which index it is committed.
-    NewLeader(u32, Vec<Entry>, u64),
-    /// The leader has an entry at this index, and all through another is committed.
-    Propose(u32, u64, Entry, u64),
-    /// The sender has the leader's log through this index.
+    /// A follower's promise to a prospective leader: the new epoch, the epoch of the follower's
+    /// log, and that log.
+    AckEpoch(u32, u32, Vec<CommandEntry>),
+    /// Message that synchronises a follower with the leader: the epoch, the leader's whole log, and
+    /// its commit index.
+    NewLeader(u32, Vec<CommandEntry>, u64),
+    /// Proposes an entry: the epoch, the entry's index, the entry, and the commit index.
+    Propose(u32, u64, CommandEntry, u64),
+    /// Acknowledges that the sender has the leader's log up to this index.
     Ack(u32, u64),
-    /// All through this index is committed.
+    /// Message that tells a follower the leader's epoch and commit index. It also serves as the
+    /// heartbeat.
     Commit(u32, u64),
-    /// A command for the leader, with its number among those of the sender.
+    /// Message that forwards a client command to the leader, with the sender's sequence number for
+    /// it.
     Request(u16, Value),
 }
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
-            Self::NewEpoch(epoch) => format!("epoch {epoch}?"),
-            Self::AckEpoch(epoch, of, log) => {
-                format!("epoch {epoch}: {} of epoch {of}", values(log, name))
+            Self::NewEpoch(epoch) => format!("NewEpoch {epoch}"),
+            Self::AckEpoch(epoch, log_epoch, log) => {
+                format!("AckEpoch {epoch}: {} of epoch {log_epoch}", format_values(log, name))
             }
-            Self::NewLeader(epoch, log, _) => format!("log of {epoch}: {}", values(log, name)),
+            Self::NewLeader(epoch, log, _) => {
+                format!("NewLeader {epoch}: {}", format_values(log, name))
+            }
             Self::Propose(epoch, index, entry, commit) => {
-                format!("propose {epoch}: {index} = {}; commit {commit}", name(entry.value))
+                format!("propose {epoch}: entry {index} = {}; commit {commit}", name(entry.value))
             }
-            Self::Ack(epoch, through) => format!("ack {epoch}: to {through}"),
-            Self::Commit(epoch, commit) => format!("commit {epoch}: to {commit}"),
+            Self::Ack(epoch, through) => format!("ack {epoch}: up to entry {through}"),
+            Self::Commit(epoch, commit) => format!("commit {epoch}: up to entry {commit}"),
             Self::Request(_, value) => format!("request {}", name(*value)),
         }
     }
 }
 
-/// The purpose of a timer.
+/// A timer of Zab.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Timer {
-    /// No leader was heard for a while.
-    Patience,
-    /// The leader says that it is there.
+    /// Fires when no leader has been heard for the election timeout.
+    Election,
+    /// Fires when the leader's next heartbeat is due.
     Heartbeat,
 }
 

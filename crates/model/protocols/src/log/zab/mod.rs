@@ -1,30 +1,31 @@
-//! Zab, ZooKeeper's atomic broadcast: a new leader first takes over the latest history.
+//! Zab, ZooKeeper's atomic broadcast: a new leader first adopts the latest history.
 //!
-//! Problem: replicated log. Source: Junqueira, Reed, Serafini 2011 (rules named by its steps).
-//! Resilience: safe with any number of crashes and restarts, lost and repeated messages; applies
-//! all if a majority, n > 2f, is up.
+//! Problem: replicated log. Source: Junqueira, Reed, Serafini 2011 (rules are named after its
+//! steps). Resilience: safe with any number of crashes and restarts, and with lost and duplicated
+//! messages; live if a majority (n > 2f) is up.
 //!
-//! A process that wants to lead suggests a new epoch. A majority promises to take part in no
-//! earlier one, and sends the logs; the log of the latest epoch has all that was ever committed. It
-//! becomes the history of the new epoch, which a majority takes over before anything is added.
+//! A prospective leader proposes a new epoch. A majority promises to take part in no earlier epoch,
+//! and sends its logs. The log of the latest epoch contains everything that was ever committed. It
+//! becomes the initial history of the new epoch, which a majority adopts before anything is added.
 //!
 //! What differs: in the paper an election comes first, and its winner asks which epochs were
-//! promised. Here whoever misses the leader suggests the next epoch itself. What is lost is brought
-//! again with the whole log, and a follower that comes late promises and takes over in one step.
+//! promised. Here any process that times out proposes the next epoch itself. Lost messages are
+//! repaired by resending the whole log, and a late follower promises and adopts the history in one
+//! step.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Data, Description, Domain, Faults, Group, Links, Process, Protocol,
-    Request, Search, Setup, Timing, Value, mutants, rules,
+    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Links, Process,
+    Protocol, Request, Setup, Timing, Value, mutants, rules,
 };
-use quorate_problems::{Applied, Call, LogPosition, ReplicatedLog};
+use quorate_problems::{LogOutput, LogPosition, LogRequest, ReplicatedLog};
 
 use super::Config;
-use super::entry::{Entry, applied, missing, place};
+use super::entry::{CommandEntry, applied_outputs, position_at, unlogged_commands};
 use crate::ballot::majority;
-use crate::log::{SAFE, later_writes, safe};
+use crate::log::{SAFETY_REQUIREMENTS, delayed_writes, safety_claims};
 use alloc::string::String;
 
 mod data;
@@ -32,82 +33,84 @@ mod data;
 pub use data::{Durable, Message, Record, Timer};
 
 rules! {
-    SUGGEST = "l.1.1": "the leader was not heard for a while: suggest the next epoch";
+    NEW_EPOCH = "l.1.1": "the leader was not heard for a while: suggest the next epoch";
     PROMISE = "f.1.2": "promise to take part in no epoch before the suggested one, and send the \
-        log with the epoch that it is of";
+        log with its epoch";
     CHOOSE = "l.1.2": "a majority has promised: the epoch begins with the log of the latest epoch, \
         the longest of these";
-    BRING = "l.2.1": "bring the log of the epoch to all who do not have it";
-    TAKE = "f.2.1": "take over the log and the number of its epoch in one step, and confirm it";
+    NEW_LEADER = "l.2.1": "send the epoch's log to all that do not have it";
+    ADOPT_HISTORY = "f.2.1": "take over the log and the number of its epoch in one step, and \
+        confirm it";
     PROPOSE = "l.3.1": "the leader adds a command to its log, and sends it to all";
     STORE = "f.3.2": "a follower that has all earlier commands of the epoch stores the next one, \
         and confirms it";
     COMMIT = "l.3.2": "a majority has a command: it is committed, with all before it";
-    HEARD = "f.3.3": "a follower commits what the leader has committed";
+    FOLLOWER_COMMIT = "f.3.3": "a follower commits what the leader has committed";
     REQUEST = "request": "a follower sends its client's commands to the leader";
 }
 
 mutants! {
-    NUMBER_FIRST = "epoch-first" breaks TAKE: "stores the number of the epoch and then its log, in \
-        two steps", "ZooKeeper, issue 4643; found by Ouyang et al. 2022";
-    ANSWERS_FIRST = "confirms-first" breaks TAKE: "confirms the log of the new epoch before it is \
-        stored", "ZooKeeper, issue 4646; found by Ouyang et al. 2022";
+    EPOCH_FIRST = "epoch-first" breaks ADOPT_HISTORY: "stores the number of the epoch and then its \
+        log, in two steps", "ZooKeeper, issue 4643; found by Ouyang et al. 2022";
+    ACKS_FIRST = "confirms-first" breaks ADOPT_HISTORY: "confirms the log of the new epoch before \
+        it is stored", "ZooKeeper, issue 4646; found by Ouyang et al. 2022";
 }
 
-/// The role of a process.
+/// The role of a Zab process: follower, prospective leader or leader.
 #[derive(Clone, Data)]
 pub enum Role {
-    /// It follows, or waits for a leader.
+    /// The process follows a leader, or waits for one.
     Follower,
-    /// It wants to lead: the logs that it was sent, with their epochs.
-    Candidate(BTreeMap<Process, (u32, Vec<Entry>)>),
-    /// It leads: through which index each other process has its log.
+    /// A prospective leader. Holds the log received from each other process that has promised, with
+    /// that log's epoch.
+    Candidate(BTreeMap<Process, (u32, Vec<CommandEntry>)>),
+    /// The leader. Holds the highest index that each follower has acknowledged.
     Leader(BTreeMap<Process, u64>),
 }
 
-/// One process, with its client.
+/// The state of a Zab process, which also acts as a client.
 #[derive(Clone, Data)]
 pub struct Zab {
     role: Role,
-    /// The epoch that it has promised.
+    /// The latest epoch that the process has promised.
     epoch: u32,
-    /// Through which index all is committed, and applied.
+    /// The index up to which the log is committed and applied.
     commit: u64,
 }
 
 type Cx<'a> = Context<'a, Zab>;
 
-fn last(cx: &Cx<'_>) -> u64 {
+fn log_end(cx: &Cx<'_>) -> u64 {
     cx.stable().log.len() as u64
 }
 
 impl Zab {
-    /// Waits for a leader, for a random time.
-    fn wait(cx: &mut Cx<'_>) {
-        let beats = 3 + u64::from(cx.choose(2 * u32::from(cx.group.n)));
-        cx.set_timer(Timer::Patience, beats * cx.config.beat_ticks);
+    /// Sets the election timer to a random timeout.
+    fn reset_election_timer(cx: &mut Cx<'_>) {
+        let intervals = 3 + u64::from(cx.choose(2 * u32::from(cx.group.n)));
+        cx.set_timer(Timer::Election, intervals * cx.config.heartbeat_interval_ticks);
     }
 
-    /// Takes part in an epoch, and in no earlier one.
+    /// Becomes a follower, and persists the promise for `epoch` if it is new.
     fn promise(&mut self, epoch: u32, cx: &mut Cx<'_>) {
         if matches!(self.role, Role::Leader(_)) {
             cx.cancel_timer(Timer::Heartbeat);
         }
         self.role = Role::Follower;
-        Self::wait(cx);
+        Self::reset_election_timer(cx);
         if epoch > self.epoch {
             self.epoch = epoch;
             cx.persist(Record::Promise(epoch));
         }
     }
 
-    /// Wants to lead the next epoch.
-    fn suggest(&mut self, cx: &mut Cx<'_>) {
-        cx.cite(SUGGEST);
+    /// Becomes a prospective leader, and sends `NewEpoch` for the next epoch.
+    fn propose_epoch(&mut self, cx: &mut Cx<'_>) {
+        cx.cite(NEW_EPOCH);
         self.promise(self.epoch.saturating_add(1), cx);
         self.role = Role::Candidate(BTreeMap::new());
         cx.group.others(cx.me).for_each(|other| cx.send(other, Message::NewEpoch(self.epoch)));
-        self.choose(cx);
+        self.choose_history(cx);
     }
 
     fn on_new_epoch(&mut self, from: Process, epoch: u32, cx: &mut Cx<'_>) {
@@ -116,60 +119,62 @@ impl Zab {
         }
         cx.cite(PROMISE);
         self.promise(epoch, cx);
-        let Durable { epoch: of, log, .. } = cx.stable();
-        let answer = Message::AckEpoch(epoch, *of, log.clone());
+        let Durable { epoch: log_epoch, log, .. } = cx.stable();
+        let answer = Message::AckEpoch(epoch, *log_epoch, log.clone());
         cx.send(from, answer);
     }
 
-    /// Leads once a majority has promised.
-    fn choose(&mut self, cx: &mut Cx<'_>) {
+    /// Once a majority has promised, adopts the most recent of their logs and becomes leader.
+    fn choose_history(&mut self, cx: &mut Cx<'_>) {
         let Role::Candidate(logs) = &self.role else { return };
         if logs.len() + 1 < majority(cx.group) {
             return;
         }
         cx.cite(CHOOSE);
         let Durable { epoch, log, .. } = cx.stable();
-        let rank = |(of, log): &(u32, &[Entry])| (*of, log.len());
-        let all = logs.values().map(|(of, log)| (*of, log.as_slice()));
+        let rank = |(log_epoch, log): &(u32, &[CommandEntry])| (*log_epoch, log.len());
+        let all = logs.values().map(|(log_epoch, log)| (*log_epoch, log.as_slice()));
         let best = all.chain([(*epoch, log.as_slice())]).max_by_key(rank);
         let log = best.map(|(_, log)| log.to_vec()).unwrap_or_default();
-        self.take(&log, cx);
+        self.adopt_history(&log, cx);
         self.role = Role::Leader(BTreeMap::new());
-        cx.output(Applied::Leads { term: self.epoch });
-        cx.cancel_timer(Timer::Patience);
-        cx.set_timer(Timer::Heartbeat, cx.config.beat_ticks);
-        cx.group.others(cx.me).for_each(|other| self.bring(other, cx));
-        for (number, value) in missing(&cx.stable().own, cx.me, &cx.stable().log) {
+        cx.output(LogOutput::Leads { term: self.epoch });
+        cx.cancel_timer(Timer::Election);
+        cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
+        cx.group.others(cx.me).for_each(|other| self.send_new_leader(other, cx));
+        for (number, value) in unlogged_commands(&cx.stable().own_commands, cx.me, &cx.stable().log)
+        {
             self.append(cx.me, number, value, cx);
         }
-        self.advance(cx);
+        self.advance_commit(cx);
     }
 
-    /// Takes over the log of the epoch, or what of it is new.
-    fn take(&self, log: &[Entry], cx: &mut Cx<'_>) {
+    /// Adopts `log` as the history of the current epoch, writing only the part that differs.
+    fn adopt_history(&self, log: &[CommandEntry], cx: &mut Cx<'_>) {
         let Durable { epoch, log: own, .. } = cx.stable();
         let begins = *epoch < self.epoch;
         let same = own.iter().zip(log).take_while(|(own, new)| own == new).count();
-        if begins && cx.is_flawed(NUMBER_FIRST) {
-            self.put(last(cx), &[], cx);
+        if begins && cx.has_mutation(EPOCH_FIRST) {
+            self.replace_entries(log_end(cx), &[], cx);
         }
         if begins || same < log.len() {
-            self.put(same as u64, &log[same..], cx);
+            self.replace_entries(same as u64, &log[same..], cx);
         }
     }
 
-    /// Puts entries into the log after an index, in the place of all that stands there.
-    fn put(&self, after: u64, entries: &[Entry], cx: &mut Cx<'_>) {
-        let place = place(after, &cx.stable().log);
+    /// Replaces all log entries after index `after` with `entries`, and records the current epoch
+    /// as the log's epoch.
+    fn replace_entries(&self, after: u64, entries: &[CommandEntry], cx: &mut Cx<'_>) {
+        let position = position_at(after, &cx.stable().log);
         cx.persist(Record::Log(self.epoch, after, entries.to_vec()));
-        cx.output(Applied::Stored {
-            after: place,
-            lines: entries.iter().map(Entry::line).collect(),
+        cx.output(LogOutput::Stored {
+            after: position,
+            entries: entries.iter().map(CommandEntry::summary).collect(),
         });
     }
 
-    fn bring(&self, to: Process, cx: &mut Cx<'_>) {
-        cx.cite(BRING);
+    fn send_new_leader(&self, to: Process, cx: &mut Cx<'_>) {
+        cx.cite(NEW_LEADER);
         cx.send(to, Message::NewLeader(self.epoch, cx.stable().log.clone(), self.commit));
     }
 
@@ -177,103 +182,104 @@ impl Zab {
         &mut self,
         from: Process,
         epoch: u32,
-        (log, commit): (&[Entry], u64),
+        (log, commit): (&[CommandEntry], u64),
         cx: &mut Cx<'_>,
     ) {
-        cx.cite(TAKE);
+        cx.cite(ADOPT_HISTORY);
         self.promise(epoch, cx);
-        if cx.is_flawed(ANSWERS_FIRST) && cx.stable().epoch < epoch {
-            self.put(last(cx), &[], cx);
+        if cx.has_mutation(ACKS_FIRST) && cx.stable().epoch < epoch {
+            self.replace_entries(log_end(cx), &[], cx);
             return cx.send(from, Message::Ack(epoch, log.len() as u64));
         }
-        self.take(log, cx);
-        cx.send(from, Message::Ack(epoch, last(cx)));
+        self.adopt_history(log, cx);
+        cx.send(from, Message::Ack(epoch, log_end(cx)));
         self.commit_through(commit, cx);
     }
 
-    /// Adds a command to the log if it leads and the log does not have it.
+    /// Appends and proposes a command, if this process is the leader and the command is not a
+    /// duplicate.
     fn append(&mut self, client: Process, number: u16, value: Value, cx: &mut Cx<'_>) {
-        let has = |entry: &Entry| (entry.client, entry.number) == (client, number);
+        let has = |entry: &CommandEntry| (entry.client, entry.number) == (client, number);
         if !matches!(self.role, Role::Leader(_)) || cx.stable().log.iter().any(has) {
             return;
         }
         cx.cite(PROPOSE);
-        let entry = Entry { term: self.epoch, client, number, value };
-        self.put(last(cx), core::slice::from_ref(&entry), cx);
-        let propose = Message::Propose(self.epoch, last(cx), entry, self.commit);
+        let entry = CommandEntry { term: self.epoch, client, number, value };
+        self.replace_entries(log_end(cx), core::slice::from_ref(&entry), cx);
+        let propose = Message::Propose(self.epoch, log_end(cx), entry, self.commit);
         cx.group.others(cx.me).for_each(|other| cx.send(other, propose.clone()));
-        self.advance(cx);
+        self.advance_commit(cx);
     }
 
-    fn on_propose(&mut self, from: Process, (index, entry): (u64, Entry), cx: &mut Cx<'_>) {
-        // What was lost comes with the next heartbeat.
-        if cx.stable().epoch < self.epoch || last(cx) + 1 < index {
+    fn on_propose(&mut self, from: Process, (index, entry): (u64, CommandEntry), cx: &mut Cx<'_>) {
+        // Ignore a proposal after a gap. The next heartbeat resends the whole log.
+        if cx.stable().epoch < self.epoch || log_end(cx) + 1 < index {
             return;
         }
         cx.cite(STORE);
-        if last(cx) < index {
-            self.put(last(cx), &[entry], cx);
+        if log_end(cx) < index {
+            self.replace_entries(log_end(cx), &[entry], cx);
         }
-        cx.send(from, Message::Ack(self.epoch, last(cx)));
+        cx.send(from, Message::Ack(self.epoch, log_end(cx)));
     }
 
     fn on_ack(&mut self, from: Process, through: u64, cx: &mut Cx<'_>) {
         let Role::Leader(confirmed) = &mut self.role else { return };
         let known = confirmed.entry(from).or_default();
         *known = through.max(*known);
-        self.advance(cx);
+        self.advance_commit(cx);
     }
 
-    /// Commits what a majority has.
-    fn advance(&mut self, cx: &mut Cx<'_>) {
+    /// Commits all entries that a majority has.
+    fn advance_commit(&mut self, cx: &mut Cx<'_>) {
         let Role::Leader(confirmed) = &self.role else { return };
         let has = |index: &u64| {
             1 + confirmed.values().filter(|through| *through >= index).count() >= majority(cx.group)
         };
-        if let Some(through) = (self.commit + 1..=last(cx)).rev().find(has) {
+        if let Some(through) = (self.commit + 1..=log_end(cx)).rev().find(has) {
             cx.cite(COMMIT);
             self.commit_through(through, cx);
         }
     }
 
-    /// Takes all through an index for committed, and applies it.
+    /// Raises the commit index to `index`, at most to the end of the log, and applies the entries.
     fn commit_through(&mut self, index: u64, cx: &mut Cx<'_>) {
-        let index = index.min(last(cx));
+        let index = index.min(log_end(cx));
         if index <= self.commit {
             return;
         }
-        let through = place(index, &cx.stable().log);
-        cx.output(Applied::Committed { term: self.epoch, through });
+        let through = position_at(index, &cx.stable().log);
+        cx.output(LogOutput::Committed { term: self.epoch, through });
         let from = core::mem::replace(&mut self.commit, index);
-        cx.output_all(|stable| applied(&stable.log, from, index));
+        cx.output_all(|stable| applied_outputs(&stable.log, from, index));
     }
 
-    /// The heartbeat.
-    fn beat(&self, cx: &mut Cx<'_>) {
+    /// Sends the commit index to up-to-date followers, and the whole log to the others.
+    fn on_heartbeat_due(&self, cx: &mut Cx<'_>) {
         let Role::Leader(confirmed) = &self.role else { return };
-        cx.set_timer(Timer::Heartbeat, cx.config.beat_ticks);
+        cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
         for other in cx.group.others(cx.me) {
             match confirmed.get(&other) {
-                Some(through) if *through == last(cx) => {
+                Some(through) if *through == log_end(cx) => {
                     cx.send(other, Message::Commit(self.epoch, self.commit));
                 }
-                _ => self.bring(other, cx),
+                _ => self.send_new_leader(other, cx),
             }
         }
     }
 
-    /// A follower hears its leader.
+    /// Handles the leader's commit index at a follower, and forwards the first unlogged command.
     fn on_commit(&mut self, from: Process, commit: u64, cx: &mut Cx<'_>) {
         if cx.stable().epoch < self.epoch {
             return;
         }
-        Self::wait(cx);
-        if commit > self.commit && last(cx) > self.commit {
-            cx.cite(HEARD);
+        Self::reset_election_timer(cx);
+        if commit > self.commit && log_end(cx) > self.commit {
+            cx.cite(FOLLOWER_COMMIT);
             self.commit_through(commit, cx);
         }
-        let Durable { own, log, .. } = cx.stable();
-        if let Some((number, value)) = missing(own, cx.me, log).first().copied() {
+        let Durable { own_commands: own, log, .. } = cx.stable();
+        if let Some((number, value)) = unlogged_commands(own, cx.me, log).first().copied() {
             cx.cite(REQUEST);
             cx.send(from, Message::Request(number, value));
         }
@@ -287,14 +293,14 @@ impl Protocol for Zab {
     type Timer = Timer;
     type Stable = Durable;
 
-    const PAST: bool = true;
+    const HAS_OBSOLETE_MESSAGES: bool = true;
 
     fn domain(config: &Config) -> Domain {
         config.domain
     }
 
-    /// All take part in epoch 1, whose log is empty.
-    fn blank(_: &Config) -> Durable {
+    /// Returns the initial stable state: epoch 1 with an empty log.
+    fn initial_stable(_: &Config) -> Durable {
         Durable { promised: 1, epoch: 1, ..Durable::default() }
     }
 
@@ -303,36 +309,36 @@ impl Protocol for Zab {
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        let Durable { promised, log, own, .. } = cx.stable();
+        let Durable { promised, log, own_commands: own, .. } = cx.stable();
         let mut new = Self { role: Role::Follower, epoch: *promised, commit: 0 };
         let (is_empty, is_first) = (log.is_empty(), own.is_empty() && *promised == 1);
         if !is_empty {
-            let lines = log.iter().map(Entry::line).collect();
-            cx.output(Applied::Stored { after: LogPosition::default(), lines });
-        } else if is_first && cx.me == cx.config.first {
+            let lines = log.iter().map(CommandEntry::summary).collect();
+            cx.output(LogOutput::Stored { after: LogPosition::default(), entries: lines });
+        } else if is_first && cx.me == cx.config.first_leader {
             new.role = Role::Leader(BTreeMap::new());
-            cx.output(Applied::Leads { term: 1 });
-            cx.set_timer(Timer::Heartbeat, cx.config.beat_ticks);
+            cx.output(LogOutput::Leads { term: 1 });
+            cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
             return new;
         }
-        Self::wait(cx);
+        Self::reset_election_timer(cx);
         new
     }
 
-    fn on_input(&mut self, input: Call, cx: &mut Cx<'_>) {
-        let Call::Write(value) = input else { return };
-        cx.persist(Record::Own(value));
-        let number = cx.stable().own.len() as u16;
+    fn on_input(&mut self, input: LogRequest, cx: &mut Cx<'_>) {
+        let LogRequest::Write(value) = input else { return };
+        cx.persist(Record::OwnCommand(value));
+        let number = cx.stable().own_commands.len() as u16;
         self.append(cx.me, number, value, cx);
     }
 
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
         match message {
             Message::NewEpoch(epoch) => self.on_new_epoch(from, epoch, cx),
-            Message::AckEpoch(epoch, of, log) if epoch == self.epoch => {
+            Message::AckEpoch(epoch, log_epoch, log) if epoch == self.epoch => {
                 if let Role::Candidate(logs) = &mut self.role {
-                    logs.insert(from, (of, log));
-                    self.choose(cx);
+                    logs.insert(from, (log_epoch, log));
+                    self.choose_history(cx);
                 }
             }
             Message::NewLeader(epoch, log, commit) if epoch >= self.epoch => {
@@ -351,8 +357,9 @@ impl Protocol for Zab {
         }
     }
 
-    /// Past are messages of an earlier epoch; and of this one those that count only for its leader.
-    fn is_past(&self, from: Process, message: &Message) -> bool {
+    /// Returns true for a message from an earlier epoch, or for one of the current epoch that the
+    /// receiver no longer awaits.
+    fn is_obsolete(&self, from: Process, message: &Message) -> bool {
         let (epoch, counts) = match message {
             Message::Request(..) => return false,
             Message::NewEpoch(epoch) => (epoch, false),
@@ -372,26 +379,27 @@ impl Protocol for Zab {
 
     fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_>) {
         match timer {
-            Timer::Patience => self.suggest(cx),
-            Timer::Heartbeat => self.beat(cx),
+            Timer::Election => self.propose_epoch(cx),
+            Timer::Heartbeat => self.on_heartbeat_due(cx),
         }
     }
 
     fn describe() -> Description {
         Description {
             aliases: &["zookeeper-atomic-broadcast", "zookeeper"],
-            title: "a new leader first takes over the latest history, and brings it to a majority",
+            title: "a new leader adopts the latest history and replicates it to a majority",
             source: "Junqueira, Reed, Serafini 2011",
-            notes: "It is the broadcast of ZooKeeper. A process keeps two epochs: the one that it \
-                has promised, and the one that its log is of. In Raft the last entry says how late \
-                a log is; here it is the number of the epoch whose history was taken over, and so \
-                a new leader can commit old entries at once. A run begins with p0 as the leader of \
-                epoch 1. --set each=TIMES says how often each process proposes its value.",
+            notes: "This is ZooKeeper's broadcast protocol. A process stores two epochs: the one \
+                that it has promised, and the one whose history it has adopted. Raft compares logs \
+                by their last entry. Zab compares them by the adopted epoch, so a new leader can \
+                commit old entries at once.\n\n\
+                A run starts with p0 as the leader of epoch 1. --set each=TIMES sets how often \
+                each process proposes its value.",
             timing: Timing::Partial,
             links: Links::Lossy,
             restarts: true,
             faults: Faults::Crash,
-            default_search: Some(Search::LEADER),
+            default_search: Some(DefaultSearch::LEADER),
             bound: Bound::HALF,
             rounds: "2 delays a command",
             messages: "2(n-1) a command, n-1 a heartbeat, 4(n-1) a new epoch",
@@ -407,14 +415,19 @@ impl Protocol for Zab {
         Config::new(setup)
     }
 
-    fn requests(setup: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Call>> {
-        later_writes(config.times, setup, inputs)
+    fn requests(
+        setup: &Setup,
+        config: &Config,
+        inputs: &[Option<Value>],
+    ) -> Vec<Request<LogRequest>> {
+        delayed_writes(config.writes_per_process, setup, inputs)
     }
 
-    /// Each attempt to lead is left alone with a chance of more than a half: of sixteen, one was.
-    /// Then each heartbeat brings a command of each process.
-    fn calm_ticks(group: Group, config: &Config) -> u64 {
-        (16 * (4 + 2 * u64::from(group.n)) + 2 * config.times) * config.beat_ticks
+    /// Returns the time allowed for termination: sixteen elections, each of which is uncontended
+    /// with probability above 1/2, and then one heartbeat for each command of a process.
+    fn recovery_ticks(group: Group, config: &Config) -> u64 {
+        (16 * (4 + 2 * u64::from(group.n)) + 2 * config.writes_per_process)
+            * config.heartbeat_interval_ticks
     }
 }
 
@@ -424,5 +437,5 @@ fn claims() -> Vec<Claim> {
         .over(Links::Lossy)
         .with_restarts()
         .breaks(&[(2, 1), (4, 2)]);
-    safe(SAFE).into_iter().chain([applied]).collect()
+    safety_claims(SAFETY_REQUIREMENTS).into_iter().chain([applied]).collect()
 }

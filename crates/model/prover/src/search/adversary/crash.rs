@@ -1,20 +1,23 @@
-//! Crashes: in the round in which a process crashes it still reaches any of the others.
+//! The crash adversary: in the round of its crash, a process reaches any subset of the others.
 
-use super::{Adversary, Block, Path, Set, Situation, all, honest, members, proposals, subsets};
+use super::{
+    Adversary, AdversaryState, ExecutionPath, ProcessSet, RoundChoices, all, honest, members,
+    proposals, subsets,
+};
 use crate::certificate::Execution;
 
-/// At most f of n processes crash.
-pub(crate) struct Crash {
+/// An adversary that crashes at most f of n processes.
+pub(crate) struct CrashAdversary {
     pub(crate) n: usize,
     pub(crate) f: usize,
-    /// Whether to leave out what an impossibility rarely needs: more than k crashes in a round, and
-    /// proposals that are not greatest for the first processes and least for the last.
-    pub(crate) few: bool,
-    /// The number of values that can be proposed: one more than k.
+    /// Whether to explore only the executions that impossibility proofs usually need: at most k
+    /// crashes per round, and non-increasing input vectors.
+    pub(crate) reduced: bool,
+    /// The number of input values, k + 1.
     pub(crate) values: u8,
 }
 
-impl Adversary for Crash {
+impl Adversary for CrashAdversary {
     fn n(&self) -> usize {
         self.n
     }
@@ -24,29 +27,30 @@ impl Adversary for Crash {
     }
 
     fn inputs(&self) -> Vec<Vec<u8>> {
-        proposals(self.n, self.values, self.few)
+        proposals(self.n, self.values, self.reduced)
     }
 
-    fn round(&self, situation: Situation, _: u16) -> Vec<Block> {
+    fn round(&self, situation: AdversaryState, _: u16) -> Vec<RoundChoices> {
         let alive = situation.alive;
         let left = self.f - (self.n - alive.count_ones() as usize);
-        let most = if self.few { left.min(usize::from(self.values) - 1) } else { left };
-        let may = |crashing: &Set| crashing.count_ones() as usize <= most && *crashing != alive;
-        let mut crashing: Vec<Set> = subsets(alive).filter(may).collect();
+        let most = if self.reduced { left.min(usize::from(self.values) - 1) } else { left };
+        let may =
+            |crashing: &ProcessSet| crashing.count_ones() as usize <= most && *crashing != alive;
+        let mut crashing: Vec<ProcessSet> = subsets(alive).filter(may).collect();
         crashing.sort_by_key(|set| (set.count_ones(), *set));
-        let block = |crashing: Set| {
+        let block = |crashing: ProcessSet| {
             let stay = alive & !crashing;
             let heard = |p: usize| match stay & (1 << p) {
                 0 => Vec::new(),
                 _ => subsets(crashing).map(|reaching| honest(stay | reaching)).collect(),
             };
-            let next = Situation { alive: stay, ..situation };
-            Block { heard: (0..self.n).map(heard).collect(), next }
+            let next = AdversaryState { alive: stay, ..situation };
+            RoundChoices { heard: (0..self.n).map(heard).collect(), next }
         };
         crashing.into_iter().map(block).collect()
     }
 
-    fn told(&self, path: &Path) -> Execution {
+    fn to_execution(&self, path: &ExecutionPath) -> Execution {
         let mut faults = Vec::new();
         for (at, heard) in path.heard.iter().enumerate() {
             let (before, after) = (path.situations[at].alive, path.situations[at + 1].alive);

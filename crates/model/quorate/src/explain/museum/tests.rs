@@ -1,4 +1,5 @@
-//! Every mutant does what the museum says, and the correct protocol keeps what its mutants violate.
+//! Checks that every mutant has its documented effect, and that the correct protocol satisfies the
+//! requirements that its mutants violate.
 //!
 //! The shortest runs are kept in `tests/museum.txt`, and the table in `docs/museum.md`. With
 //! `UPDATE_GOLDEN=1` both are written again.
@@ -6,32 +7,38 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use quorate_protocols::cards;
+use quorate_protocols::descriptors;
 
 use super::*;
-use crate::ask;
+use crate::commands;
 use crate::input::args::CheckArgs;
-use crate::input::experiment::Experiment;
-use crate::report::{Report, Verdict};
-use crate::sweep::{Orders, sweep};
+use crate::input::experiment::ExperimentConfig;
+use crate::report::{Verdict, VerificationReport};
+use crate::sweep::{SweepOptions, sweep};
 
-/// Answers on one thread and without a limit on time, so that counts do not depend on the machine.
-fn answer(Trial { question, engine }: &Trial) -> Report {
+/// Runs a check on one thread and in effect without a time limit, so that counts do not depend on
+/// the machine.
+fn answer(StoredCheckCommand { question, engine }: &StoredCheckCommand) -> VerificationReport {
     let question = Question { budget: Some("1h".into()), ..question.clone() };
     let catalogue = Catalogue::known();
-    let report = if let Engine::Sweep(runs) = *engine {
-        let orders = Orders { runs: Some(runs), threads: 1, shows_run: false, ..Orders::default() };
-        let experiment = Experiment::read_as(catalogue, question.clone(), true);
-        experiment.and_then(|experiment| sweep(&experiment, &orders))
+    let report = if let VerificationMethod::Sweep(runs) = *engine {
+        let options = SweepOptions {
+            runs: Some(runs),
+            threads: 1,
+            shows_run: false,
+            ..SweepOptions::default()
+        };
+        let experiment = ExperimentConfig::read_as(catalogue, question.clone(), true);
+        experiment.and_then(|experiment| sweep(&experiment, &options))
     } else {
         let args = CheckArgs { threads: Some(1), ..CheckArgs::of(&question) };
-        ask::check(catalogue, &args).map(|asked| asked.report)
+        commands::check(catalogue, &args).map(|result| result.report)
     };
     report.unwrap_or_else(|failure| panic!("{question}: {}", failure.text))
 }
 
-/// What is wrong with a report that should be definite and without a violation.
-fn unless_it_holds(report: &Report) -> Option<String> {
+/// Returns a failure message unless the report is conclusive and has no violation.
+fn expect_holds(report: &VerificationReport) -> Option<String> {
     // With some inputs the correct protocol decides nothing, where a mutant decides two values.
     let is_vacuous = report.is_exhaustive()
         && report.requirements.iter().all(|line| line.verdict == Verdict::NotTested);
@@ -39,11 +46,11 @@ fn unless_it_holds(report: &Report) -> Option<String> {
     (!holds).then(|| format!("the verdict is {:?}", report.verdict))
 }
 
-fn unless_it_costs(report: &Report, figure: Figure, expected: u64) -> Option<String> {
-    let tally = &report.swept.as_ref().expect("costs are means of a sweep").tally;
+fn expect_cost(report: &VerificationReport, figure: CostMetric, expected: u64) -> Option<String> {
+    let tally = &report.sweep_summary.as_ref().expect("costs are means of a sweep").tally;
     let mean = match figure {
-        Figure::Messages => tally.messages.mean(),
-        Figure::Ticks => tally.ticks.mean(),
+        CostMetric::Messages => tally.messages.mean(),
+        CostMetric::Ticks => tally.ticks.mean(),
     };
     (mean.round() as u64 != expected).then(|| format!("{figure:?}: {mean:.0}, not {expected}"))
 }
@@ -58,29 +65,30 @@ fn assert_golden(path: &str, text: &str) {
 }
 
 #[test]
-fn every_mutant_does_what_its_exhibit_says() {
+fn every_mutant_has_its_documented_effect() {
     let (mut wrong, mut runs, mut rows) = (Vec::new(), String::new(), String::new());
-    for card in cards() {
-        for piece in &card.pieces {
-            for exhibit in exhibits(card.name, &piece.id) {
+    for descriptor in descriptors() {
+        for mutant in &descriptor.mutant_variants {
+            for exhibit in exhibits(descriptor.name, &mutant.id) {
                 let trial = exhibit.trial();
                 let (report, command) = (answer(&trial), trial.command());
-                let objection = match exhibit.outcome {
-                    Outcome::Violates(name) => {
+                let complaint = match exhibit.outcome {
+                    ExpectedMutantEffect::Violates(name) => {
                         let violates = report.requirements.iter().any(|one| one.is_violated(name));
                         (!violates).then(|| "nothing is violated".into())
                     }
-                    Outcome::Keeps(_) => unless_it_holds(&report),
-                    Outcome::Costs(cost) => unless_it_holds(&report)
-                        .or_else(|| unless_it_costs(&report, cost.figure, cost.mutated)),
+                    ExpectedMutantEffect::Preserves(_) => expect_holds(&report),
+                    ExpectedMutantEffect::Costs(cost) => expect_holds(&report)
+                        .or_else(|| expect_cost(&report, cost.figure, cost.mutated)),
                 };
-                wrong.extend(objection.map(|text| format!("{command}: {text}")));
-                let is_shortest = trial.engine == Engine::Check && exhibit.violated().is_some();
+                wrong.extend(complaint.map(|text| format!("{command}: {text}")));
+                let is_shortest =
+                    trial.engine == VerificationMethod::Check && exhibit.violated().is_some();
                 if let Some(trace) = report.trace.as_ref().filter(|_| is_shortest) {
-                    let steps = steps::lines(&trace.events).replace('\n', "\n    ");
+                    let steps = format_run_steps::lines(&trace.events).replace('\n', "\n    ");
                     let _ = writeln!(runs, "{command}\n    {}\n", steps.trim_end());
                 }
-                let (name, id, rules) = (card.name, &piece.id, piece.breaks.join(", "));
+                let (name, id, rules) = (descriptor.name, &mutant.id, mutant.breaks.join(", "));
                 let _ =
                     writeln!(rows, "| {name} | {id} | {rules} | {} |", cells(&exhibit, &report));
             }
@@ -92,14 +100,14 @@ fn every_mutant_does_what_its_exhibit_says() {
 }
 
 #[test]
-fn the_correct_protocols_keep_what_their_mutants_violate() {
+fn correct_protocols_satisfy_what_their_mutants_violate() {
     let mut wrong = Vec::new();
     for one in experiments().iter().filter(|one| !one.is_slow) {
-        let mut ask = |question, judge: &dyn Fn(&Report) -> Option<String>| {
-            let trial = Trial { question, engine: one.engine };
+        let mut ask = |question, judge: &dyn Fn(&VerificationReport) -> Option<String>| {
+            let trial = StoredCheckCommand { question, engine: one.engine };
             let report = answer(&trial);
-            let objection = unless_it_holds(&report).or_else(|| judge(&report));
-            wrong.extend(objection.map(|text| format!("{}: {text}", trial.command())));
+            let complaint = expect_holds(&report).or_else(|| judge(&report));
+            wrong.extend(complaint.map(|text| format!("{}: {text}", trial.command())));
         };
         let kept = one.keeps.iter().map(|kept| &kept.requirement);
         let names: BTreeSet<&String> = one.violates.keys().chain(kept).collect();
@@ -110,70 +118,72 @@ fn the_correct_protocols_keep_what_their_mutants_violate() {
         if !one.costs.is_empty() {
             assert!(one.costs.iter().all(|cost| cost.mutated > cost.correct), "{}", one.question);
             ask(one.question.clone(), &|report| {
-                one.costs.iter().find_map(|cost| unless_it_costs(report, cost.figure, cost.correct))
+                one.costs.iter().find_map(|cost| expect_cost(report, cost.figure, cost.correct))
             });
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// The outcome, the engine, the shortest run and the work, as cells of the table.
-fn cells(exhibit: &Exhibit, report: &Report) -> String {
+/// Formats a mutant's effect, the method (`check` or `sweep`), the violation found and the number
+/// of states or runs as cells of a Markdown table.
+fn cells(exhibit: &MutantTestCase, report: &VerificationReport) -> String {
     let outcome = match exhibit.outcome {
-        Outcome::Violates(requirement) => requirement.into(),
-        Outcome::Keeps(kept) => format!("{} holds", kept.requirement),
-        Outcome::Costs(Cost { figure, correct, mutated, .. }) => {
+        ExpectedMutantEffect::Violates(requirement) => requirement.into(),
+        ExpectedMutantEffect::Preserves(kept) => format!("{} holds", kept.requirement),
+        ExpectedMutantEffect::Costs(MutantCostIncrease { figure, correct, mutated, .. }) => {
             format!("{figure:?}: {mutated} for {correct}").to_lowercase()
         }
     };
-    match &report.swept {
+    match &report.sweep_summary {
         Some(swept) => {
             let seed = swept.first_failure.map_or(String::new(), |seed| format!("seed {seed}"));
             format!("{outcome} | sweep | {seed} | {}", swept.tally.runs)
         }
         None => {
-            let found = report.decisive().map_or("", |line| &line.remark);
+            let found = report.decisive_violation().map_or("", |line| &line.remark);
             format!("{outcome} | check | {found} | {}", report.work.map_or(0, |it| it.work.states))
         }
     }
 }
 
-const HEAD: &str = "# The museum
+const DOCUMENT_HEADER: &str = "# The museum
 
-Mistakes that were put into the protocols on purpose, and how soon each is found. Decision 0012 says
-what it means to leave a rule out. `quorate list --museum` says what each mutant does, and gives the
-command that shows it. A test writes this file. Another one checks that the correct protocol keeps
-each requirement under the same question.
+Bugs that were put into the protocols on purpose (mutants), and how quickly each is found. Decision
+0012 defines what it means to leave a rule out. `quorate list --museum` describes each mutant and
+gives the command that exposes it. A test writes this file. Another test checks that the correct
+protocol satisfies each requirement under the same question.
 
 | protocol | mutant | rule | outcome | engine | found | states or runs |
 | - | - | - | - | - | - | -: |
 ";
 
 fn document(rows: &str) -> String {
-    let mut out = format!("{HEAD}{rows}\n## Mutants that survive\n\n");
-    for exhibit in experiments().iter().flat_map(Entry::exhibits) {
-        if let Outcome::Keeps(kept) = exhibit.outcome {
+    let mut out = format!("{DOCUMENT_HEADER}{rows}\n## Mutants that survive\n\n");
+    for exhibit in experiments().iter().flat_map(MutantCheckEntry::exhibits) {
+        if let ExpectedMutantEffect::Preserves(kept) = exhibit.outcome {
             let _ = writeln!(out, "- `{}`. {}", exhibit.trial().command(), kept.why);
         }
     }
     out.push_str(
-        "\n## Outside the bound\n\nJust outside its bound a protocol breaks without a mistake. The \
+        "\n## Outside the bound\n\nJust outside its bound a protocol fails unmutated. The \
          conformance suite checks these.\n\n",
     );
-    for card in cards() {
-        let verb = if card.in_rounds { "check" } else { "sweep" };
-        for claim in &card.claims {
+    for descriptor in descriptors() {
+        let verb = if descriptor.in_rounds { "check" } else { "sweep" };
+        for claim in &descriptor.claims {
             for (n, f) in claim.breaks {
-                let (name, broken) = (card.name, claim.requirement);
-                let _ = writeln!(out, "- {broken}: `quorate {verb} {name} -n {n} -f {f}`");
+                let (name, violated) = (descriptor.name, claim.requirement);
+                let _ = writeln!(out, "- {violated}: `quorate {verb} {name} -n {n} -f {f}`");
             }
         }
     }
     out
 }
 
-/// The rules that no piece kills by breaking them, each with the reason in its exhibit.
-const SPARED: &[(&str, &str)] = &[
+/// The (protocol, rule) pairs for which no mutant violates a requirement. `museum.toml` gives the
+/// reasons.
+const RULES_WITHOUT_VIOLATING_MUTANT: &[(&str, &str)] = &[
     ("paxos", "nack"),
     ("paxos", "told"),
     ("paxos", "answer"),
@@ -209,37 +219,43 @@ const SPARED: &[(&str, &str)] = &[
 #[test]
 fn every_rule_is_broken_by_a_mutant_that_violates_something() {
     let (mut spared, mut count) = (Vec::new(), 0);
-    for card in cards() {
-        let mut broken = BTreeSet::new();
-        for piece in &card.pieces {
-            let all = exhibits(card.name, &piece.id);
-            assert!(!all.is_empty(), "{} has no exhibit of {}", card.name, piece.id);
+    for descriptor in descriptors() {
+        let mut covered = BTreeSet::new();
+        for mutant in &descriptor.mutant_variants {
+            let all = exhibits(descriptor.name, &mutant.id);
+            assert!(!all.is_empty(), "{} has no exhibit of {}", descriptor.name, mutant.id);
             count += all.len();
             if all.iter().any(|exhibit| exhibit.violated().is_some()) {
-                broken.extend(piece.breaks.iter().copied());
+                covered.extend(mutant.breaks.iter().copied());
             }
         }
-        // A variant has no mutants that leave rules out: its rules are those of its protocol.
-        if card.pieces.iter().any(|piece| matches!(piece.flaw, Flaw::Without(_))) {
-            let rules = card.rules.iter().filter(|rule| !broken.contains(rule.id));
-            spared.extend(rules.map(|rule| (card.name, rule.id)));
+        // A protocol variant has no rule-removal mutants, since its rules are those of the base
+        // protocol.
+        if descriptor
+            .mutant_variants
+            .iter()
+            .any(|mutant| matches!(mutant.mutation, Mutation::OmitRule(_)))
+        {
+            let rules = descriptor.rules.iter().filter(|rule| !covered.contains(rule.id));
+            spared.extend(rules.map(|rule| (descriptor.name, rule.id)));
         }
     }
-    assert_eq!(spared, SPARED);
-    let all = experiments().iter().flat_map(Entry::exhibits);
+    assert_eq!(spared, RULES_WITHOUT_VIOLATING_MUTANT);
+    let all = experiments().iter().flat_map(MutantCheckEntry::exhibits);
     assert_eq!(all.count(), count, "an exhibit names a mutant that does not exist");
 }
 
 #[test]
-fn names_are_words_for_the_command_line_and_differ() {
-    for card in cards() {
-        let names: BTreeSet<&str> = card.pieces.iter().map(|piece| piece.id.as_str()).collect();
-        assert_eq!(names.len(), card.pieces.len(), "{}", card.name);
+fn mutant_names_are_unique_and_shell_safe() {
+    for descriptor in descriptors() {
+        let names: BTreeSet<&str> =
+            descriptor.mutant_variants.iter().map(|mutant| mutant.id.as_str()).collect();
+        assert_eq!(names.len(), descriptor.mutant_variants.len(), "{}", descriptor.name);
         let plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
         assert!(names.iter().all(|name| name.chars().all(plain)), "{names:?}");
-        for piece in &card.pieces {
-            let known = |rule: &&str| card.rules.iter().any(|one| one.id == *rule);
-            assert!(piece.breaks.iter().all(known), "{} of {}", piece.id, card.name);
+        for mutant in &descriptor.mutant_variants {
+            let known = |rule: &&str| descriptor.rules.iter().any(|one| one.id == *rule);
+            assert!(mutant.breaks.iter().all(known), "{} of {}", mutant.id, descriptor.name);
         }
     }
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::list::Word;
+use super::list_values::NumberOrText;
 
-type Settings = Vec<(String, String)>;
+type ProtocolParameterPairs = Vec<(String, String)>;
 
 pub(crate) fn read_setting(text: &str) -> Result<(String, String), String> {
     let (key, value) =
@@ -14,12 +14,18 @@ pub(crate) fn read_setting(text: &str) -> Result<(String, String), String> {
     Ok((key.trim().into(), value.trim().into()))
 }
 
-/// Of two values for one key, the later counts.
-pub(super) fn serialize<S: Serializer>(all: &Settings, to: S) -> Result<S::Ok, S::Error> {
+/// Serialises the protocol parameters of `--set` as a map. If a key is set twice, the later value
+/// wins.
+pub(super) fn serialize<S: Serializer>(
+    all: &ProtocolParameterPairs,
+    to: S,
+) -> Result<S::Ok, S::Error> {
     all.iter().cloned().collect::<BTreeMap<_, _>>().serialize(to)
 }
 
-pub(super) fn deserialize<'d, D: Deserializer<'d>>(from: D) -> Result<Settings, D::Error> {
-    let all = BTreeMap::<String, Word>::deserialize(from)?;
-    Ok(all.into_iter().map(|(key, word)| (key, word.text())).collect())
+pub(super) fn deserialize<'d, D: Deserializer<'d>>(
+    from: D,
+) -> Result<ProtocolParameterPairs, D::Error> {
+    let all = BTreeMap::<String, NumberOrText>::deserialize(from)?;
+    Ok(all.into_iter().map(|(key, value)| (key, value.text())).collect())
 }

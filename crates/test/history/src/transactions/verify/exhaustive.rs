@@ -1,89 +1,105 @@
-//! Tries every commit order of a few transactions, and every snapshot of each.
+//! Decides an isolation level for a few transactions by trying every commit order and every
+//! snapshot.
 //!
 //! Whether a transaction may commit depends only on the commits before it (Crooks, Pu, Alvisi and
-//! Clement, "Seeing is believing", PODC 2017). So an order is given up at its first wrong commit.
+//! Clement, "Seeing is believing", PODC 2017), so an order is abandoned at its first illegal
+//! commit.
 
-use super::commits::certificate;
+use super::commit_order::verify_certificate;
 use crate::search::Limits;
 use crate::transactions::{
-    Access, Certificate, Isolation, Level, NONE, Outcome, Precedence, Snapshots, Transactions,
+    InternedMicroOp, Isolation, IsolationCertificate, IsolationLevel, NONE, Precedence,
+    TransactionOutcome, Transactions, VisibleCommits,
 };
 
-/// The result of trying every order.
-pub(crate) enum Exhausted {
-    Found(Certificate),
+/// The result of trying every commit order.
+pub(crate) enum CommitOrderSearchOutcome {
+    Found(IsolationCertificate),
     None,
-    /// There are more than 64 transactions, or a limit was met.
+    /// The brute-force search gave up, because there are more than 64 transactions or a limit was
+    /// reached.
     Stopped,
 }
 
-/// A set of commits: bit k stands for the k-th of the order.
-type Commits = u64;
+/// A bit set of commits: bit k denotes the k-th commit in the order.
+type CommitBitSet = u64;
 
-struct Search<'a> {
+struct BruteForceCommitOrderSearch<'a> {
     all: &'a Transactions,
-    level: Level,
+    level: IsolationLevel,
     initial: &'a [u32],
     limits: Limits,
     tried: u64,
     order: Vec<u32>,
-    /// For each commit, those that are visible to it.
-    visible: Vec<Commits>,
-    /// The snapshot of each transaction, and of each step.
+    /// For each commit, the earlier commits that are visible to it. The sets are filled in only
+    /// under read atomic and causal consistency.
+    visible: Vec<CommitBitSet>,
+    /// The snapshot of each transaction, as the length of the prefix of the commit order that it
+    /// reads from. `of_steps` holds that of each step.
     snapshots: Vec<u32>,
     of_steps: Vec<u32>,
 }
 
-/// The search ends, with a certificate or without.
-type Ended = Result<(), Exhausted>;
+/// `Ok` to continue the search, or `Err` to end it with the given outcome.
+type ContinueOrStopSearch = Result<(), CommitOrderSearchOutcome>;
 
-/// Tries every order, but no more orders and prefixes than `limits.configurations`.
-pub(crate) fn every_order(
+/// Searches by brute force for a commit order that satisfies the isolation level, trying up to
+/// `limits.configurations` orders and prefixes.
+pub(crate) fn try_every_order(
     all: &Transactions,
-    level: Level,
+    level: IsolationLevel,
     initial: &[u32],
     limits: Limits,
-) -> Exhausted {
-    if all.len() > Commits::BITS as usize {
-        return Exhausted::Stopped;
+) -> CommitOrderSearchOutcome {
+    if all.len() > CommitBitSet::BITS as usize {
+        return CommitOrderSearchOutcome::Stopped;
     }
     let (snapshots, of_steps) = (vec![0; all.len()], vec![0; all.accesses.len()]);
     let (tried, order, visible) = Default::default();
-    let mut search =
-        Search { all, level, initial, limits, tried, order, visible, snapshots, of_steps };
-    search.extend().err().unwrap_or(Exhausted::None)
+    let mut search = BruteForceCommitOrderSearch {
+        all,
+        level,
+        initial,
+        limits,
+        tried,
+        order,
+        visible,
+        snapshots,
+        of_steps,
+    };
+    search.extend().err().unwrap_or(CommitOrderSearchOutcome::None)
 }
 
-impl Search<'_> {
-    fn extend(&mut self) -> Ended {
+impl BruteForceCommitOrderSearch<'_> {
+    fn extend(&mut self) -> ContinueOrStopSearch {
         let all = self.all;
-        let left: Vec<u32> = all.places().filter(|at| !self.order.contains(at)).collect();
-        if !left.iter().any(|at| all.is_committed(*at)) {
+        let remaining: Vec<u32> = all.indices().filter(|at| !self.order.contains(at)).collect();
+        if !remaining.iter().any(|at| all.is_committed(*at)) {
             let snapshots = match self.level.isolation >= Isolation::Prefix {
-                true => Snapshots::Transactions(self.snapshots.clone()),
-                false => Snapshots::Steps(self.of_steps.clone()),
+                true => VisibleCommits::Transactions(self.snapshots.clone()),
+                false => VisibleCommits::Steps(self.of_steps.clone()),
             };
-            let found = Certificate { order: self.order.clone(), snapshots };
-            // Dirty reads can be judged only once the whole order is known.
+            let found = IsolationCertificate { order: self.order.clone(), snapshots };
+            // Under read uncommitted, reads can be checked only once the whole order is known.
             if self.level.isolation > Isolation::ReadUncommitted
-                || certificate(all, self.level, self.initial, &found).is_ok()
+                || verify_certificate(all, self.level, self.initial, &found).is_ok()
             {
-                return Err(Exhausted::Found(found));
+                return Err(CommitOrderSearchOutcome::Found(found));
             }
         }
-        for &at in left.iter().filter(|at| all.outcome(**at) != Outcome::Aborted) {
-            if !left.iter().any(|other| self.precedes(*other, at)) {
+        for &at in remaining.iter().filter(|at| all.outcome(**at) != TransactionOutcome::Aborted) {
+            if !remaining.iter().any(|other| self.precedes(*other, at)) {
                 self.try_commit(at)?;
             }
         }
         Ok(())
     }
 
-    fn count(&mut self) -> Ended {
+    fn count(&mut self) -> ContinueOrStopSearch {
         self.tried += 1;
-        let is_late = self.tried.is_multiple_of(1024) && self.limits.is_late();
+        let is_late = self.tried.is_multiple_of(1024) && self.limits.is_past_deadline();
         if is_late || self.tried > self.limits.configurations {
-            Err(Exhausted::Stopped)
+            Err(CommitOrderSearchOutcome::Stopped)
         } else {
             Ok(())
         }
@@ -99,42 +115,43 @@ impl Search<'_> {
             }
     }
 
-    fn commits(&self, is_one: impl Fn(u32) -> bool) -> Commits {
+    fn commits(&self, is_one: impl Fn(u32) -> bool) -> CommitBitSet {
         (0..)
             .zip(&self.order)
-            .fold(0, |set, (commit, at)| set | Commits::from(is_one(*at)) << commit)
+            .fold(0, |set, (commit, at)| set | CommitBitSet::from(is_one(*at)) << commit)
     }
 
-    fn writers(&self, key: u32) -> Commits {
+    fn writers(&self, key: u32) -> CommitBitSet {
         self.commits(|at| {
             self.all.accesses_of(at).iter().any(|one| one.is_write() && one.key() == key)
         })
     }
 
-    /// True if a read returns the right answer from a snapshot.
-    fn fits(&self, at: u32, step: usize, snapshot: u32) -> bool {
+    /// Returns whether the read `step` of transaction `at` returns its recorded result from
+    /// `snapshot`.
+    fn is_legal_read(&self, at: u32, step: usize, snapshot: u32) -> bool {
         let (all, access) = (self.all, &self.all.accesses[step]);
-        let written = |one: &Access| match *one {
-            Access::Write { key, value } if key == access.key() => Some(value),
+        let written = |one: &InternedMicroOp| match *one {
+            InternedMicroOp::Write { key, value } if key == access.key() => Some(value),
             _ => None,
         };
         let earlier = self.order[..snapshot as usize].iter().flat_map(|at| all.accesses_of(*at));
         let own = &all.accesses[all.steps(at).start..step];
         let mut values = earlier.chain(own).filter_map(written);
         match *access {
-            Access::Read { key, value } => {
+            InternedMicroOp::Read { key, value } => {
                 values.next_back().unwrap_or(self.initial[key as usize]) == value
             }
-            Access::List { key, .. } => {
+            InternedMicroOp::ListRead { key, .. } => {
                 let has_appended = own.iter().any(|one| written(one).is_some());
-                values.eq(all.found(access).iter().copied())
+                values.eq(all.read_result(access).iter().copied())
                     && !(has_appended && self.writers(key) >> snapshot != 0)
             }
             _ => true,
         }
     }
 
-    fn commit(&mut self, at: u32, visible: Commits) -> Ended {
+    fn commit(&mut self, at: u32, visible: CommitBitSet) -> ContinueOrStopSearch {
         self.order.push(at);
         self.visible.push(visible);
         self.extend()?;
@@ -143,7 +160,7 @@ impl Search<'_> {
         Ok(())
     }
 
-    fn try_commit(&mut self, at: u32) -> Ended {
+    fn try_commit(&mut self, at: u32) -> ContinueOrStopSearch {
         self.count()?;
         let (all, commit) = (self.all, self.order.len() as u32);
         let mut needed = self.commits(|other| self.precedes(other, at));
@@ -151,7 +168,9 @@ impl Search<'_> {
             Isolation::ReadUncommitted => self.commit(at, 0),
             Isolation::ReadCommitted => {
                 for step in all.steps(at) {
-                    let Some(snapshot) = (0..=commit).find(|one| self.fits(at, step, *one)) else {
+                    let Some(snapshot) =
+                        (0..=commit).find(|one| self.is_legal_read(at, step, *one))
+                    else {
                         return Ok(());
                     };
                     self.of_steps[step] = snapshot;
@@ -172,18 +191,20 @@ impl Search<'_> {
                 let least = if isolation == Isolation::Serializable {
                     commit
                 } else {
-                    Commits::BITS - needed.leading_zeros()
+                    CommitBitSet::BITS - needed.leading_zeros()
                 };
-                let fits =
-                    |snapshot: &u32| all.steps(at).all(|step| self.fits(at, step, *snapshot));
-                let Some(snapshot) = (least..=commit).find(fits) else { return Ok(()) };
+                let is_legal_read = |snapshot: &u32| {
+                    all.steps(at).all(|step| self.is_legal_read(at, step, *snapshot))
+                };
+                let Some(snapshot) = (least..=commit).find(is_legal_read) else { return Ok(()) };
                 self.snapshots[at as usize] = snapshot;
                 self.commit(at, 0)
             }
         }
     }
 
-    /// True if a step reads from other transactions: all reads but those of an own register write.
+    /// Returns whether `step` is an external read: any read except that of a register the
+    /// transaction has already written.
     fn is_external(&self, at: u32, step: usize) -> bool {
         let is_own = |key| {
             self.all.accesses[self.all.steps(at).start..step]
@@ -191,13 +212,19 @@ impl Search<'_> {
                 .any(|one| one.is_write() && one.key() == key)
         };
         match self.all.accesses[step] {
-            Access::Read { key, .. } => !is_own(key),
-            access => matches!(access, Access::List { .. }),
+            InternedMicroOp::Read { key, .. } => !is_own(key),
+            access => matches!(access, InternedMicroOp::ListRead { .. }),
         }
     }
 
-    /// Chooses the version that each read from `step` on has seen. Its writer becomes visible.
-    fn choose_sources(&mut self, at: u32, step: usize, mut visible: Commits) -> Ended {
+    /// Tries every version that each read from `step` on may have observed, and makes its writer
+    /// visible.
+    fn choose_sources(
+        &mut self,
+        at: u32,
+        step: usize,
+        mut visible: CommitBitSet,
+    ) -> ContinueOrStopSearch {
         let all = self.all;
         if step == all.steps(at).end {
             for commit in
@@ -215,11 +242,12 @@ impl Search<'_> {
             if self.is_external(at, step) { self.writers(all.accesses[step].key()) } else { 0 };
         for snapshot in 0..=self.order.len() as u32 {
             let source = (1 << snapshot) >> 1;
-            if (snapshot == 0 || writers & source != 0) && self.fits(at, step, snapshot) {
+            if (snapshot == 0 || writers & source != 0) && self.is_legal_read(at, step, snapshot) {
                 self.count()?;
                 self.of_steps[step] = snapshot;
-                let shown = if all.has_lists() { writers & ((1 << snapshot) - 1) } else { source };
-                self.choose_sources(at, step + 1, visible | shown)?;
+                let observed =
+                    if all.has_lists() { writers & ((1 << snapshot) - 1) } else { source };
+                self.choose_sources(at, step + 1, visible | observed)?;
             }
         }
         Ok(())

@@ -1,9 +1,10 @@
-//! The verifiers of verdicts on transactions. They share the table with the checker, and no logic.
+//! Independent verifiers for verdicts on transactions. They share only the transaction table with
+//! the checker.
 
-mod commits;
+mod commit_order;
 mod cycle;
 mod exhaustive;
 
-pub(super) use commits::certificate;
-pub(super) use cycle::anomaly;
-pub(super) use exhaustive::{Exhausted, every_order};
+pub(super) use commit_order::verify_certificate;
+pub(super) use cycle::verify_anomaly;
+pub(super) use exhaustive::{CommitOrderSearchOutcome, try_every_order};

@@ -1,89 +1,104 @@
-//! What never changes.
+//! The immutable configuration of a Raft server.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use quorate_kernel::{Domain, Process, ProcessSet};
 
-use super::members::Members;
-use super::script::Step;
+use super::members::ClusterConfig;
+use super::scripted_changes::ScriptedMembershipChange;
 
-/// The configuration; it never changes.
+/// The immutable configuration of Raft.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The payloads that commands may carry.
     pub domain: Domain,
-    /// The process that stands for the first election at once.
+    /// The process that campaigns when the cluster first starts (in term 0), without waiting for a
+    /// timeout.
     pub leader: Process,
-    /// How many must vote for a leader.
+    /// The number of votes that elect a leader. For safety it must exceed n/2, and `q1 + q2` must
+    /// exceed n, where n is the initial number of voters. Any other number of voters uses a
+    /// majority.
     pub q1: u16,
-    /// How many must have stored an entry.
+    /// The number of servers that must store an entry to commit it, for the initial number of
+    /// voters. Any other number of voters uses a majority.
     pub q2: u16,
-    /// True if voters are asked before an election whether they would vote.
+    /// True if a candidate runs PreVote before each election (thesis, 9.6).
     pub pre_vote: bool,
-    /// True if a leader follows if no quorum answers, and voters stick to a leader that they hear.
+    /// True if a leader steps down when no quorum responds (CheckQuorum), and servers ignore vote
+    /// requests while they hear a leader.
     pub check_quorum: bool,
-    /// True if a vote brings a candidate what its log lacks.
-    pub pull: bool,
-    /// True if the members of before and of after both count while they change; if not, one voter
-    /// at a time comes or goes.
+    /// True if a voter sends a candidate whose log is behind the entries that it lacks, instead of
+    /// refusing the vote.
+    pub pull_log: bool,
+    /// True if membership changes use joint consensus. Otherwise each change adds or removes one
+    /// voter.
     pub joint: bool,
-    /// True if who has no vote any more is told so when it stands for election.
+    /// True if a removed server that campaigns is told of its removal.
     pub refuses_removed: bool,
-    /// After how many entries to take a snapshot.
-    pub snapshot: u64,
-    /// After how many commands to take one earlier, unless a follower still needs the entries; 0
-    /// for never. An entry can have many commands.
+    /// The number of log entries between snapshots. A smaller number keeps the log shorter and
+    /// takes more snapshots.
+    pub snapshot_interval: u64,
+    /// The number of commands after which a snapshot is taken early, unless a follower still needs
+    /// the entries; 0 disables this. One entry can hold many commands.
     pub trim: u64,
-    /// The number of messages with entries may be under way; more commands wait for the next.
+    /// The maximum number of uncommitted AppendEntries batches in flight. Further commands wait in
+    /// a queue.
     pub window: u16,
-    /// The number of commands to wait for before the next such message.
+    /// The number of waiting commands at which the leader appends them at once, without waiting for
+    /// more.
     pub batch: u32,
-    /// How long at most.
+    /// The longest time that the leader waits to fill a batch.
     pub linger_ticks: u64,
-    /// The number of commands that go into one message, if the first entry has fewer.
-    pub chunk: usize,
-    /// True if clients have sessions.
+    /// The limit on the commands in one catch-up message. The last entry of a message may exceed
+    /// it.
+    pub max_commands_per_message: usize,
+    /// True if clients register sessions, which expire and cache the replies to duplicate commands
+    /// (Raft thesis, 6.3).
     pub sessions: bool,
-    /// After how many entries of others a session ends.
-    pub expire: u64,
-    /// The number of times that each process proposes its input, in runs of the catalogue.
-    pub each: u32,
-    /// The number of times that each process reads, in runs of the catalogue.
-    pub reads: u32,
-    /// True if a leader may answer reads on the word of its voters that they stick to it.
+    /// The number of log entries for which a client session stays live after the last entry that
+    /// used it.
+    pub session_expiry: u64,
+    /// The number of times that each process proposes its input in a simulated or checked run.
+    pub writes_per_process: u32,
+    /// The number of times that each process reads in a simulated or checked run.
+    pub reads_per_process: u32,
+    /// True if a leader may serve reads from a lease, without a round of heartbeats (thesis,
+    /// 6.4.1). This is safe only with bounded clock drift.
     pub lease: bool,
-    /// The number of times that another process asks to lead, in runs of the catalogue.
-    pub calls: u32,
-    /// The members in the beginning.
-    pub members: Arc<Members>,
-    /// Those of them that vote and keep no commands.
+    /// The number of leadership transfers requested in a simulated or checked run.
+    pub transfers: u32,
+    /// The initial cluster configuration.
+    pub members: Arc<ClusterConfig>,
+    /// The witnesses: members that vote but store no commands.
     pub witnesses: ProcessSet,
-    /// How few voters a change may leave.
-    pub least: u16,
-    /// The changes of the members that are asked for, in runs of the catalogue.
-    pub script: Vec<Step>,
-    /// How often a leader says so.
-    pub beat_ticks: u64,
-    /// The least time of an election: how many beats to wait for a leader.
-    pub patience: u32,
-    /// How many beats longer it may be, at random.
-    pub spread: u32,
+    /// The minimum number of voters that a membership change may leave.
+    pub min_voters: u16,
+    /// The membership changes requested in a simulated or checked run.
+    pub scripted_changes: Vec<ScriptedMembershipChange>,
+    /// The interval between heartbeats. It should exceed a round trip.
+    pub heartbeat_interval_ticks: u64,
+    /// The minimum election timeout, in heartbeat intervals. Leases need at least 2.
+    pub election_timeout: u32,
+    /// The exclusive upper bound of the random addition to the election timeout, in heartbeat
+    /// intervals. A larger value makes split votes rarer.
+    pub election_jitter: u32,
 }
 
 impl Config {
-    /// The number of so many voters that must vote for a leader.
-    pub(in crate::log::raft) fn electors(&self, voters: usize) -> usize {
+    /// Returns the number of votes that elect a leader among `voters` voters.
+    pub(in crate::log::raft) fn election_quorum(&self, voters: usize) -> usize {
         self.quorum(voters, self.q1)
     }
 
-    /// The number of so many voters that must have stored an entry.
-    pub(in crate::log::raft) fn keepers(&self, voters: usize) -> usize {
+    /// Returns the number of servers among `voters` voters that must store an entry to commit it.
+    pub(in crate::log::raft) fn commit_quorum(&self, voters: usize) -> usize {
         self.quorum(voters, self.q2)
     }
 
-    /// A quorum as it was set, for as many voters as there are in the beginning; or a majority.
-    fn quorum(&self, voters: usize, set: u16) -> usize {
-        if voters == self.members.voters() { set.into() } else { voters / 2 + 1 }
+    /// Returns the quorum size among `voters` voters: `configured` if that is the initial number of
+    /// voters, and otherwise a majority.
+    fn quorum(&self, voters: usize, configured: u16) -> usize {
+        if voters == self.members.voter_count() { configured.into() } else { voters / 2 + 1 }
     }
 }

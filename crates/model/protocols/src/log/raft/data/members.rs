@@ -1,4 +1,4 @@
-//! The members, and which of them make a quorum (6; thesis, 4).
+//! Raft cluster configurations and their quorums, including joint consensus (paper, 6; thesis, 4).
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -6,69 +6,67 @@ use core::cmp::Ordering;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{
-    Bits, Coded, Data, Domain, Garbled, Process, Reader, Renamed, Renaming, Writer,
+    Bits, Coded, Data, DecodeError, Domain, Process, Reader, Renamed, Renaming, Writer,
 };
-use quorate_problems::{Aim, Change, Membership};
+use quorate_problems::{Membership, MembershipChange, TargetRole};
 
 use super::ids::RequestId;
 
-/// What part a member plays. While the members change, those of before and those of after are two
-/// halves, each with a majority of its own.
+/// The role of a member in a configuration. A joint configuration has an old and a new set of
+/// voters, and needs a majority of each.
 #[derive(Clone, Copy, Data)]
-pub enum Part {
-    /// It votes, before and after.
+pub enum MemberRole {
+    /// The member is a voter. In a joint configuration, it votes in both halves.
     Voter,
-    /// It votes after.
+    /// The member votes only in the new half of a joint configuration.
     Incoming,
-    /// It votes before, and is no member after.
+    /// The member votes in the old half of a joint configuration, and is not in the new one.
     Outgoing,
-    /// It votes before, and learns after.
+    /// The member votes in the old half of a joint configuration, and is a learner in the new one.
     Demoted,
-    /// It is told everything, and does not vote.
+    /// The member receives the log but does not vote.
     Learner,
 }
 
-/// The voters of before a change, or those of after it.
+/// One half of a joint configuration: the old voters or the new ones.
 #[derive(Clone, Copy)]
-enum Half {
-    Before,
-    After,
+enum JointConfigHalf {
+    Old,
+    New,
 }
 
-impl Part {
-    /// True if it votes in a half.
-    fn votes_in(self, half: Half) -> bool {
+impl MemberRole {
+    fn votes_in(self, half: JointConfigHalf) -> bool {
         match half {
-            Half::Before => self.before(),
-            Half::After => self.after(),
+            JointConfigHalf::Old => self.votes_in_old(),
+            JointConfigHalf::New => self.votes_in_new(),
         }
     }
 
-    /// True if it votes in the half of before.
-    fn before(self) -> bool {
+    fn votes_in_old(self) -> bool {
         matches!(self, Self::Voter | Self::Outgoing | Self::Demoted)
     }
 
-    /// True if it votes in the half of after.
-    fn after(self) -> bool {
+    fn votes_in_new(self) -> bool {
         matches!(self, Self::Voter | Self::Incoming)
     }
 
-    /// What it is while it becomes something else; nothing if it was no member, and is none.
-    fn becoming(before: Option<Self>, aim: Aim) -> Option<Self> {
-        let voted_for = before.is_some_and(Self::after);
-        match (aim, voted_for) {
-            (Aim::Voter, true) => Some(Self::Voter),
-            (Aim::Voter, false) => Some(Self::Incoming),
-            (Aim::Learner, true) => Some(Self::Demoted),
-            (Aim::Learner, false) => Some(Self::Learner),
-            (Aim::Out, true) => Some(Self::Outgoing),
-            (Aim::Out, false) => None,
+    /// Returns a process's role in the joint configuration that moves it from `before` to `target`,
+    /// or `None` if it is a member of neither half.
+    fn during_change(before: Option<Self>, target: TargetRole) -> Option<Self> {
+        let was_voter = before.is_some_and(Self::votes_in_new);
+        match (target, was_voter) {
+            (TargetRole::Voter, true) => Some(Self::Voter),
+            (TargetRole::Voter, false) => Some(Self::Incoming),
+            (TargetRole::Learner, true) => Some(Self::Demoted),
+            (TargetRole::Learner, false) => Some(Self::Learner),
+            (TargetRole::Out, true) => Some(Self::Outgoing),
+            (TargetRole::Out, false) => None,
         }
     }
 
-    /// What it is once that is over.
-    fn settled(self) -> Option<Self> {
+    /// Returns the role after leaving the joint configuration, or `None` if the member is removed.
+    fn after_change(self) -> Option<Self> {
         match self {
             Self::Voter | Self::Incoming => Some(Self::Voter),
             Self::Demoted | Self::Learner => Some(Self::Learner),
@@ -77,158 +75,163 @@ impl Part {
     }
 }
 
-/// The members of the group: a configuration.
+/// A Raft cluster configuration: the members and their roles. It may be joint.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
-pub struct Members {
-    /// Each member with its part, in order.
-    seats: Vec<(Process, Part)>,
-    /// True if a change is under way in which voters come or go, and how many voters there are
-    /// after: kept, since every answer asks.
+pub struct ClusterConfig {
+    /// Each member with its role, sorted by process.
+    roles: Vec<(Process, MemberRole)>,
+    /// True if the old and new voters differ. This and the number of new voters are cached, because
+    /// every reply needs them.
     joint: bool,
-    voters: usize,
-    /// The last change of each process that has been made, or is with this.
-    made: Vec<(Process, RequestId)>,
+    voter_count: usize,
+    /// For each client, its last membership change that this configuration includes.
+    last_changes: Vec<(Process, RequestId)>,
 }
 
-impl Debug for Members {
+impl Debug for ClusterConfig {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.shown().show())
+        out.write_str(&self.to_membership().show())
     }
 }
 
-impl Coded for Members {
+impl Coded for ClusterConfig {
     fn encode(&self, to: &mut Writer<'_>) {
-        self.seats.encode(to);
-        self.made.encode(to);
+        self.roles.encode(to);
+        self.last_changes.encode(to);
     }
 
-    fn decode(from: &mut Reader<'_>) -> Result<Self, Garbled> {
-        let seats = from.ascending(|(member, _): &(Process, Part)| *member)?;
-        let made = from.ascending(|(process, _): &(Process, RequestId)| *process)?;
-        Ok(Self::of(seats, made))
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let roles = from.ascending(|(member, _): &(Process, MemberRole)| *member)?;
+        let last_changes = from.ascending(|(process, _): &(Process, RequestId)| *process)?;
+        Ok(Self::new(roles, last_changes))
     }
 }
 
-impl Bits for Members {
+impl Bits for ClusterConfig {
     fn bits(&self, domain: Domain) -> u32 {
-        self.seats.bits(domain)
+        self.roles.bits(domain)
     }
 
     fn flip(&mut self, bit: u32, domain: Domain) {
-        self.seats.flip(bit, domain);
-        *self = Self::of(core::mem::take(&mut self.seats), core::mem::take(&mut self.made));
+        self.roles.flip(bit, domain);
+        *self =
+            Self::new(core::mem::take(&mut self.roles), core::mem::take(&mut self.last_changes));
     }
 }
 
-impl Renamed for Members {
+impl Renamed for ClusterConfig {
     fn rename(&mut self, by: &Renaming) {
-        self.seats.rename(by);
-        self.seats.sort_unstable();
-        self.made.rename(by);
-        self.made.sort_unstable();
+        self.roles.rename(by);
+        self.roles.sort_unstable();
+        self.last_changes.rename(by);
+        self.last_changes.sort_unstable();
     }
 }
 
-impl Members {
-    /// So many voters, the first processes.
-    pub(in crate::log::raft) fn first(count: u16) -> Self {
-        Self::of((0..count).map(|at| (Process(at), Part::Voter)).collect(), Vec::new())
+impl ClusterConfig {
+    /// Returns the configuration whose voters are the first `count` processes.
+    pub(in crate::log::raft) fn first_n(count: u16) -> Self {
+        Self::new((0..count).map(|at| (Process(at), MemberRole::Voter)).collect(), Vec::new())
     }
 
-    fn of(seats: Vec<(Process, Part)>, made: Vec<(Process, RequestId)>) -> Self {
-        let joint = seats.iter().any(|(_, part)| part.before() != part.after());
-        let voters = seats.iter().filter(|(_, part)| part.after()).count();
-        Self { seats, joint, voters, made }
+    fn new(roles: Vec<(Process, MemberRole)>, last_changes: Vec<(Process, RequestId)>) -> Self {
+        let joint = roles.iter().any(|(_, role)| role.votes_in_old() != role.votes_in_new());
+        let voter_count = roles.iter().filter(|(_, role)| role.votes_in_new()).count();
+        Self { roles, joint, voter_count, last_changes }
     }
 
     #[inline]
-    fn part(&self, p: Process) -> Option<Part> {
-        // Mostly all processes are members.
-        if let Some((_, part)) = self.seats.get(p.index()).filter(|(member, _)| *member == p) {
-            return Some(*part);
+    fn role(&self, p: Process) -> Option<MemberRole> {
+        // Fast path: usually all processes are members, so the process id is the index.
+        if let Some((_, role)) = self.roles.get(p.index()).filter(|(member, _)| *member == p) {
+            return Some(*role);
         }
-        let at = self.seats.binary_search_by_key(&p, |(member, _)| *member).ok()?;
-        Some(self.seats[at].1)
+        let at = self.roles.binary_search_by_key(&p, |(member, _)| *member).ok()?;
+        Some(self.roles[at].1)
     }
 
-    /// True if a process is a member, in any part.
-    pub(in crate::log::raft) fn has(&self, p: Process) -> bool {
-        self.part(p).is_some()
+    /// Returns true if `p` is a member in any role.
+    pub(in crate::log::raft) fn contains(&self, p: Process) -> bool {
+        self.role(p).is_some()
     }
 
-    /// True if a process votes, before or after.
+    /// Returns true if `p` votes in the old or the new configuration.
     #[inline]
-    pub(in crate::log::raft) fn votes(&self, p: Process) -> bool {
-        self.part(p).is_some_and(|part| part.before() || part.after())
+    pub(in crate::log::raft) fn is_voter(&self, p: Process) -> bool {
+        self.role(p).is_some_and(|role| role.votes_in_old() || role.votes_in_new())
     }
 
-    /// Everybody.
+    /// Returns all members, including learners.
     pub(in crate::log::raft) fn all(&self) -> impl Iterator<Item = Process> + '_ {
-        self.seats.iter().map(|(member, _)| *member)
+        self.roles.iter().map(|(member, _)| *member)
     }
 
-    /// The processes that vote after the change, and not before it.
+    /// Returns the processes that a joint configuration adds as voters: those that vote after the
+    /// change but not before it.
     pub(in crate::log::raft) fn incoming(&self) -> impl Iterator<Item = Process> + '_ {
-        self.seats.iter().filter(|(_, part)| *part == Part::Incoming).map(|(member, _)| *member)
+        self.roles
+            .iter()
+            .filter(|(_, role)| *role == MemberRole::Incoming)
+            .map(|(member, _)| *member)
     }
 
-    /// True if a change is under way in which voters come or go.
+    /// Returns true if this is a joint configuration, in which the old and new voters differ.
     pub(in crate::log::raft) fn is_joint(&self) -> bool {
         self.joint
     }
 
-    /// The number of voters that there are after.
-    pub(in crate::log::raft) fn voters(&self) -> usize {
-        self.voters
+    /// Returns the number of voters in the new configuration.
+    pub(in crate::log::raft) fn voter_count(&self) -> usize {
+        self.voter_count
     }
 
-    /// The number of voters that come or go.
-    pub(in crate::log::raft) fn distance(&self) -> usize {
-        self.seats.iter().filter(|(_, part)| part.before() != part.after()).count()
+    /// Returns the number of voters that are being added or removed.
+    pub(in crate::log::raft) fn changed_voters(&self) -> usize {
+        self.roles.iter().filter(|(_, role)| role.votes_in_old() != role.votes_in_new()).count()
     }
 
-    /// The halves that count: one, or two while they change.
-    fn halves(&self, one_half: bool) -> impl Iterator<Item = Half> + use<> {
+    /// Returns the voter sets that each need a quorum: one, or two in a joint configuration.
+    fn halves(&self, new_half_only: bool) -> impl Iterator<Item = JointConfigHalf> + use<> {
         let joint = self.is_joint();
-        let before = (!joint || !one_half).then_some(Half::Before);
-        before.into_iter().chain(joint.then_some(Half::After))
+        let before = (!joint || !new_half_only).then_some(JointConfigHalf::Old);
+        before.into_iter().chain(joint.then_some(JointConfigHalf::New))
     }
 
-    fn half(&self, half: Half) -> impl Iterator<Item = Process> + '_ {
-        self.seats.iter().filter(move |(_, part)| part.votes_in(half)).map(|(member, _)| *member)
+    fn half(&self, half: JointConfigHalf) -> impl Iterator<Item = Process> + '_ {
+        self.roles.iter().filter(move |(_, role)| role.votes_in(half)).map(|(member, _)| *member)
     }
 
-    /// True if those for whom something holds are a quorum: of both halves, or of the one of after
-    /// alone if that is what is wrong.
+    /// Returns true if the processes that satisfy `has` form a quorum of the voters, or of both the
+    /// old and the new voters in a joint configuration. Only an injected bug sets `new_half_only`.
     pub(in crate::log::raft) fn is_quorum(
         &self,
         size: &dyn Fn(usize) -> usize,
-        one_half: bool,
+        new_half_only: bool,
         has: impl Fn(Process) -> bool,
     ) -> bool {
-        self.halves(one_half).all(|half| {
-            let (all, those) = self
+        self.halves(new_half_only).all(|half| {
+            let (all, matching) = self
                 .half(half)
-                .fold((0, 0), |(all, those), p| (all + 1, those + usize::from(has(p))));
-            those >= size(all)
+                .fold((0, 0), |(all, matching), p| (all + 1, matching + usize::from(has(p))));
+            matching >= size(all)
         })
     }
 
-    /// The largest number that a quorum has reached, if it is above another; if not, one that is
-    /// not either.
-    pub(in crate::log::raft) fn reached(
+    /// Returns the highest log index that a quorum has reached, where `at` gives each process's
+    /// index, if it exceeds `above`. Otherwise the result is at most `above`.
+    pub(in crate::log::raft) fn quorum_index(
         &self,
         size: &dyn Fn(usize) -> usize,
-        one_half: bool,
+        new_half_only: bool,
         above: u64,
         at: impl Fn(Process) -> u64,
     ) -> u64 {
         let of = |half| {
             let (mut all, mut ahead, mut least) = (0, 0, u64::MAX);
-            for reached in self.half(half).map(&at) {
+            for index in self.half(half).map(&at) {
                 all += 1;
-                if reached > above {
-                    (ahead, least) = (ahead + 1, least.min(reached));
+                if index > above {
+                    (ahead, least) = (ahead + 1, least.min(index));
                 }
             }
             let quorum = size(all);
@@ -237,79 +240,88 @@ impl Members {
                 Ordering::Greater => 0,
                 Ordering::Equal => least,
                 Ordering::Less => {
-                    let mut reached: Vec<u64> = self.half(half).map(&at).collect();
-                    reached.sort_unstable_by(|a, b| b.cmp(a));
-                    reached[quorum - 1]
+                    let mut index: Vec<u64> = self.half(half).map(&at).collect();
+                    index.sort_unstable_by(|a, b| b.cmp(a));
+                    index[quorum - 1]
                 }
             }
         };
-        self.halves(one_half).map(of).min().unwrap_or(0)
+        self.halves(new_half_only).map(of).min().unwrap_or(0)
     }
 
-    /// The members while a change is made.
-    pub(in crate::log::raft) fn becoming(&self, change: &Change) -> Self {
-        let mut seats = self.seats.clone();
-        for (process, aim) in change.aims() {
-            let part = Part::becoming(self.part(*process), *aim);
-            let place = seats.binary_search_by_key(process, |(member, _)| *member);
-            match (place, part) {
-                (Ok(at), Some(part)) => seats[at].1 = part,
-                (Ok(at), None) => _ = seats.remove(at),
-                (Err(at), Some(part)) => seats.insert(at, (*process, part)),
+    /// Returns the joint configuration that leads from this cluster configuration to the one that
+    /// `change` requests.
+    pub(in crate::log::raft) fn during_change(&self, change: &MembershipChange) -> Self {
+        let mut roles = self.roles.clone();
+        for (process, target) in change.roles() {
+            let role = MemberRole::during_change(self.role(*process), *target);
+            let index = roles.binary_search_by_key(process, |(member, _)| *member);
+            match (index, role) {
+                (Ok(at), Some(role)) => roles[at].1 = role,
+                (Ok(at), None) => _ = roles.remove(at),
+                (Err(at), Some(role)) => roles.insert(at, (*process, role)),
                 (Err(_), None) => {}
             }
         }
-        Self::of(seats, self.made.clone())
+        Self::new(roles, self.last_changes.clone())
     }
 
-    /// The members once a change is over.
-    pub(in crate::log::raft) fn settled(&self) -> Self {
-        let settle = |(p, part): &(Process, Part)| part.settled().map(|part| (*p, part));
-        Self::of(self.seats.iter().filter_map(settle).collect(), self.made.clone())
+    /// Returns the new configuration that follows this joint one.
+    pub(in crate::log::raft) fn after_change(&self) -> Self {
+        let settle = |(p, role): &(Process, MemberRole)| role.after_change().map(|role| (*p, role));
+        Self::new(self.roles.iter().filter_map(settle).collect(), self.last_changes.clone())
     }
 
-    /// The same, with a change of a process made.
-    pub(in crate::log::raft) fn with(mut self, client: Process, attempt: RequestId) -> Self {
-        match self.made.binary_search_by_key(&client, |(known, _)| *known) {
-            Ok(at) => self.made[at].1 = attempt,
-            Err(at) => self.made.insert(at, (client, attempt)),
+    /// Records `request_id` as the client's last membership change.
+    pub(in crate::log::raft) fn with_change(
+        mut self,
+        client: Process,
+        request_id: RequestId,
+    ) -> Self {
+        match self.last_changes.binary_search_by_key(&client, |(known, _)| *known) {
+            Ok(at) => self.last_changes[at].1 = request_id,
+            Err(at) => self.last_changes.insert(at, (client, request_id)),
         }
         self
     }
 
-    /// The last change of a process that has been made.
-    pub(in crate::log::raft) fn made(&self, client: Process) -> RequestId {
-        let known = self.made.iter().find(|(known, _)| *known == client);
-        known.map(|(_, attempt)| *attempt).unwrap_or_default()
+    /// Returns the id of the client's last membership change, or the default id if there is none.
+    pub(in crate::log::raft) fn last_change(&self, client: Process) -> RequestId {
+        let known = self.last_changes.iter().find(|(known, _)| *known == client);
+        known.map(|(_, request_id)| *request_id).unwrap_or_default()
     }
 
-    /// What is handed out when they are applied.
-    pub(in crate::log::raft) fn shown(&self) -> Membership {
+    /// Converts this Raft cluster configuration to the protocol-independent `Membership` that a
+    /// server outputs when it applies the configuration.
+    pub(in crate::log::raft) fn to_membership(&self) -> Membership {
         let joint = self.is_joint();
-        let learners = self.seats.iter().filter(|(_, part)| part.settled() == Some(Part::Learner));
+        let learners =
+            self.roles.iter().filter(|(_, role)| role.after_change() == Some(MemberRole::Learner));
         let learners = learners.map(|(member, _)| *member);
-        let made = |(p, attempt): &(Process, RequestId)| (*p, attempt.life, attempt.number);
+        let last_changes = |(p, request_id): &(Process, RequestId)| {
+            (*p, request_id.incarnation, request_id.number)
+        };
         Membership {
-            voters: self.half(Half::After).collect(),
-            old: joint.then(|| self.half(Half::Before).collect()),
+            voters: self.half(JointConfigHalf::New).collect(),
+            old: joint.then(|| self.half(JointConfigHalf::Old).collect()),
             learners: learners.collect(),
-            made: self.made.iter().map(made).collect(),
+            applied_changes: self.last_changes.iter().map(last_changes).collect(),
             ..Membership::default()
         }
     }
 }
 
-/// The members that count, and the index of the entry that says so; 0 for those of the beginning.
+/// The cluster configuration in effect, with the index of the log entry that introduced it.
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
-pub struct ActiveConfig {
-    /// The index.
+pub struct ActiveClusterConfig {
+    /// The index of the configuration entry, or 0 for the initial configuration.
     pub index: u64,
-    /// The members.
-    pub members: Arc<Members>,
+    /// The members of the cluster configuration in effect, with their roles.
+    pub members: Arc<ClusterConfig>,
 }
 
-impl Debug for ActiveConfig {
+impl Debug for ActiveClusterConfig {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.members.fmt(out)
     }
@@ -328,44 +340,52 @@ mod tests {
         voters / 2 + 1
     }
 
-    /// Every change of up to four processes, from every set of voters: a majority of before and a
-    /// majority of after are both needed, and what comes of it is what was asked for.
+    /// For every change of up to four processes from every set of voters, a quorum needs a majority
+    /// of both the old and the new voters, and the resulting voters are the requested ones.
     #[test]
-    fn both_halves_count_while_voters_change() {
-        let aims = [Aim::Voter, Aim::Learner, Aim::Out];
+    fn joint_quorums_need_old_and_new_majorities() {
+        let aims = [TargetRole::Voter, TargetRole::Learner, TargetRole::Out];
         for old in 1..16u16 {
             let voters: Vec<Process> = (0..4).filter(|at| old >> at & 1 == 1).map(p).collect();
-            let start = Members::default()
-                .becoming(&Change::of(voters.iter().map(|one| (*one, Aim::Voter))))
-                .settled();
+            let start = ClusterConfig::default()
+                .during_change(&MembershipChange::of(
+                    voters.iter().map(|one| (*one, TargetRole::Voter)),
+                ))
+                .after_change();
             for code in 0..81usize {
-                let aim = |at: u16| aims[code / 3usize.pow(at.into()) % 3];
-                let change = Change::of((0..4).map(|at| (p(at), aim(at))));
-                let next = start.becoming(&change);
+                let target = |at: u16| aims[code / 3usize.pow(at.into()) % 3];
+                let change = MembershipChange::of((0..4).map(|at| (p(at), target(at))));
+                let next = start.during_change(&change);
                 let after: Vec<Process> =
-                    (0..4).map(p).filter(|q| aim(q.0) == Aim::Voter).collect();
+                    (0..4).map(p).filter(|q| target(q.0) == TargetRole::Voter).collect();
                 assert_eq!(next.is_joint(), after != voters);
-                assert_eq!(next.settled().shown().voters, after);
-                for those in 0..16u16 {
-                    let has = |q: Process| those >> q.0 & 1 == 1;
+                assert_eq!(next.after_change().to_membership().voters, after);
+                for matching in 0..16u16 {
+                    let has = |q: Process| matching >> q.0 & 1 == 1;
                     let count = |half: &[Process]| half.iter().filter(|q| has(**q)).count();
                     let need = |half: &[Process]| count(half) >= majority(half.len());
                     let wanted = need(&voters) && (after == voters || need(&after));
-                    assert_eq!(next.is_quorum(&majority, false, has), wanted, "{next:?} {those}");
-                    let reached = next.reached(&majority, false, 0, |q| u64::from(has(q)));
-                    assert_eq!(reached >= 1, wanted, "{next:?} {those}");
+                    assert_eq!(
+                        next.is_quorum(&majority, false, has),
+                        wanted,
+                        "{next:?} {matching}"
+                    );
+                    let index = next.quorum_index(&majority, false, 0, |q| u64::from(has(q)));
+                    assert_eq!(index >= 1, wanted, "{next:?} {matching}");
                 }
             }
         }
     }
 
     #[test]
-    fn a_change_is_remembered_with_who_asked_for_it() {
-        let attempt = |number| RequestId { life: 1, number };
-        let members = Members::first(3).with(p(2), attempt(1)).with(p(0), attempt(4));
-        assert_eq!(members.made(p(2)), attempt(1));
-        assert_eq!(members.made(p(1)), RequestId::default());
-        let members = members.with(p(2), attempt(2));
-        assert_eq!(members.shown().made, vec![(p(0), 1, 4), (p(2), 1, 2)]);
+    fn last_change_is_recorded_per_client() {
+        let request_id = |number| RequestId { incarnation: 1, number };
+        let members = ClusterConfig::first_n(3)
+            .with_change(p(2), request_id(1))
+            .with_change(p(0), request_id(4));
+        assert_eq!(members.last_change(p(2)), request_id(1));
+        assert_eq!(members.last_change(p(1)), RequestId::default());
+        let members = members.with_change(p(2), request_id(2));
+        assert_eq!(members.to_membership().applied_changes, vec![(p(0), 1, 4), (p(2), 1, 2)]);
     }
 }

@@ -1,31 +1,31 @@
-//! The messages of Raft: see the table at the top of the protocol.
+//! The messages of Raft. The parent module's comment has a table of their senders and receivers.
 
 use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 
 use quorate_kernel::{Data, Process, Value};
-use quorate_problems::{Change, Payload, Refusal};
+use quorate_problems::{ChangeRefusal, MembershipChange, Payload};
 
-use super::ids::{ReplyTo, RequestId};
+use super::ids::{ReplyTag, RequestId};
 use crate::log::batch;
-use crate::log::pace::Pace;
-use crate::log::raft::{ActiveConfig, Entry, LogId, Reply, Snapshot};
+use crate::log::heartbeat_backoff::HeartbeatMode;
+use crate::log::raft::{ActiveClusterConfig, CachedReply, LogEntry, LogId, Snapshot};
 
-/// The entries that a candidate's log may lack, sent with a vote. An answer to PreVote has the
-/// configuration only.
+/// The entries that a candidate's log may lack, which a voter sends with its vote. An answer to
+/// PreVote carries only the voter's last entry id and cluster configuration.
 #[derive(Clone, Default, Data)]
-pub struct MissingLog<C: Payload = Value> {
-    /// The last entry of the voter's log.
+pub struct VoterLogSuffix<C: Payload = Value> {
+    /// The term and index of the last entry of the voter's log.
     pub last: LogId,
-    /// The latest configuration in it.
-    pub active: ActiveConfig,
+    /// The latest configuration in the voter's log.
+    pub active_config: ActiveClusterConfig,
     /// The voter's snapshot, if it is ahead of the candidate's commit index.
     pub snapshot: Option<Arc<Snapshot<C>>>,
-    /// The index of the first entry.
+    /// The log index of the first entry that the voter sends to the candidate.
     pub first: u64,
-    /// The log from there on.
-    pub entries: Arc<[Entry<C>]>,
+    /// The voter's log entries from index `first` on, which the candidate may lack.
+    pub entries: Arc<[LogEntry<C>]>,
 }
 
 /// AppendEntries: entries to append, or a heartbeat if there are none.
@@ -33,160 +33,179 @@ pub struct MissingLog<C: Payload = Value> {
 pub struct AppendEntries<C: Payload = Value> {
     /// The leader's term.
     pub term: u32,
-    /// The number that the answer returns.
-    pub reply_to: ReplyTo,
+    /// The tag that the follower echoes in its reply, so that the leader can match the reply to
+    /// this request.
+    pub reply_to: ReplyTag,
     /// The entry before the new ones: prevLogIndex and prevLogTerm.
     pub prev: LogId,
-    /// The entries.
-    pub entries: Arc<[Entry<C>]>,
+    /// The log entries for the follower to append; none in a heartbeat.
+    pub entries: Arc<[LogEntry<C>]>,
     /// The leader's commit index.
     pub commit: u64,
-    /// The time to the next heartbeat.
-    pub pace: Pace,
+    /// The leader's hint of when its next heartbeat will come, if at all.
+    pub pace: HeartbeatMode,
 }
 
-/// RequestVote, or PreVote.
+/// A candidate's request for a vote (RequestVote) or a pre-vote (PreVote).
 #[derive(Clone, Copy, Data)]
 pub struct VoteRequest {
     /// The term of the election.
     pub term: u32,
-    /// True if it is a PreVote: nobody votes yet.
+    /// True for a PreVote, which changes no term or vote.
     pub pre: bool,
-    /// True if the leader sent TimeoutNow, so that voters do not stick to it.
-    pub called: bool,
+    /// True if the leader triggered this election with TimeoutNow, so that voters do not ignore the
+    /// request.
+    pub transfer: bool,
     /// The last entry of the candidate's log: lastLogIndex and lastLogTerm.
     pub last: LogId,
     /// The candidate's commit index.
     pub commit: u64,
 }
 
-/// A message between two servers.
+/// A message between two Raft servers.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message<C: Payload = Value> {
-    /// RequestVote, or PreVote before an election.
+    /// A candidate's request for a vote (RequestVote), or for a pre-vote before an election
+    /// (PreVote).
     RequestVote(VoteRequest),
     /// The answer to a RequestVote or PreVote.
     Vote {
         /// The term of the request if the vote is granted, and the voter's own if not.
         term: u32,
-        /// True if it answers a PreVote.
+        /// True if this vote answers a PreVote instead of a RequestVote.
         pre: bool,
         /// True if the vote is granted.
         granted: bool,
-        /// The entries that the candidate lacks.
-        missing: Option<Arc<MissingLog<C>>>,
+        /// The voter's log entries that the candidate lacks, if the voter's log is more up to date.
+        missing: Option<Arc<VoterLogSuffix<C>>>,
     },
-    /// AppendEntries.
+    /// The leader's AppendEntries request: log entries to append, or a heartbeat if there are none.
     AppendEntries(AppendEntries<C>),
-    /// AppendEntries or InstallSnapshot succeeded.
+    /// A follower's reply that an AppendEntries or InstallSnapshot succeeded.
     AppendAccepted {
-        /// The leader's term.
+        /// The follower's term, which is also that of the leader whose request it accepted.
         term: u32,
-        /// The number from the request.
-        reply_to: ReplyTo,
+        /// The tag echoed from the leader's request, by which the leader matches this reply to it.
+        reply_to: ReplyTag,
         /// The last index at which the follower's log is known to match the leader's.
         through: u64,
         /// The follower's last applied index.
         applied: u64,
     },
-    /// AppendEntries failed: the term is old, or the entry before the new ones does not match.
+    /// A follower's reply that a request failed: the term of an AppendEntries or InstallSnapshot is
+    /// stale, or the entry before the new ones does not match.
     AppendRejected {
         /// The follower's term.
         term: u32,
-        /// The number from the request.
-        reply_to: ReplyTo,
-        /// The index before the rejected entries.
+        /// The tag echoed from the leader's request, by which the leader matches this rejection to
+        /// it.
+        reply_to: ReplyTag,
+        /// The prevLogIndex of the rejected AppendEntries (the index before its entries), or 0 if
+        /// the request's term was stale.
         at: u64,
-        /// The term at that index in the follower's log, and the first index of that term; term 0
-        /// and the first free index if the log is shorter.
+        /// The follower's hint for backtracking: the term of its entry at the rejected
+        /// prevLogIndex, and the first index of that term. It is term 0 and the first free index if
+        /// the follower's log is shorter, and all 0 if the request's term was stale.
         conflict: LogId,
     },
-    /// InstallSnapshot: a snapshot in place of deleted entries.
+    /// The leader's InstallSnapshot request, which sends a lagging follower a snapshot in place of
+    /// compacted entries.
     InstallSnapshot {
         /// The leader's term.
         term: u32,
-        /// The number that the answer returns.
-        reply_to: ReplyTo,
-        /// The snapshot.
+        /// The tag that the follower echoes in its reply, so that the leader can match the reply to
+        /// this request.
+        reply_to: ReplyTag,
+        /// The leader's snapshot, which the follower is to install.
         snapshot: Arc<Snapshot<C>>,
     },
-    /// Client commands for the leader; without any, a request for a session.
+    /// Message that forwards client commands to the leader. Without commands, it requests a client
+    /// session.
     Forward {
-        /// The number of the first command.
+        /// The client's sequence number of the first forwarded command.
         first: u32,
-        /// The sender's session, or the last one that it had.
+        /// The id of the sender's client session, or of its last one if it requests a new session.
+        /// It is 0 if sessions are not used or the sender has never had one.
         session: u64,
-        /// The commands.
+        /// The client commands that are forwarded to the leader.
         payloads: Arc<[C]>,
     },
-    /// The result of commands that were sent again.
-    Reply(Reply),
-    /// Asks the leader from which index on a read may be served.
+    /// The leader's reply to duplicate commands, with the cached result of their first execution.
+    Reply(CachedReply),
+    /// Asks the leader for a read index: the index that must be applied before the read is served.
     ReadIndex(RequestId),
-    /// The index from which on that read may be served.
+    /// The leader's reply to a ReadIndex request: the request's id, and the log index that must be
+    /// applied before the read is served.
     ReadIndexReply(RequestId, u64),
     /// Asks the leader of this term to transfer its leadership to the sender.
     TransferLeadership(u32),
-    /// TimeoutNow of the leader of this term: start an election at once.
+    /// Message by which the leader of this term hands over leadership: it tells the receiver to
+    /// start an election at once.
     TimeoutNow(u32),
-    /// Asks the leader of this term for a change of the members.
-    ChangeMembers(u32, RequestId, Change),
-    /// The leader of this term has made the change, or refuses it.
-    ChangeResult(u32, RequestId, Option<Refusal>),
-    /// Asks who leads, with the last entry of the sender's log.
+    /// Asks the leader of this term for a cluster membership change.
+    ChangeMembers(u32, RequestId, MembershipChange),
+    /// The leader's reply to a membership change request: its term, the request's id, and the
+    /// reason for a refusal, or `None` if the change is made.
+    ChangeResult(u32, RequestId, Option<ChangeRefusal>),
+    /// Asks for the current leader. Carries the last entry of the sender's log.
     FindLeader(LogId),
-    /// The receiver was removed, or has no vote any more; with the last entry of the sender's log.
+    /// Tells the receiver that it was removed from the cluster, or is no longer a voter. Carries
+    /// the id of the last entry of the sender's log.
     Removed(LogId),
 }
 
-fn show<C: Payload>(append: &AppendEntries<C>, name: &dyn Fn(Value) -> String) -> String {
+fn append_label<C: Payload>(append: &AppendEntries<C>, name: &dyn Fn(Value) -> String) -> String {
     let AppendEntries { term, prev, entries, commit, pace, .. } = append;
     let first = prev.index.saturating_add(1);
     let what = match &entries[..] {
-        [] if *pace == Pace::Quiesce => return format!("quiesce {term}"),
-        [] => return format!("heartbeat {term}, commit {commit}"),
-        [Entry { members: Some(members), .. }] => {
-            format!("{first} = members {}", members.shown().show())
+        [] if *pace == HeartbeatMode::Quiesce => return format!("quiesce (term {term})"),
+        [] => return format!("heartbeat (term {term}, commit {commit})"),
+        [LogEntry { members: Some(members), .. }] => {
+            format!("entry {first} = members {}", members.to_membership().show())
         }
-        [Entry { batch: None, .. }] => format!("{first} = no-op"),
-        [Entry { batch: Some(batch), .. }] => {
-            format!("{first} = {}", batch::show(&batch.payloads, name))
+        [LogEntry { batch: None, .. }] => format!("entry {first} = no-op"),
+        [LogEntry { batch: Some(batch), .. }] => {
+            format!("entry {first} = {}", batch::show(&batch.payloads, name))
         }
-        more => format!("{first}-{}", prev.index.saturating_add(more.len() as u64)),
+        more => format!("entries {first}-{}", prev.index.saturating_add(more.len() as u64)),
     };
-    format!("AppendEntries {term}: {what}")
+    format!("AppendEntries (term {term}): {what}")
 }
 
 impl<C: Payload> quorate_kernel::Message for Message<C> {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
         match self {
-            Self::RequestVote(VoteRequest { term, pre: true, .. }) => format!("PreVote {term}"),
-            Self::RequestVote(VoteRequest { term, .. }) => format!("RequestVote {term}"),
-            Self::Vote { term, granted: false, .. } => format!("no vote {term}"),
-            Self::Vote { term, pre: true, .. } => format!("would vote {term}"),
-            Self::Vote { term, missing: None, .. } => format!("vote {term}"),
+            Self::RequestVote(VoteRequest { term, pre: true, .. }) => {
+                format!("PreVote (term {term})")
+            }
+            Self::RequestVote(VoteRequest { term, .. }) => format!("RequestVote (term {term})"),
+            Self::Vote { term, granted: false, .. } => format!("vote refused (term {term})"),
+            Self::Vote { term, pre: true, .. } => format!("pre-vote (term {term})"),
+            Self::Vote { term, missing: None, .. } => format!("vote (term {term})"),
             Self::Vote { term, missing: Some(missing), .. } => {
-                format!("vote {term}, entries to {}", missing.last.index)
+                format!("vote (term {term}) with entries up to {}", missing.last.index)
             }
-            Self::AppendEntries(append) => show(append, name),
-            Self::AppendAccepted { through, .. } => format!("matches to {through}"),
-            Self::AppendRejected { at, .. } => format!("rejected after {at}"),
+            Self::AppendEntries(append) => append_label(append, name),
+            Self::AppendAccepted { through, .. } => format!("ack up to entry {through}"),
+            Self::AppendRejected { at, .. } => format!("reject (prevLogIndex {at})"),
             Self::InstallSnapshot { term, snapshot, .. } => {
-                format!("InstallSnapshot {term}, to {}", snapshot.last.index)
+                format!("InstallSnapshot (term {term}) up to entry {}", snapshot.last.index)
             }
-            Self::Forward { payloads, .. } if payloads.is_empty() => "new session?".into(),
+            Self::Forward { payloads, .. } if payloads.is_empty() => "session request".into(),
             Self::Forward { payloads, .. } => format!("command {}", batch::show(payloads, name)),
-            Self::Reply(reply) => format!("command {} was executed", reply.last()),
-            Self::ReadIndex(_) => "ReadIndex?".into(),
+            Self::Reply(reply) => format!("reply to command {}", reply.last()),
+            Self::ReadIndex(_) => "ReadIndex request".into(),
             Self::ReadIndexReply(_, index) => format!("ReadIndex {index}"),
-            Self::TransferLeadership(term) => format!("TransferLeadership {term}"),
-            Self::TimeoutNow(term) => format!("TimeoutNow {term}"),
-            Self::ChangeMembers(_, _, change) => format!("change members {}?", change.show()),
+            Self::TransferLeadership(term) => format!("TransferLeadership (term {term})"),
+            Self::TimeoutNow(term) => format!("TimeoutNow (term {term})"),
+            Self::ChangeMembers(_, _, change) => format!("membership change {}", change.show()),
             Self::ChangeResult(_, _, None) => "members changed".into(),
-            Self::ChangeResult(_, _, Some(why)) => format!("members not changed: {}", why.text()),
-            Self::FindLeader(_) => "who leads?".into(),
-            Self::Removed(_) => "you were removed".into(),
+            Self::ChangeResult(_, _, Some(reason)) => {
+                format!("members not changed: {}", reason.text())
+            }
+            Self::FindLeader(_) => "leader query".into(),
+            Self::Removed(_) => "removal notice".into(),
         }
     }
 

@@ -1,8 +1,8 @@
-//! The types of messages, records and states, without the rules.
+//! Raft's data types: configuration, messages, log entries and persistent state.
 
 pub(crate) mod config;
 pub(crate) mod members;
-pub(crate) mod script;
+pub(crate) mod scripted_changes;
 
 pub(crate) mod ids;
 pub(crate) mod message;

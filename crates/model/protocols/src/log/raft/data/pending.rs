@@ -1,54 +1,58 @@
-//! Changes of the members that have no result yet.
+//! The state of Raft membership changes that are in progress, at the client and at the leader.
 
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{Data, Process};
-use quorate_problems::{Change, Refusal};
+use quorate_problems::{ChangeRefusal, MembershipChange};
 
 use super::ids::RequestId;
 
-/// Changes of the members that one asked for in this life and that have no result, one at a time.
+/// The membership changes that this process has requested since its last restart and that have no
+/// result yet. They are sent one at a time.
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
-pub struct OpenChanges {
-    pub(in crate::log::raft) open: Vec<Change>,
-    /// The number of changes with a result.
-    pub(in crate::log::raft) settled: u64,
+pub struct OutstandingMembershipChanges {
+    pub(in crate::log::raft) open: Vec<MembershipChange>,
+    /// The number of this process's membership change requests that have been carried out or
+    /// refused since its last restart.
+    pub(in crate::log::raft) completed: u64,
 }
 
-impl Debug for OpenChanges {
+impl Debug for OutstandingMembershipChanges {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.open.fmt(out)
     }
 }
 
-impl OpenChanges {
-    /// True if some have none.
-    pub(in crate::log::raft) fn are_open(&self) -> bool {
+impl OutstandingMembershipChanges {
+    pub(in crate::log::raft) fn has_outstanding(&self) -> bool {
         !self.open.is_empty()
     }
 }
 
-/// A change that a leader works on, until it is in the log.
+/// A membership change that the leader has accepted but not yet appended to its log.
 #[derive(Clone, Default, Data)]
-pub(in crate::log::raft) struct PendingChange {
+pub(in crate::log::raft) struct PendingMembershipChange {
     pub(in crate::log::raft) client: Process,
-    pub(in crate::log::raft) attempt: RequestId,
-    pub(in crate::log::raft) change: Change,
-    /// The index at which the present round of catching up ends; 0 before the first.
+    pub(in crate::log::raft) request_id: RequestId,
+    pub(in crate::log::raft) change: MembershipChange,
+    /// The log index that the new voters must reach to end the current catch-up round; 0 before the
+    /// first round.
     pub(in crate::log::raft) target: u64,
-    /// True if that round began once they had answered in their membership.
-    pub(in crate::log::raft) counts: bool,
-    /// For how many beats it lasts, and all of them.
-    pub(in crate::log::raft) beats: u32,
-    pub(in crate::log::raft) total: u32,
+    /// True if the current catch-up round may show that the new voters have caught up, because it
+    /// is not the first round and so began after they had replied to the leader.
+    pub(in crate::log::raft) round_counts: bool,
+    /// The duration of the new voters' current catch-up round, in heartbeat intervals.
+    /// `total_intervals` is that of all rounds.
+    pub(in crate::log::raft) round_intervals: u32,
+    pub(in crate::log::raft) total_intervals: u32,
 }
 
-/// A change that a leader has refused in its term.
+/// A membership change request that a leader has refused in its term, with the reason.
 #[derive(Clone, Data)]
-pub(in crate::log::raft) struct RefusedChange {
+pub(in crate::log::raft) struct RefusedMembershipChange {
     pub(in crate::log::raft) client: Process,
-    pub(in crate::log::raft) attempt: RequestId,
-    pub(in crate::log::raft) why: Refusal,
+    pub(in crate::log::raft) request_id: RequestId,
+    pub(in crate::log::raft) reason: ChangeRefusal,
 }

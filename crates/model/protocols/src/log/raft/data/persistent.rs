@@ -1,4 +1,4 @@
-//! What survives a crash.
+//! Raft's persistent state: term, vote, log and snapshot, and the records that update them.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -7,18 +7,18 @@ use core::fmt::{self, Debug};
 use quorate_kernel::{Data, Process, Stable, Value};
 use quorate_problems::Payload;
 
-use super::members::{ActiveConfig, Members};
-use crate::log::batch::{Batch, Done, own_from};
-use crate::log::raft::Sessions;
+use super::members::{ActiveClusterConfig, ClusterConfig};
+use crate::log::batch::{AppliedCommands, CommandBatch, own_commands_from};
+use crate::log::raft::ClientSessions;
 
-/// A place in a log: the term of what stands there, and its index, from 1. The order is that of
-/// logs by how up to date they are, if these are their last places.
+/// The term and index of a log entry. Comparing the last ids of two logs tells which log is more up
+/// to date (5.4.1).
 #[derive(Clone, Copy, Default, Data)]
 #[data(except(Debug))]
 pub struct LogId {
-    /// The term; 0 before the first entry.
+    /// The term of the log entry; 0 for the position before the first entry.
     pub term: u32,
-    /// The index; 0 before the first entry.
+    /// The index of the log entry; 0 for the position before the first entry.
     pub index: u64,
 }
 
@@ -28,21 +28,22 @@ impl Debug for LogId {
     }
 }
 
-/// What stands at one index of a log.
+/// A Raft log entry: a batch of commands, a configuration, or a no-op.
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
-pub struct Entry<C: Payload = Value> {
-    /// The term of the leader that made it.
+pub struct LogEntry<C: Payload = Value> {
+    /// The term of the leader that created the entry.
     pub term: u32,
-    /// What is to be applied; nothing if a leader made it to begin its term.
-    pub batch: Option<Batch<C>>,
-    /// The members from here on, if that changes; then there is no batch.
-    pub members: Option<Arc<Members>>,
+    /// The client commands; `None` in a configuration entry, in the no-op that starts a term, and
+    /// in a witness's log.
+    pub batch: Option<CommandBatch<C>>,
+    /// The new cluster configuration, if this is a configuration entry.
+    pub members: Option<Arc<ClusterConfig>>,
 }
 
-/// The term, and the content behind a colon: `2` is an empty entry of term 2, and `2:x` has the
-/// command x.
-impl<C: Payload> Debug for Entry<C> {
+/// Prints a log entry as its term and, after a colon, its content: `2` is an empty entry of term 2,
+/// and `2:x` has the command x.
+impl<C: Payload> Debug for LogEntry<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}", self.term)?;
         if let Some(members) = &self.members {
@@ -56,34 +57,37 @@ impl<C: Payload> Debug for Entry<C> {
     }
 }
 
-impl<C: Payload> Entry<C> {
-    /// Commands, or nothing.
-    pub(in crate::log::raft) fn of(term: u32, batch: Option<Batch<C>>) -> Self {
+impl<C: Payload> LogEntry<C> {
+    /// Creates an entry with commands, or a no-op if `batch` is `None`.
+    pub(in crate::log::raft) fn with_batch(term: u32, batch: Option<CommandBatch<C>>) -> Self {
         Self { term, batch, members: None }
     }
 
-    /// The number of commands that it counts as in a message.
+    /// Returns the weight that the entry counts towards the size limit of a message.
     pub(in crate::log::raft) fn weight(&self) -> usize {
-        self.batch.as_ref().map_or(1, Batch::weight)
+        self.batch.as_ref().map_or(1, CommandBatch::weight)
     }
 }
 
-/// The state that a log has made.
+/// A snapshot of the replicated state machine, which replaces a prefix of the log.
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
 pub struct Snapshot<C: Payload = Value> {
-    /// The last place of the log that is in it.
+    /// The last entry that the snapshot covers: lastIncludedTerm and lastIncludedIndex.
     pub last: LogId,
-    /// The number of commands that are in it, with each entry that did nothing counted as one.
-    pub length: u64,
-    /// The commands that are in it.
-    pub done: Done,
-    /// The last command in it.
-    pub value: Option<C>,
-    /// The sessions of clients.
-    pub sessions: Sessions,
-    /// The members after it; those of the beginning if nothing in it said otherwise.
-    pub active: Option<ActiveConfig>,
+    /// The number of applied commands that the snapshot covers. An entry that executes no command
+    /// counts as one.
+    pub applied_count: u64,
+    /// The snapshot's deduplication table: for each client, the sequence number of its last applied
+    /// command.
+    pub applied_commands: AppliedCommands,
+    /// The last applied command that the snapshot covers, which is the value that a read returns.
+    pub last_command: Option<C>,
+    /// The client sessions, with their cached replies, as of the snapshot's last entry.
+    pub sessions: ClientSessions,
+    /// The latest cluster configuration that the snapshot covers, or `None` if it is still the
+    /// initial one.
+    pub active_config: Option<ActiveClusterConfig>,
 }
 
 impl<C: Payload> Debug for Snapshot<C> {
@@ -95,48 +99,54 @@ impl<C: Payload> Debug for Snapshot<C> {
     }
 }
 
-/// What survives: term, vote, log, state, and the own commands that may not be applied.
+/// The state in stable storage: term, vote, log, snapshot, and this process's commands that may not
+/// be applied yet.
 #[derive(Clone, Default, Data)]
 pub struct PersistentState<C: Payload = Value> {
-    /// The latest term seen.
+    /// The latest Raft term that this server has seen (currentTerm).
     pub term: u32,
-    /// The candidate that was voted for in it.
+    /// The candidate that this server voted for in the current term.
     pub voted_for: Option<Process>,
-    /// The entries after the snapshot.
-    pub log: Vec<Entry<C>>,
-    /// The last snapshot.
+    /// The log entries that follow the snapshot.
+    pub log: Vec<LogEntry<C>>,
+    /// The latest snapshot of the state machine, which replaces a prefix of the log.
     pub snapshot: Arc<Snapshot<C>>,
-    /// The number of the last own command.
-    pub number: u32,
-    /// The own commands after the snapshot, up to that number.
-    pub own: Vec<C>,
-    /// In how many lives something was read, or a change of the members asked for.
-    pub lives: u64,
-    /// The last membership that a leader of this term began for this process; 0 if none did.
-    pub session: u64,
-    /// The index through which the log must reach again before it counts.
-    pub lacks: u64,
-    /// The number of memberships that have begun with an empty log.
+    /// The sequence number of the last command submitted to this process.
+    pub last_sequence_number: u32,
+    /// This process's commands that the snapshot does not cover, up to `last_sequence_number`.
+    pub own_commands: Vec<C>,
+    /// The number of incarnations that have issued a read or a membership change. It makes request
+    /// ids unique across restarts.
+    pub incarnations: u64,
+    /// The number by which the current term's leader identifies this server's latest joining of the
+    /// cluster, or 0 if it has assigned none.
+    pub membership: u64,
+    /// The index that the log must reach, after it was reset on rejoining, before this server may
+    /// vote or campaign.
+    pub rejoin_index: u64,
+    /// The number of times that this server has joined with an empty log.
     pub joins: u64,
 }
 
-/// A change of what survives. What must not be torn apart by a crash is one record.
+/// An update to Raft's persistent state. Each record is atomic with respect to crashes.
 #[derive(Clone, Data)]
 #[data(except(Debug))]
 pub enum Record<C: Payload = Value> {
-    /// It entered a term, or voted in it.
+    /// Disk record that stores the current term and the candidate voted for in it.
     Term(u32, Option<Process>),
-    /// In this term it put these entries from an index on, in the place of all that stood there
-    /// and after.
-    Entries(u32, u64, Arc<[Entry<C>]>),
-    /// It was given its next command.
-    Own(C),
-    /// In this term it took a snapshot, or took one over; up to which own command that is.
+    /// Disk record that stores the current term, an index, and the entries that replace the log
+    /// from that index on.
+    Entries(u32, u64, Arc<[LogEntry<C>]>),
+    /// Disk record that stores the next command submitted to this process.
+    OwnCommand(C),
+    /// Disk record that stores the current term, a snapshot that was taken or installed, and the
+    /// sequence number of this process's last command in it.
     Snapshot(u32, Arc<Snapshot<C>>, u32),
-    /// It reads, or asks for other members, for the first time in this life.
-    Reads,
-    /// In this term a membership with this number begins, with an empty log, which must reach
-    /// through an index before it counts.
+    /// Disk record that increments the incarnation count, on the first read or membership change
+    /// after a start.
+    NewIncarnation,
+    /// Disk record that empties the log when the server joins the cluster. The fields are the term,
+    /// the new membership number, and the index that the log must reach before the server votes.
     Join(u32, u64, u64),
 }
 
@@ -149,7 +159,7 @@ impl<C: Payload> Debug for Record<C> {
                 write!(out, "log from {first}: ")?;
                 entries.fmt(out)
             }
-            Self::Own(payload) => {
+            Self::OwnCommand(payload) => {
                 out.write_str("own command ")?;
                 payload.fmt(out)
             }
@@ -157,32 +167,32 @@ impl<C: Payload> Debug for Record<C> {
                 out.write_str("snapshot ")?;
                 snapshot.fmt(out)
             }
-            Self::Reads => out.write_str("a new number for its requests"),
+            Self::NewIncarnation => out.write_str("new incarnation number"),
             Self::Join(term, ..) => write!(out, "term {term}, member with an empty log"),
         }
     }
 }
 
 impl<C: Payload> PersistentState<C> {
-    /// The last place of the log.
+    /// Returns the id of the last log entry, or that of the snapshot if the log is empty.
     pub fn last(&self) -> LogId {
         let index = self.snapshot.last.index.saturating_add(self.log.len() as u64);
         self.log.last().map_or(self.snapshot.last, |entry| LogId { term: entry.term, index })
     }
 
-    /// What stands at an index after the snapshot.
-    pub fn entry(&self, index: u64) -> Option<&Entry<C>> {
-        let place = index.checked_sub(self.snapshot.last.index)?.checked_sub(1)?;
-        self.log.get(usize::try_from(place).ok()?)
+    /// Returns the entry at `index`, or `None` if it is compacted or beyond the end of the log.
+    pub fn entry(&self, index: u64) -> Option<&LogEntry<C>> {
+        let offset = index.checked_sub(self.snapshot.last.index)?.checked_sub(1)?;
+        self.log.get(usize::try_from(offset).ok()?)
     }
 
-    /// Whose commands stand at an index, if any do.
+    /// Returns the client whose commands are at `index`, if any.
     pub(in crate::log::raft) fn client(&self, index: u64) -> Option<Process> {
         self.entry(index)?.batch.as_ref().map(|batch| batch.client)
     }
 
-    /// The place at an index, if its term is known here.
-    pub fn mark(&self, index: u64) -> Option<LogId> {
+    /// Returns the id of the entry at `index`, if its term is known here.
+    pub fn log_id(&self, index: u64) -> Option<LogId> {
         match index {
             0 => Some(LogId::default()),
             _ if index == self.snapshot.last.index => Some(self.snapshot.last),
@@ -190,35 +200,37 @@ impl<C: Payload> PersistentState<C> {
         }
     }
 
-    /// Everything from an index on.
-    pub(in crate::log::raft) fn from(&self, first: u64) -> &[Entry<C>] {
+    /// Returns all retained entries from index `first` on.
+    pub(in crate::log::raft) fn entries_from(&self, first: u64) -> &[LogEntry<C>] {
         let skip = first.saturating_sub(self.snapshot.last.index.saturating_add(1));
         self.log.get(usize::try_from(skip).unwrap_or(usize::MAX)..).unwrap_or_default()
     }
 
-    /// Of that as much as goes into one message with so many commands.
-    pub(in crate::log::raft) fn chunk(&self, first: u64, most: usize) -> Arc<[Entry<C>]> {
-        let mut room = most;
-        let fits = |entry: &&Entry<C>| {
-            let fits = room > 0;
-            room = room.saturating_sub(entry.weight());
+    /// Returns the entries from index `first` on that fit in a message of `limit` commands. The
+    /// last entry may exceed the limit.
+    pub(in crate::log::raft) fn chunk(&self, first: u64, limit: usize) -> Arc<[LogEntry<C>]> {
+        let mut budget = limit;
+        let fits = |entry: &&LogEntry<C>| {
+            let fits = budget > 0;
+            budget = budget.saturating_sub(entry.weight());
             fits
         };
-        self.from(first).iter().take_while(fits).cloned().collect()
+        self.entries_from(first).iter().take_while(fits).cloned().collect()
     }
 
-    /// The weight of the log through an index, if the entry there is heavy; otherwise 0, so that
-    /// a log of small commands is never added up.
+    /// Returns the total size (weight) of the retained log entries up to `index`, if the entry
+    /// there has a large command. Otherwise returns 0, so that a log of small commands is never
+    /// summed.
     pub(in crate::log::raft) fn weight_through(&self, index: u64) -> usize {
         let batch = self.entry(index).and_then(|entry| entry.batch.as_ref());
-        if !batch.is_some_and(Batch::is_heavy) {
+        if !batch.is_some_and(CommandBatch::is_heavy) {
             return 0;
         }
-        self.log[..(index - self.snapshot.last.index) as usize].iter().map(Entry::weight).sum()
+        self.log[..(index - self.snapshot.last.index) as usize].iter().map(LogEntry::weight).sum()
     }
 
-    /// The first index of the term of what stands at an index, as far as the log is kept.
-    pub(in crate::log::raft) fn term_begins(&self, at: LogId) -> u64 {
+    /// Returns the first index in the retained log that has the term of `at`.
+    pub(in crate::log::raft) fn first_index_of_term(&self, at: LogId) -> u64 {
         let mut first = at.index;
         while self.entry(first.saturating_sub(1)).is_some_and(|before| before.term == at.term) {
             first -= 1;
@@ -226,51 +238,54 @@ impl<C: Payload> PersistentState<C> {
         first
     }
 
-    /// The own commands from a number on, and the number of the first that is left of them.
-    pub(in crate::log::raft) fn own_from(&self, number: u32) -> (u32, &[C]) {
-        own_from(&self.own, self.number, number)
+    /// Returns this process's retained commands from sequence number `number` on, with the number
+    /// of the first one returned.
+    pub(in crate::log::raft) fn own_commands_from(&self, number: u32) -> (u32, &[C]) {
+        own_commands_from(&self.own_commands, self.last_sequence_number, number)
     }
 
-    /// The members through an index, if the log or the state before it says so.
-    pub(in crate::log::raft) fn active(&self, through: u64) -> Option<ActiveConfig> {
+    /// Returns the latest configuration up to index `through` in the log or snapshot, or `None` if
+    /// there is none.
+    pub(in crate::log::raft) fn config_at(&self, through: u64) -> Option<ActiveClusterConfig> {
         let first = self.snapshot.last.index.saturating_add(1);
-        let named = |index: u64| {
+        let config_entry = |index: u64| {
             let members = self.entry(index)?.members.clone()?;
-            Some(ActiveConfig { index, members })
+            Some(ActiveClusterConfig { index, members })
         };
         let last = through.min(self.last().index);
-        (first..=last).rev().find_map(named).or_else(|| self.snapshot.active.clone())
+        (first..=last).rev().find_map(config_entry).or_else(|| self.snapshot.active_config.clone())
     }
 
-    /// True if the log reaches as far as one that was dropped.
-    pub(in crate::log::raft) fn is_whole(&self) -> bool {
-        self.last().index >= self.lacks
+    /// Returns true unless the log was reset on joining and has not yet reached `rejoin_index`.
+    pub(in crate::log::raft) fn is_log_complete(&self) -> bool {
+        self.last().index >= self.rejoin_index
     }
 
     fn enter_term(&mut self, term: u32) {
         if term > self.term {
             self.term = term;
             self.voted_for = None;
-            self.session = 0;
+            self.membership = 0;
         }
     }
 
     #[inline(never)]
-    fn put(&mut self, first: u64, entries: &[Entry<C>]) {
+    fn truncate_and_append(&mut self, first: u64, entries: &[LogEntry<C>]) {
         let kept = first.saturating_sub(self.snapshot.last.index.saturating_add(1));
         self.log.truncate(usize::try_from(kept).unwrap_or(usize::MAX));
         self.log.extend_from_slice(entries);
     }
 
-    /// Takes over a state, and drops what made it; the rest of the log stays if it follows.
+    /// Stores a snapshot and drops the entries that it covers. Later entries are kept only if the
+    /// log contains the snapshot's last entry.
     #[cold]
-    fn condense(&mut self, snapshot: &Arc<Snapshot<C>>, own: u32) {
-        let follows = self.mark(snapshot.last.index) == Some(snapshot.last);
+    fn compact(&mut self, snapshot: &Arc<Snapshot<C>>, own: u32) {
+        let follows = self.log_id(snapshot.last.index) == Some(snapshot.last);
         let covered = snapshot.last.index.saturating_sub(self.snapshot.last.index);
         let covered = if follows { covered as usize } else { self.log.len() };
         self.log.drain(..covered.min(self.log.len()));
-        let kept = self.own_from(own.saturating_add(1)).1.len();
-        self.own.drain(..self.own.len() - kept);
+        let kept = self.own_commands_from(own.saturating_add(1)).1.len();
+        self.own_commands.drain(..self.own_commands.len() - kept);
         self.snapshot = snapshot.clone();
     }
 }
@@ -287,21 +302,21 @@ impl<C: Payload> Stable for PersistentState<C> {
             }
             Record::Entries(term, first, entries) => {
                 self.enter_term(*term);
-                self.put(*first, entries);
+                self.truncate_and_append(*first, entries);
             }
-            Record::Own(payload) => {
-                self.number = self.number.saturating_add(1);
-                self.own.push(payload.clone());
+            Record::OwnCommand(payload) => {
+                self.last_sequence_number = self.last_sequence_number.saturating_add(1);
+                self.own_commands.push(payload.clone());
             }
             Record::Snapshot(term, snapshot, own) => {
                 self.enter_term(*term);
-                self.condense(snapshot, *own);
+                self.compact(snapshot, *own);
             }
-            Record::Reads => self.lives = self.lives.saturating_add(1),
-            Record::Join(term, session, through) => {
+            Record::NewIncarnation => self.incarnations = self.incarnations.saturating_add(1),
+            Record::Join(term, membership, through) => {
                 self.enter_term(*term);
-                self.session = *session;
-                self.lacks = self.lacks.max(*through);
+                self.membership = *membership;
+                self.rejoin_index = self.rejoin_index.max(*through);
                 self.joins = self.joins.saturating_add(1);
                 self.log.clear();
                 self.snapshot = Arc::default();

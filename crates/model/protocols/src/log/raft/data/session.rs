@@ -1,83 +1,86 @@
-//! The sessions of clients, as every process keeps them.
+//! Client sessions, which are part of the replicated state (thesis, 6.3).
 
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{Data, Process};
 
-/// The result of the last executed commands of a client, which follow each other.
+/// The cached result of a client's most recently executed batch of consecutive commands.
 #[derive(Clone, Copy, Default, Data)]
 #[data(except(Debug))]
-pub struct Reply {
-    /// The number of the first.
+pub struct CachedReply {
+    /// The client's sequence number of the first command that this cached reply covers.
     pub(in crate::log::raft) first: u32,
-    /// The number of the last; 0 if there was none.
+    /// The client's sequence number of the last command that this cached reply covers; 0 if there
+    /// is none.
     pub(in crate::log::raft) last: u32,
-    /// The slot of the first.
+    /// The position in the sequence of applied commands at which the first command of this cached
+    /// reply was executed.
     pub(in crate::log::raft) slot: u64,
 }
 
-impl Debug for Reply {
+impl Debug for CachedReply {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "commands to {} at {}", self.last, self.slot)
     }
 }
 
-impl Reply {
-    /// The number of the last command.
+impl CachedReply {
     pub(in crate::log::raft) fn last(self) -> u32 {
         self.last
     }
 }
 
-/// The session of one process as a client.
+/// A Raft client session, which lets the servers detect duplicate commands and repeat their reply.
 #[derive(Clone, Copy, Default, Data)]
 #[data(except(Debug))]
-pub struct Session {
-    /// Its name: the index of the entry that began it; 0 before the first.
+pub struct ClientSession {
+    /// The session id, which is the index of the entry that registered it; 0 before the first
+    /// session.
     pub(in crate::log::raft) id: u64,
-    /// The index of the last entry that used it.
-    pub(in crate::log::raft) used: u64,
-    /// The result of its last commands.
-    pub(in crate::log::raft) reply: Reply,
+    /// The index of the last entry that used the session.
+    pub(in crate::log::raft) last_used: u64,
+    /// The cached result of the session's most recent commands, returned if the client repeats
+    /// them.
+    pub(in crate::log::raft) reply: CachedReply,
 }
 
-impl Debug for Session {
+impl Debug for ClientSession {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}: {:?}", self.id, self.reply)
     }
 }
 
-impl Session {
-    /// True if it has not ended before this index: it does after so many entries of others. All
-    /// processes count the same entries, so that it ends for all at the same one.
-    pub(in crate::log::raft) fn lasts(self, index: u64, expire: u64) -> bool {
-        self.id > 0 && index.saturating_sub(self.used) <= expire
+impl ClientSession {
+    /// Returns true if the session has not expired at log index `index`. Expiry counts log entries,
+    /// so it happens at the same index on all servers.
+    pub(in crate::log::raft) fn is_live(self, index: u64, expiry: u64) -> bool {
+        self.id > 0 && index.saturating_sub(self.last_used) <= expiry
     }
 }
 
-/// The sessions of all processes; of one whose session has ended, what it was called, so that an
-/// old wish for a new one is known for what it is.
+/// The sessions of all clients. The id of an expired session is retained, so that a stale request
+/// for a new session can be recognised.
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
-pub struct Sessions {
-    pub(in crate::log::raft) all: Vec<Session>,
+pub struct ClientSessions {
+    pub(in crate::log::raft) all: Vec<ClientSession>,
 }
 
-impl Debug for Sessions {
+impl Debug for ClientSessions {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.all.fmt(out)
     }
 }
 
-impl Sessions {
-    pub(in crate::log::raft) fn of(&self, client: Process) -> Session {
+impl ClientSessions {
+    pub(in crate::log::raft) fn get(&self, client: Process) -> ClientSession {
         self.all.get(client.index()).copied().unwrap_or_default()
     }
 
-    pub(in crate::log::raft) fn set(&mut self, client: Process, session: Session) {
+    pub(in crate::log::raft) fn set(&mut self, client: Process, session: ClientSession) {
         if self.all.len() <= client.index() {
-            self.all.resize(client.index() + 1, Session::default());
+            self.all.resize(client.index() + 1, ClientSession::default());
         }
         self.all[client.index()] = session;
     }

@@ -1,0 +1,198 @@
+//! The catalogue: the protocols that a program knows, by name.
+
+use std::fmt::{self, Debug};
+use std::sync::{Arc, LazyLock};
+
+use quorate_kernel::any::{AnyProblem, StateProperty};
+use quorate_kernel::{Description, Protocol, Requirement, Setup};
+use quorate_protocols::consensus::mmr::MmrConsensus;
+use quorate_protocols::consensus::paxos::Paxos;
+use quorate_protocols::log::raft::Raft;
+use quorate_protocols::{
+    CataloguedRoundProtocol, ProtocolDescriptor, ProtocolMapper, map_protocols,
+};
+use quorate_simulator::{SimulationRunner, TypeErasedInstance};
+
+use crate::configured_protocol::{self, ConfiguredProtocol};
+use crate::rounds::{self, ConfiguredRounds};
+use crate::timed_rounds;
+
+/// A function that builds a configured protocol from a `Setup` (group size, value domain and
+/// parameters). Its error says what is invalid and how to fix it.
+pub type ConfigureFn<C> = Arc<dyn Fn(&Setup) -> Result<Box<C>, String> + Send + Sync>;
+
+/// A function that builds the runner that simulates a protocol instance for many seeds.
+type RunnerFactory = for<'t> fn(TypeErasedInstance<'t>) -> Box<dyn SimulationRunner + 't>;
+
+/// The functions that configure a protocol and build its simulation runner, compiled for its
+/// concrete types.
+#[derive(Clone)]
+pub struct ProtocolFactories {
+    /// The function that configures the protocol to run over message passing.
+    pub configure: ConfigureFn<dyn ConfiguredProtocol>,
+    /// The function that configures the protocol to run in synchronous rounds, if it is
+    /// round-based.
+    pub in_rounds: Option<ConfigureFn<dyn ConfiguredRounds>>,
+    /// The function that builds the protocol's simulation runner. A runner with concrete types
+    /// gives the same runs as the type-erased one.
+    pub runner: RunnerFactory,
+}
+
+impl Debug for ProtocolFactories {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.debug_struct("ProtocolCode").finish_non_exhaustive()
+    }
+}
+
+/// A protocol in the catalogue: its metadata, the functions that configure and simulate it, and any
+/// additional requirements.
+#[derive(Clone, Debug)]
+pub struct CatalogueEntry {
+    /// The protocol's metadata: its name, system model, rules, claimed requirements and mutants.
+    pub descriptor: ProtocolDescriptor,
+    /// The functions that configure and simulate the protocol.
+    pub code: ProtocolFactories,
+    /// Protocol-specific requirements, in addition to those of its problem.
+    pub invariants: Vec<Requirement<AnyProblem>>,
+    /// The predicates on global states that some of the protocol's additional requirements
+    /// evaluate.
+    pub properties: Vec<StateProperty>,
+    /// True unless the protocol is built in, in which case the project's tests check its
+    /// declarations. A panic in a user-defined protocol is a violation, not an internal error.
+    pub is_user_defined: bool,
+}
+
+impl CatalogueEntry {
+    /// Creates the catalogue entry of a message-passing protocol from its description and
+    /// configuration function.
+    pub fn of<P: Protocol>(
+        description: Description,
+        configure: impl Fn(&Setup) -> Result<P::Config, String> + Send + Sync + 'static,
+    ) -> Self {
+        let timing = description.timing;
+        let configure =
+            move |setup: &Setup| Ok(configured_protocol::erase::<P>(configure(setup)?, timing));
+        let code = ProtocolFactories {
+            configure: Arc::new(configure),
+            in_rounds: None,
+            runner: |it| it.runner(),
+        };
+        Self::new(ProtocolDescriptor::hosted::<P>(description), code)
+    }
+
+    /// Creates the catalogue entry of a round-based protocol from its description.
+    pub fn of_rounds<R: CataloguedRoundProtocol>(description: Description) -> Self {
+        let code = ProtocolFactories {
+            configure: Arc::new(timed_rounds::configure::<R>),
+            in_rounds: Some(Arc::new(rounds::configure::<R>)),
+            runner: |it| it.runner(),
+        };
+        Self::new(ProtocolDescriptor::in_rounds::<R>(description), code)
+    }
+
+    fn new(mut descriptor: ProtocolDescriptor, code: ProtocolFactories) -> Self {
+        // A protocol without explicit claims is taken to claim every requirement of its problem.
+        if descriptor.claims.is_empty() {
+            descriptor.claims =
+                descriptor.requirements.iter().map(|one| descriptor.claim(one.name)).collect();
+        }
+        Self {
+            descriptor,
+            code,
+            invariants: Vec::new(),
+            properties: Vec::new(),
+            is_user_defined: true,
+        }
+    }
+
+    /// Adds a requirement to this catalogue entry, and claims that it holds under the protocol's
+    /// own fault model.
+    pub fn require(&mut self, invariant: Requirement<AnyProblem>) {
+        let claim = self.descriptor.claim(invariant.name);
+        self.descriptor.claims.push(claim);
+        self.invariants.push(invariant);
+    }
+
+    /// Adds a predicate on global states to the requirements that the protocol claims to satisfy.
+    pub fn require_property(&mut self, property: StateProperty) {
+        self.require(property.requirement());
+        self.properties.push(property);
+    }
+}
+
+impl ProtocolMapper for CatalogueEntry {
+    type Out = Self;
+
+    fn in_rounds<R: CataloguedRoundProtocol>() -> Self {
+        Self::of_rounds::<R>(R::describe())
+    }
+
+    fn hosted<P: Protocol>(
+        description: Description,
+        configure: quorate_protocols::ConfigureFn<P>,
+    ) -> Self {
+        Self::of::<P>(description, configure)
+    }
+}
+
+/// A registry of protocols, looked up by name or alias.
+#[derive(Clone, Debug)]
+pub struct Catalogue {
+    entries: Vec<CatalogueEntry>,
+}
+
+/// The protocols that are simulated for millions of seeds, each with a runner compiled for its
+/// concrete types. Such a runner takes two thirds of the time of the type-erased one.
+const MONOMORPHISED: [(&[&str], RunnerFactory); 3] = [
+    (&["paxos"], |it| Box::new(it.typed::<Paxos>())),
+    (&["raft", "raft-plain", "raft-no-prevote", "raft-single-server"], |it| {
+        Box::new(it.typed::<Raft>())
+    }),
+    (&["mmr"], |it| Box::new(it.typed::<MmrConsensus>())),
+];
+
+/// The catalogue of built-in protocols.
+static BUILT_IN: LazyLock<Catalogue> = LazyLock::new(|| {
+    let mut entries = map_protocols::<CatalogueEntry>();
+    for CatalogueEntry { descriptor, code, is_user_defined, .. } in &mut entries {
+        let specialised = MONOMORPHISED.iter().find(|(names, _)| names.contains(&descriptor.name));
+        (code.runner, *is_user_defined) =
+            (specialised.map_or(code.runner, |(_, runner)| *runner), false);
+    }
+    Catalogue { entries }
+});
+
+impl Catalogue {
+    /// Returns the catalogue of built-in protocols.
+    pub fn known() -> &'static Self {
+        &BUILT_IN
+    }
+
+    /// Adds a protocol to the catalogue, replacing any with the same name.
+    pub fn add(&mut self, entry: CatalogueEntry) {
+        self.entries.retain(|known| known.descriptor.name != entry.descriptor.name);
+        self.entries.push(entry);
+    }
+
+    /// Returns the protocol with this name, or else the last one added with this alias.
+    pub fn find(&self, name: &str) -> Option<&CatalogueEntry> {
+        let named = self.entries.iter().find(|entry| entry.descriptor.name == name);
+        named
+            .or_else(|| self.entries.iter().rfind(|entry| entry.descriptor.aliases.contains(&name)))
+    }
+
+    /// Returns all protocols, in listing order.
+    pub fn entries(&self) -> &[CatalogueEntry] {
+        &self.entries
+    }
+
+    /// Returns the metadata of each protocol in the catalogue, in listing order.
+    pub fn descriptors(&self) -> impl Iterator<Item = &ProtocolDescriptor> {
+        self.entries.iter().map(|entry| &entry.descriptor)
+    }
+}
+
+/// Returns the built-in protocol with this name or alias.
+pub fn entry(name: &str) -> Option<&'static CatalogueEntry> {
+    Catalogue::known().find(name)
+}

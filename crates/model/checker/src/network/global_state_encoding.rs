@@ -1,0 +1,448 @@
+//! The encoding of a global state as a vector of 32-bit words: local state ids, the id of the run's
+//! history of inputs and outputs, coin tosses, counts of bounded events, and in-flight messages.
+
+pub(crate) mod orbit_fingerprints;
+
+use quorate_kernel::Links;
+
+use super::model::fingerprint::{Fingerprint, StateComponent, component_hash};
+use super::model::local_state_info::state_flags;
+use super::model::transition::LOSABLE;
+use super::model::worker_tables::WorkerTransitionCache;
+use super::question::scope::{LOSSES_MAX, SearchScope};
+
+/// The number of words between the local states and the messages of an encoded state.
+pub(crate) const HEADER_WORDS: usize = 4;
+
+/// A view of an encoded global state: n local state ids, the id of the run's history of inputs and
+/// outputs, the coin tosses, two words that count bounded events, and the in-flight messages.
+#[derive(Clone, Copy)]
+pub(crate) struct EncodedGlobalState<'w> {
+    pub(crate) words: &'w [u32],
+    pub(crate) n: usize,
+}
+
+impl<'w> EncodedGlobalState<'w> {
+    #[inline]
+    pub(crate) fn local_states(self) -> &'w [u32] {
+        &self.words[..self.n]
+    }
+
+    #[inline]
+    pub(crate) fn observations(self) -> u32 {
+        self.words[self.n]
+    }
+
+    pub(crate) fn coins(self) -> u32 {
+        self.words[self.n + 1]
+    }
+
+    pub(crate) fn usage(self) -> BoundUsage {
+        BoundUsage::unpack(self.words[self.n + 2], self.words[self.n + 3])
+    }
+
+    #[inline]
+    pub(crate) fn messages(self) -> &'w [u32] {
+        &self.words[self.n + HEADER_WORDS..]
+    }
+
+    /// Computes the global state's fingerprint from scratch, rather than incrementally.
+    pub(crate) fn fingerprint(
+        self,
+        fifo: bool,
+        tables: &mut WorkerTransitionCache<'_>,
+    ) -> Fingerprint {
+        let local_states = self
+            .local_states()
+            .iter()
+            .map(|local_state| component_hash(StateComponent::LocalState, u64::from(*local_state)));
+        let head =
+            local_states.fold(0, Fingerprint::wrapping_add).wrapping_add(self.header_fingerprint());
+        let mut link = None;
+        let mut index = 0u64;
+        self.messages().iter().fold(head, |sum, event| {
+            if !fifo {
+                return sum
+                    .wrapping_add(component_hash(StateComponent::Message, u64::from(*event)));
+            }
+            let on = tables.event(*event);
+            index = if link == Some((on.from, on.to)) { index + 1 } else { 0 };
+            link = Some((on.from, on.to));
+            sum.wrapping_add(component_hash(
+                StateComponent::FifoMessage,
+                u64::from(*event) | index << 32,
+            ))
+        })
+    }
+
+    fn header_fingerprint(self) -> Fingerprint {
+        let (low, high) = (self.words[self.n + 2], self.words[self.n + 3]);
+        component_hash(StateComponent::Observations, u64::from(self.observations()))
+            .wrapping_add(component_hash(StateComponent::Coins, u64::from(self.coins())))
+            .wrapping_add(usage_fingerprint(low, high))
+    }
+}
+
+pub(crate) fn usage_fingerprint(low: u32, high: u32) -> Fingerprint {
+    component_hash(StateComponent::Usage, u64::from(high & 0xff_ffff) << 32 | u64::from(low))
+}
+
+/// The number of each kind of bounded event that the run has used so far, and whether GST has
+/// passed. Of these counts, only `lies` is kept after GST.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct BoundUsage {
+    pub(crate) timers: u8,
+    pub(crate) crashes: u8,
+    pub(crate) restarts: u8,
+    pub(crate) flips: u8,
+    pub(crate) lies: u16,
+    pub(crate) losses: u8,
+    pub(crate) after_gst: bool,
+    /// After GST: whether a message was lost before it, if that is tracked.
+    pub(crate) lost: bool,
+    /// After GST: how often other timers have fired while each process's timer was pending.
+    pub(crate) overtakes: TimerOvertakes,
+}
+
+/// For each process, a four-bit count of other processes' timeouts while its own timer is pending.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct TimerOvertakes(u32);
+
+impl TimerOvertakes {
+    pub(crate) fn of(self, process: usize) -> u8 {
+        (self.0 >> (4 * process) & 15) as u8
+    }
+
+    /// Increments, for each given process, the count of other processes' timeouts that have
+    /// overtaken its pending timer.
+    pub(crate) fn increment(self, mut processes: impl Iterator<Item = usize>) -> Self {
+        Self(processes.try_fold(self.0, |all, at| all.checked_add(1 << (4 * at))).unwrap_or(self.0))
+    }
+
+    /// Resets one process's count of the timeouts that have overtaken its pending timer.
+    pub(crate) fn reset(self, process: usize) -> Self {
+        Self(self.0 & !(15 << (4 * process)))
+    }
+}
+
+impl BoundUsage {
+    fn unpack(low: u32, high: u32) -> Self {
+        let (lies, after_gst, lost) = ((high >> 1) as u16, high & 1 == 1, high >> 17 & 1 == 1);
+        if after_gst {
+            return Self {
+                lies,
+                after_gst,
+                lost,
+                overtakes: TimerOvertakes(low),
+                ..Self::default()
+            };
+        }
+        let [timers, crashes, restarts, flips] = low.to_le_bytes();
+        let losses = (high >> 18) as u8 & LOSSES_MAX;
+        Self { timers, crashes, restarts, flips, lies, losses, ..Self::default() }
+    }
+
+    pub(crate) fn pack(self) -> [u32; 2] {
+        let usage = u32::from_le_bytes([self.timers, self.crashes, self.restarts, self.flips]);
+        let low = if self.after_gst { self.overtakes.0 } else { usage };
+        let lost = u32::from(self.losses) << 18 | u32::from(self.lost) << 17;
+        [low, lost | u32::from(self.lies) << 1 | u32::from(self.after_gst)]
+    }
+}
+
+/// The results of the common coin tosses so far, in two bits per toss.
+#[derive(Clone, Copy)]
+pub(crate) struct CommonCoinResults(pub(crate) u32);
+
+/// The number of common coin tosses that a state can record; a run that needs more is truncated.
+pub(crate) const TOSSES_MAX: u64 = 16;
+
+impl CommonCoinResults {
+    /// Returns true if the common coin toss with this number has no result yet.
+    pub(crate) fn is_untossed(self, toss: u64) -> bool {
+        self.0 >> ((toss % TOSSES_MAX) * 2) & 3 == 0
+    }
+
+    /// Records these common coin toss results; `None` if one contradicts an earlier result.
+    pub(crate) fn with(self, tosses: &[(u64, bool)]) -> Option<Self> {
+        let mut coins = self.0;
+        for (toss, heads) in tosses {
+            let at = (toss % TOSSES_MAX) * 2;
+            match coins >> at & 3 {
+                0 => coins |= (2 | u32::from(*heads)) << at,
+                known if (known & 1 == 1) != *heads => return None,
+                _ => {}
+            }
+        }
+        Some(Self(coins))
+    }
+}
+
+/// The processes of a global state, classified into bit sets by status and enabled events.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ProcessMasks {
+    pub(crate) up: u64,
+    pub(crate) down: u64,
+    pub(crate) traitors: u64,
+    /// The bit set of processes that may halt at any time without a crash step.
+    pub(crate) crash_stop: u64,
+    /// The bit set of processes with a pending initial request, which precedes all other events.
+    pub(crate) request_first: u64,
+    /// The bit set of processes with running timers.
+    pub(crate) has_timers: u64,
+    /// The bit set of processes with a pending client request.
+    pub(crate) has_request: u64,
+    /// The bit set of Byzantine processes that record the signed messages they receive.
+    pub(crate) eavesdroppers: u64,
+    /// The bit set of processes to which Byzantine processes can send a message.
+    pub(crate) has_lies: u64,
+    /// The bit set of processes that can crash, restart or suffer a bit flip.
+    pub(crate) has_faults: u64,
+}
+
+/// Iterates over the members of a bit set in increasing order.
+#[inline]
+pub(crate) fn members(set: u64) -> impl Iterator<Item = usize> {
+    let mut rest = set;
+    std::iter::from_fn(move || {
+        let at = rest.trailing_zeros() as usize;
+        (rest != 0).then(|| {
+            rest &= rest - 1;
+            at
+        })
+    })
+}
+
+/// The number of processes whose status flags are converted into per-flag bit sets at once, which
+/// is the width in bits of each flag's lane in a 128-bit word.
+const LANE: usize = 12;
+
+/// A lookup table that spreads a local state's flags over a 128-bit word, with one `LANE`-bit lane
+/// per flag whose lowest bit is that flag.
+static LANES: [u128; 1 << state_flags::COUNT] = {
+    let mut all = [0; 1 << state_flags::COUNT];
+    let mut set = 1;
+    while set < all.len() {
+        all[set] = all[set / 2] << LANE | (set % 2) as u128;
+        set += 1;
+    }
+    all
+};
+
+impl ProcessMasks {
+    #[inline]
+    pub(crate) fn of(
+        state: EncodedGlobalState<'_>,
+        tables: &mut WorkerTransitionCache<'_>,
+    ) -> Self {
+        let mut collect = |local_states: &[u32]| -> [u64; state_flags::COUNT] {
+            let spread =
+                |local_state: &u32| LANES[usize::from(tables.flags(*local_state)) % LANES.len()];
+            let lanes = local_states.iter().rev().map(spread).fold(0, |all, one| all << 1 | one);
+            std::array::from_fn(|flag| (lanes >> (flag * LANE)) as u64 % (1 << LANE))
+        };
+        let (local_states, rest) = state.local_states().split_at(state.n.min(LANE));
+        let mut sets = collect(local_states);
+        for (local_states, lane) in rest.chunks(LANE).zip(1..) {
+            sets.iter_mut()
+                .zip(collect(local_states))
+                .for_each(|(set, of)| *set |= of << (lane * LANE));
+        }
+        let [
+            up,
+            down,
+            traitors,
+            crash_stop,
+            request_first,
+            has_request,
+            lies,
+            has_timers,
+            has_faults,
+            eavesdroppers,
+        ] = sets;
+        let has_lies = if eavesdroppers == 0 { lies } else { up & !traitors };
+        Self {
+            up,
+            down,
+            traitors,
+            crash_stop,
+            request_first,
+            has_timers,
+            has_request,
+            has_lies,
+            has_faults,
+            eavesdroppers,
+        }
+    }
+
+    pub(crate) fn is_up(&self, process: u16) -> bool {
+        self.up >> process & 1 == 1
+    }
+
+    /// Returns `LOSABLE` if the process may halt, so that messages from and to it need not arrive;
+    /// otherwise 0.
+    #[inline]
+    pub(crate) fn loss_flag(&self, process: u16) -> u32 {
+        if self.crash_stop >> process & 1 == 1 { LOSABLE } else { 0 }
+    }
+
+    pub(crate) fn is_traitor(&self, process: u16) -> bool {
+        self.traitors >> process & 1 == 1
+    }
+}
+
+/// The behaviour of the links in a state, which depends on whether GST has passed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LinkSemantics {
+    /// True if a sent message can be delivered any number of times.
+    pub(crate) duplicates: bool,
+    /// The flag given to newly sent messages: `LOSABLE` if they need not arrive, otherwise 0.
+    pub(crate) loss_flag: u32,
+    pub(crate) fifo: bool,
+    pub(crate) lossy: bool,
+    /// True if a process's messages arrive even if it crashes.
+    pub(crate) strong: bool,
+}
+
+impl LinkSemantics {
+    pub(crate) fn of(scope: &SearchScope, after_gst: bool) -> Self {
+        let lossy = scope.links == Links::Lossy && !after_gst;
+        Self {
+            duplicates: scope.duplicates && !after_gst,
+            loss_flag: if lossy { LOSABLE } else { 0 },
+            fifo: scope.fifo,
+            lossy,
+            strong: scope.links == Links::Strong,
+        }
+    }
+}
+
+/// The changes that one step makes to a global state.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct GlobalStateDelta<'l> {
+    pub(crate) process: usize,
+    pub(crate) local_state: u32,
+    pub(crate) observations: u32,
+    pub(crate) coins: u32,
+    pub(crate) usage: [u32; 2],
+    /// The indices of the in-flight messages that the step removes, in increasing order.
+    pub(crate) consumed: &'l [usize],
+    pub(crate) sends: &'l [u32],
+    pub(crate) crashed: bool,
+    /// True if a crashed process may still restart.
+    pub(crate) restarts_left: bool,
+    /// True if messages that can no longer affect their receiver are removed from the network.
+    pub(crate) drops_obsolete: bool,
+}
+
+/// Writes the encoding of the state after `change` to `out`.
+pub(crate) fn write_successor(
+    state: EncodedGlobalState<'_>,
+    change: &GlobalStateDelta<'_>,
+    (masks, links): (ProcessMasks, LinkSemantics),
+    tables: &mut WorkerTransitionCache<'_>,
+    out: &mut Vec<u32>,
+) {
+    out.clear();
+    out.extend_from_slice(state.local_states());
+    out[change.process] = change.local_state;
+    out.extend([change.observations, change.coins, change.usage[0], change.usage[1]]);
+    let head = out.len();
+    let mut consumed = change.consumed.iter().copied().peekable();
+    for (index, event) in state.messages().iter().enumerate() {
+        if consumed.next_if_eq(&index).is_none() {
+            out.push(*event);
+        }
+    }
+    for event in change.sends {
+        let receiver = tables.event(*event).to;
+        let sent = in_flight_form(*event, receiver, masks, links, change.restarts_left);
+        if let Some(marked) = sent {
+            out.push(marked | masks.loss_flag(change.process as u16));
+        }
+    }
+    if change.crashed {
+        after_crash(out, head, change, links, tables);
+    }
+    if change.drops_obsolete {
+        remove_obsolete(out, head, tables);
+    }
+    if links.fifo {
+        let mut link = |event: &u32| {
+            let info = tables.event(*event);
+            (info.from, info.to)
+        };
+        // The existing messages are already sorted, so insert only the new ones.
+        let messages = &mut out[head..];
+        for next in messages.len().saturating_sub(change.sends.len())..messages.len() {
+            let own = link(&messages[next]);
+            let index = messages[..next].partition_point(|other| link(other) <= own);
+            messages[index..=next].rotate_right(1);
+        }
+    } else {
+        out[head..].sort_unstable();
+        if links.duplicates {
+            let mut last = head;
+            for at in head + 1..out.len() {
+                if out[at] != out[last] {
+                    last += 1;
+                    out[last] = out[at];
+                }
+            }
+            out.truncate((last + 1).min(out.len()));
+        }
+    }
+}
+
+/// Removes the messages that their receivers will ignore forever.
+fn remove_obsolete(out: &mut Vec<u32>, head: usize, tables: &mut WorkerTransitionCache<'_>) {
+    let mut len = head;
+    for at in head..out.len() {
+        let receiver = usize::from(tables.event(out[at]).to);
+        if !tables.is_obsolete(out[receiver], out[at]) {
+            out[len] = out[at];
+            len += 1;
+        }
+    }
+    out.truncate(len);
+}
+
+/// Returns a sent message's event id, flagged if it need not arrive. Returns `None` if the receiver
+/// is permanently down, or is Byzantine and does not record what it receives.
+#[inline]
+pub(crate) fn in_flight_form(
+    event: u32,
+    receiver: u16,
+    masks: ProcessMasks,
+    links: LinkSemantics,
+    restarts_left: bool,
+) -> Option<u32> {
+    if masks.is_up(receiver) {
+        return Some(event | links.loss_flag | masks.loss_flag(receiver));
+    }
+    (!masks.is_traitor(receiver) && restarts_left).then_some(event | LOSABLE)
+}
+
+/// Updates the in-flight messages after a crash. Those to the process are removed if it cannot
+/// restart, and otherwise become losable. Those from it become losable, unless links deliver even
+/// if the sender crashes.
+fn after_crash(
+    out: &mut Vec<u32>,
+    head: usize,
+    change: &GlobalStateDelta<'_>,
+    links: LinkSemantics,
+    tables: &mut WorkerTransitionCache<'_>,
+) {
+    let who = change.process as u16;
+    let mut len = head;
+    for at in head..out.len() {
+        let info = tables.event(out[at]);
+        if info.to == who && !change.restarts_left {
+            continue;
+        }
+        let is_affected = info.to == who || (info.from == who && !links.strong);
+        out[len] = if is_affected { out[at] | LOSABLE } else { out[at] };
+        len += 1;
+    }
+    out.truncate(len);
+}

@@ -1,0 +1,93 @@
+//! The interface between the search engine and the interner of a protocol.
+
+use std::sync::Arc;
+
+use super::interner_calls::LoggedCall;
+use super::local_state_info::LocalStateInfo;
+use super::partial_order_moves::ProcessMacroSteps;
+use super::transition::{
+    EventEndpoints, InitialState, InternedKind, LivenessStatus, LocalTransition, RunStatus,
+    SymmetryImages,
+};
+
+/// A protocol as a transition system over interned ids. Handlers are run on demand.
+pub(crate) trait TransitionSystem: Send {
+    /// Returns the status and enabled events of each interned local state whose id is at least
+    /// `from`.
+    fn local_states(&self, from: usize) -> &[Arc<LocalStateInfo>];
+    /// Returns the sender and receiver of each interned event whose id is at least `from`.
+    fn events(&self, from: usize) -> &[EventEndpoints];
+    /// Returns the initial states, ordered by initial configuration.
+    fn roots(&mut self) -> Vec<InitialState>;
+    /// Returns the possible transitions of an event in a local state.
+    fn transitions(&mut self, local_state: u32, event: u32) -> Vec<LocalTransition>;
+    /// Returns true if messages that can no longer affect their receiver are removed from the
+    /// network.
+    fn drops_obsolete(&self) -> bool;
+    /// Returns true if a message has no effect in this local state or any later one.
+    fn is_obsolete(&mut self, local_state: u32, event: u32) -> bool;
+    /// Returns a process's moves under partial-order reduction, if some worker has cached them
+    /// under `key`.
+    fn cached_moves(&self, key: &[u32]) -> Option<Arc<ProcessMacroSteps>> {
+        let _ = key;
+        None
+    }
+    /// Caches a process's moves under partial-order reduction, for the other workers.
+    fn cache_moves(&mut self, key: &[u32], moves: &Arc<ProcessMacroSteps>) {
+        let _ = (key, moves);
+    }
+    /// Returns the event in which a crash interrupts the handling of `event`. The crash is
+    /// `permanent` if no restart remains.
+    fn interrupted(&mut self, event: u32, permanent: bool) -> u32;
+    /// Returns the messages that Byzantine processes can send, given the signatures that they know,
+    /// to the process in the first local state. The other local states are theirs, and hold the
+    /// messages that they have received.
+    fn signed_lies(&mut self, local_states: &[u32]) -> Box<[u32]>;
+    /// Returns the event in which the message of `event` arrives with flipped bits.
+    fn corrupted(&mut self, event: u32) -> u32;
+    /// Appends a process's interned list of inputs, outputs and faults (`entry`) to a run's
+    /// interned history (`observations`), and returns the new history's id.
+    fn observe(&mut self, observations: u32, process: u16, entry: u32) -> u32;
+    /// Returns the bit set of processes that have not decided.
+    fn undecided(&self, observations: u32) -> u64;
+    /// Returns the bit set of violated requirements.
+    fn violations(&mut self, observations: u32, status: RunStatus) -> u64;
+    /// Returns the processes whose obligation under one liveness requirement is pending, and those
+    /// whose obligation is met, during a step whose observable events are `entry`.
+    fn waiting(
+        &self,
+        requirement: usize,
+        before: (u32, RunStatus),
+        entry: (u16, u32),
+    ) -> LivenessStatus;
+
+    /// Returns the number of processes, excluding the extra copies (twins) that model Byzantine
+    /// behaviour.
+    fn group_size(&self) -> usize;
+
+    /// Returns the bit set of requirements that are persistence properties.
+    fn persistence_requirements(&self) -> u64;
+
+    /// Returns true if states that differ only by a shift of round numbers may be identified.
+    fn is_round_invariant(&self) -> bool;
+
+    /// Returns the images of interned states and events under the symmetry generators, skipping the
+    /// first `from` of those computed so far.
+    fn images(&mut self, from: usize) -> Vec<SymmetryImages>;
+    /// Returns the lowest non-zero round number in a local state or event.
+    fn lowest_round(&mut self, kind: InternedKind, id: u32) -> Option<u32>;
+    /// Returns the id of a local state or event with every round lowered by `by`, which may be
+    /// negative.
+    fn lower_rounds(&mut self, kind: InternedKind, id: u32, by: i64) -> u32;
+    /// Returns the interner calls made so far, if they are logged.
+    fn call_log(&self) -> &[LoggedCall] {
+        &[]
+    }
+    /// Waits until every host has contributed its bytes, and returns all contributions in host
+    /// order. All hosts have then allocated the same ids. Returns `None` if a host is lost.
+    fn all_gather(&mut self, bytes: Vec<u8>) -> Option<Vec<Vec<u8>>> {
+        Some(vec![bytes])
+    }
+    /// Returns the approximate size of the interner's tables in bytes.
+    fn bytes(&self) -> u64;
+}

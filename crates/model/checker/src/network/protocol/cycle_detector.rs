@@ -1,0 +1,75 @@
+//! A cheap, conservative test for whether infinite runs exist. If none does, checking liveness on
+//! complete finite runs is enough.
+//!
+//! An infinite run in a finite state space revisits a global state, and so every process revisits
+//! its local state. If the graph of local states is acyclic, a global cycle can consist only of
+//! deliveries that leave their receivers unchanged. Those end too, unless the messages that they
+//! send form a cycle. A timer that merely rearms itself counts as a cycle.
+
+use crate::network::model::transition::LocalTransition;
+
+/// Detects whether infinite runs may exist, by looking for cycles in the graphs of the local steps
+/// that no bound limits (deliveries and timeouts).
+#[derive(Debug, Default)]
+pub(crate) struct LocalCycleDetector {
+    /// The (source, target) pairs of local state ids that a delivery or timeout connects.
+    local_states: Vec<(u32, u32)>,
+    /// The edges from a message that leaves its receiver unchanged to the messages sent in
+    /// response.
+    echoes: Vec<(u32, u32)>,
+}
+
+impl LocalCycleDetector {
+    /// Adds the edges of a transition to the cycle-detection graphs. A timeout adds an edge even if
+    /// it is a self-loop, because it can recur on its own.
+    pub(crate) fn add_transition(
+        &mut self,
+        local_state: u32,
+        (event, timer): (u32, bool),
+        transition: &LocalTransition,
+    ) {
+        if transition.local_state != local_state || timer {
+            self.local_states.push((local_state, transition.local_state));
+        } else {
+            self.echoes.extend(transition.sends.iter().map(|sent| (event, *sent)));
+        }
+    }
+
+    /// Returns true if an infinite run may exist.
+    pub(crate) fn may_cycle(&self) -> bool {
+        has_cycle(&self.local_states) || has_cycle(&self.echoes)
+    }
+}
+
+/// Returns true if a graph has a cycle, by repeatedly removing nodes with in-degree 0 (Kahn 1962).
+fn has_cycle(edges: &[(u32, u32)]) -> bool {
+    let mut edges = edges.to_vec();
+    edges.sort_unstable();
+    let nodes = edges.iter().map(|(from, to)| *from.max(to) + 1).max().unwrap_or(0);
+    let mut in_degree = vec![0u32; nodes as usize];
+    edges.iter().for_each(|(_, to)| in_degree[*to as usize] += 1);
+    let mut free: Vec<u32> = (0..nodes).filter(|node| in_degree[*node as usize] == 0).collect();
+    while let Some(node) = free.pop() {
+        let out = &edges[edges.partition_point(|(from, _)| *from < node)..];
+        for (_, to) in out.iter().take_while(|(from, _)| *from == node) {
+            in_degree[*to as usize] -= 1;
+            if in_degree[*to as usize] == 0 {
+                free.push(*to);
+            }
+        }
+    }
+    in_degree.iter().any(|left| *left > 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::network::protocol::cycle_detector::has_cycle;
+
+    #[test]
+    fn detects_cycles_but_not_diamonds() {
+        assert!(!has_cycle(&[]));
+        assert!(!has_cycle(&[(1, 2), (1, 3), (2, 4), (3, 4), (4, 5)]), "a diamond is not a cycle");
+        assert!(has_cycle(&[(1, 2), (2, 3), (3, 2)]));
+        assert!(has_cycle(&[(1, 1)]));
+    }
+}

@@ -1,0 +1,290 @@
+//! Generates one successor per enabled event, without partial-order reduction.
+
+use super::sink::SuccessorSink;
+use super::{PendingEventKinds, SourceStateContext, SuccessorGenerator};
+use crate::network::global_state_encoding::{
+    BoundUsage, EncodedGlobalState, HEADER_WORDS, TimerOvertakes, members,
+};
+use crate::network::model::step::{Step, StepKind};
+use crate::network::model::transition::{LOSABLE, ProcessFault};
+
+impl SuccessorGenerator<'_> {
+    /// Emits a successor for every enabled event, and returns which obligatory events are pending.
+    pub(crate) fn expand_each_event(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        sink: &mut impl SuccessorSink,
+    ) -> PendingEventKinds {
+        let SourceStateContext { masks, usage, .. } = self.base;
+        let mut pending = PendingEventKinds {
+            messages: self.deliveries(state, sink),
+            ..PendingEventKinds::default()
+        };
+        for at in members(masks.up & (masks.has_lies | masks.has_request)) {
+            self.lies(state, at, sink);
+            let has_request = self.requests(state, at, sink);
+            pending.requests |= has_request && masks.loss_flag(at as u16) == 0;
+        }
+        let may = !(usage.after_gst && (pending.messages || pending.requests));
+        for at in members(masks.up & masks.has_timers) {
+            let running = self.timers(state, at, sink, may);
+            pending.timers |= running && masks.loss_flag(at as u16) == 0;
+        }
+        let faults = if usage.after_gst { 0 } else { masks.up & masks.has_faults };
+        for at in members(faults) {
+            self.faults(state, at, sink);
+        }
+        pending
+    }
+
+    /// Emits all possible deliveries. Returns true if some message must still arrive.
+    fn deliveries(&mut self, state: EncodedGlobalState<'_>, sink: &mut impl SuccessorSink) -> bool {
+        let mut pending = false;
+        let mut before = u32::MAX;
+        let mut link = None;
+        let mut link_from = 0;
+        for (index, event) in state.messages().iter().enumerate() {
+            let info = self.tables.event(*event);
+            let links = self.base.links;
+            let up = self.base.masks.is_up(info.to);
+            let postponed = up && self.is_postponed(state, info.to, event & !LOSABLE);
+            pending |= up && !postponed && event & LOSABLE == 0;
+            if links.fifo {
+                if link != Some((info.from, info.to)) {
+                    link = Some((info.from, info.to));
+                    link_from = index;
+                } else if !self.may_skip(&state.messages()[link_from..index]) {
+                    continue;
+                }
+            } else if *event == before {
+                continue;
+            }
+            before = *event;
+            if !up {
+                continue;
+            }
+            // Messages that a FIFO link skips are lost. The delivered message stays in flight if it
+            // can be duplicated.
+            let first = if links.fifo { link_from } else { index };
+            self.consumed.extend(first..index + usize::from(!links.duplicates));
+            if !postponed {
+                self.apply_event(state, info.to, StepKind::Deliver, event & !LOSABLE, sink);
+            }
+            let BoundUsage { flips, after_gst, .. } = self.base.usage;
+            if flips < self.scope.flips && !after_gst {
+                let garbled = self.tables.corrupted(event & !LOSABLE);
+                self.apply_event(state, info.to, StepKind::DeliverCorrupted, garbled, sink);
+            }
+            self.consumed.clear();
+        }
+        pending
+    }
+
+    /// Emits a loss step for each reliable in-flight message, if the bound on losses allows
+    /// another.
+    pub(super) fn losses(&mut self, state: EncodedGlobalState<'_>, sink: &mut impl SuccessorSink) {
+        let usage = self.base.usage;
+        if self.scope.losses.is_none_or(|max| usage.losses >= max) {
+            return;
+        }
+        let head = self.n + HEADER_WORDS;
+        for (index, &event) in state.messages().iter().enumerate() {
+            if event & LOSABLE != 0 {
+                continue;
+            }
+            let mut words = state.words.to_vec();
+            words[head - 2..head]
+                .copy_from_slice(&BoundUsage { losses: usage.losses + 1, ..usage }.pack());
+            words[head + index] |= LOSABLE;
+            if !self.scope.fifo {
+                words[head..].sort_unstable();
+            }
+            let step = Step {
+                kind: StepKind::Lose,
+                process: self.tables.event(event).to,
+                event,
+                branch: 0,
+            };
+            self.offer_state(words, (&[step], 0), sink);
+        }
+    }
+
+    /// True if a FIFO link can lose these messages, and deliver the next one.
+    fn may_skip(&self, messages: &[u32]) -> bool {
+        let has_gaps =
+            self.base.links.lossy || self.scope.restarts > 0 || self.scope.losses.is_some();
+        has_gaps && messages.iter().all(|event| event & LOSABLE != 0)
+    }
+
+    /// Returns true if selective receive postpones a message because it would have no effect now.
+    #[inline]
+    pub(crate) fn is_postponed(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        to: u16,
+        event: u32,
+    ) -> bool {
+        if !self.scope.selective_receive || self.scope.fifo {
+            return false;
+        }
+        let local_state = state.local_states()[usize::from(to)];
+        let (from, to) = self.tables.transition_range(local_state, event);
+        let transitions = &self.tables.transitions[from as usize..to as usize];
+        transitions.iter().all(|known| known.is_no_op && known.transition.fired_rules == 0)
+    }
+
+    /// Emits a successor for the delivery of each message that Byzantine processes can send to a
+    /// process.
+    pub(crate) fn lies(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        at: usize,
+        sink: &mut impl SuccessorSink,
+    ) {
+        if self.base.masks.eavesdroppers != 0 {
+            for lie in self.signed_lies(state, at) {
+                self.apply_event(state, at as u16, StepKind::Lie, lie, sink);
+            }
+            return;
+        }
+        let local_state = state.local_states()[at];
+        for k in 0..self.tables.state_info(local_state).lies.len() {
+            let lie = self.tables.state_info(local_state).lies[k];
+            self.apply_event(state, at as u16, StepKind::Lie, lie, sink);
+        }
+    }
+
+    /// Emits the successors in which a process handles its next client request. Returns true if it
+    /// has one.
+    pub(crate) fn requests(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        at: usize,
+        sink: &mut impl SuccessorSink,
+    ) -> bool {
+        let Some(event) = self.tables.state_info(state.local_states()[at]).request else {
+            return false;
+        };
+        self.apply_event(state, at as u16, StepKind::Request, event, sink);
+        true
+    }
+
+    /// Returns true if the bound on timeouts allows another one.
+    pub(crate) fn timers_left(&self) -> bool {
+        let BoundUsage { after_gst, timers, .. } = self.base.usage;
+        after_gst || self.scope.timeouts_max.is_none_or(|max| timers < max)
+    }
+
+    /// Emits the timeouts of a process if `may` is true and the search bounds allow them. Returns
+    /// true if it has a running timer.
+    pub(crate) fn timers(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        at: usize,
+        sink: &mut impl SuccessorSink,
+        may: bool,
+    ) -> bool {
+        let local_state = state.local_states()[at];
+        let running = self.tables.state_info(local_state).timers.len();
+        if running > 0 && !self.timers_left() {
+            self.base.cut_off.timers |= !self.scope.has_gst;
+            return true;
+        }
+        let may = may && !self.exceeds_timer_ratio(state, at) && !self.awaits_delivery(state, at);
+        for k in (0..running).filter(|_| may) {
+            let event = self.tables.state_info(local_state).timers[k];
+            self.apply_event(state, at as u16, StepKind::Timer, event, sink);
+        }
+        running > 0
+    }
+
+    /// Returns the other correct processes that have a running timer.
+    fn others_running(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        at: usize,
+    ) -> impl Iterator<Item = usize> + use<> {
+        let masks = self.base.masks;
+        let running = |index: &usize| {
+            let who = *index as u16;
+            let counts = *index != at && masks.is_up(who) && masks.loss_flag(who) == 0;
+            counts && !self.tables.state_info(state.local_states()[*index]).timers.is_empty()
+        };
+        let all: Vec<usize> = (0..self.n).filter(running).collect();
+        all.into_iter()
+    }
+
+    /// Returns true if a process's timers are held back until its in-flight messages arrive.
+    fn awaits_delivery(&mut self, state: EncodedGlobalState<'_>, at: usize) -> bool {
+        let sent = |event: &u32| usize::from(self.tables.event(*event).from) == at;
+        self.scope.timers_await_delivery && state.messages().iter().any(sent)
+    }
+
+    /// Returns true if a timeout of this process would exceed the bound on relative timer speeds
+    /// after GST.
+    fn exceeds_timer_ratio(&mut self, state: EncodedGlobalState<'_>, at: usize) -> bool {
+        let BoundUsage { after_gst, overtakes, .. } = self.base.usage;
+        let Some(ratio) = self.scope.timer_ratio.filter(|_| after_gst) else { return false };
+        self.others_running(state, at).any(|other| overtakes.of(other) >= ratio)
+    }
+
+    /// Returns, for a step after GST, the updated counts of how often each process's pending timer
+    /// has been overtaken by other processes' timeouts.
+    pub(crate) fn overtakes_after(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        step: Step,
+        known: usize,
+    ) -> TimerOvertakes {
+        let at = usize::from(step.process);
+        let transition = &self.tables.transitions[known].transition;
+        let (next, sets) = (transition.local_state, !transition.details.timers_set.is_empty());
+        let mut overtakes = self.base.usage.overtakes;
+        if step.kind == StepKind::Timer {
+            overtakes = overtakes.increment(self.others_running(state, at));
+        }
+        let is_reset =
+            step.kind == StepKind::Timer || sets || self.tables.state_info(next).timers.is_empty();
+        if is_reset { overtakes.reset(at) } else { overtakes }
+    }
+
+    /// Emits the enabled crashes, restarts and bit flips of one process.
+    pub(crate) fn faults(
+        &mut self,
+        state: EncodedGlobalState<'_>,
+        at: usize,
+        sink: &mut impl SuccessorSink,
+    ) {
+        let local_state = state.local_states()[at];
+        for k in 0..self.tables.state_info(local_state).faults.len() {
+            let (fault, event) = self.tables.state_info(local_state).faults[k];
+            if let Some(kind) = self.enabled_kind(fault) {
+                self.apply_event(state, at as u16, kind, event, sink);
+            }
+        }
+    }
+
+    /// Returns the step kind of a fault if the bounds allow that fault now.
+    pub(crate) fn enabled_kind(&self, fault: ProcessFault) -> Option<StepKind> {
+        let usage = self.base.usage;
+        let (crash, permanent) = self.base.crash;
+        let (may, kind) = match fault {
+            ProcessFault::Crash => (crash && !permanent, StepKind::Crash),
+            ProcessFault::PermanentCrash => (crash && permanent, StepKind::Crash),
+            ProcessFault::Restart => (usage.restarts < self.scope.restarts, StepKind::Restart),
+            ProcessFault::Flip => (usage.flips < self.scope.flips, StepKind::Flip),
+        };
+        may.then_some(kind)
+    }
+
+    /// Returns whether a process may crash now, and whether that crash would be permanent.
+    pub(crate) fn crashes(&self) -> (bool, bool) {
+        let BoundUsage { crashes, restarts, after_gst, .. } = self.base.usage;
+        let permanent = restarts >= self.scope.restarts;
+        let down = self.base.masks.down.count_ones();
+        // Processes beyond the fault threshold must restart, so enough restarts must remain.
+        let restarts_left = u32::from(self.scope.restarts.saturating_sub(restarts));
+        let is_tolerated = down < u32::from(self.scope.faulty_max) + restarts_left;
+        (!after_gst && crashes < self.scope.crashes && is_tolerated, permanent)
+    }
+}

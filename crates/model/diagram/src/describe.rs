@@ -1,0 +1,258 @@
+//! Describes runs, events and messages in English, for all output formats.
+
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+
+use quorate_trace::{Event, EventKind, Header, Trace};
+
+use crate::trace_index::{DeliveryOutcome, LossCause, TraceIndex, TracedMessage};
+
+mod timed;
+
+pub(crate) use timed::{links, loss_reason, partition_sides, predicate};
+
+/// The placeholder for a received message whose send event is missing.
+const UNKNOWN: &str = "a message missing from the trace";
+
+/// Returns a one-line heading with the protocol, its parameters and the system model.
+pub(crate) fn heading(header: &Header) -> String {
+    // Traces of external programs have no fault model.
+    if header.model.faults.is_empty() {
+        return format!("{}: n = {}", header.protocol, header.n);
+    }
+    let signed = if header.model.signed { ", signed" } else { "" };
+    let faults = match header.model.faults.as_str() {
+        "none" => "no faults".to_string(),
+        "none+loss" => "lossy links".to_string(),
+        kind => match kind.strip_suffix("+loss") {
+            Some(kind) => format!("{kind} faults, lossy links"),
+            None => format!("{kind} faults"),
+        },
+    };
+    let Header { n, f, .. } = header;
+    let settings: Vec<String> =
+        header.settings.iter().map(|(key, value)| format!("{key} = {value}")).collect();
+    let settings = match settings.is_empty() {
+        true => String::new(),
+        false => format!(" ({})", settings.join(", ")),
+    };
+    let timing = match &header.time {
+        Some(time) => timed::model(header, time),
+        None => header.model.timing.clone(),
+    };
+    let mutant = match &header.mutant {
+        Some(mutant) => format!(" with mutant {mutant}"),
+        None => String::new(),
+    };
+    let name = format!("{}{mutant}", header.protocol);
+    format!("{name}{settings}: n = {n}, f = {f}, {timing}, {faults}{signed}")
+}
+
+/// Returns the cost of a run in one line: messages, bits, and rounds or time.
+pub(crate) fn cost(trace: &Trace) -> String {
+    if trace.header.time.is_some() {
+        return timed::cost(trace);
+    }
+    let closing = &trace.footer;
+    format!(
+        "{}, {}, {}",
+        counted(closing.rounds.into(), "round"),
+        counted(closing.messages, "message"),
+        counted(closing.bits, "bit")
+    )
+}
+
+/// Formats a count with its noun in the singular or plural.
+pub(crate) fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Lists processes by name, abbreviating three or more consecutive ones as a range.
+pub(crate) fn names(processes: impl IntoIterator<Item = u16>) -> String {
+    let mut runs: Vec<(u16, u16)> = Vec::new();
+    for process in processes {
+        match runs.last_mut() {
+            Some((_, last)) if last.checked_add(1) == Some(process) => *last = process,
+            _ => runs.push((process, process)),
+        }
+    }
+    let name = |(first, last): (u16, u16)| match last - first {
+        0 => format!("p{first}"),
+        1 => format!("p{first}, p{last}"),
+        _ => format!("p{first}–p{last}"),
+    };
+    runs.into_iter().map(name).collect::<Vec<String>>().join(", ")
+}
+
+/// Returns the label of a message, or `(empty)` if it is empty.
+pub(crate) fn payload(label: &str) -> &str {
+    if label.is_empty() { "(empty)" } else { label }
+}
+
+/// Returns the label of the message that a correct process would have sent, or the word `nothing`
+/// if the label is empty.
+pub(crate) fn honest_payload(message: &str) -> &str {
+    if message.is_empty() { "nothing" } else { message }
+}
+
+/// Describes a lie, omission or bit flip that affects a message. Empty if there is none.
+pub(crate) fn anomaly(message: &TracedMessage<'_>) -> String {
+    let label = payload(message.label);
+    let mut remarks = match (message.honest_label, message.cause) {
+        (Some(truth), _) => format!("says {label} (lie: should say {})", honest_payload(truth)),
+        (None, None) if message.unsolicited => format!("says {label} (lie: unsolicited)"),
+        (None, Some("silence")) => format!("says nothing (lie: should say {label})"),
+        (None, Some("crash")) => format!("crashes before sending {label}"),
+        (None, Some("omission")) => format!("omits to send {label}"),
+        (None, Some(cause)) => format!("does not send {label} ({cause})"),
+        (None, None) => String::new(),
+    };
+    append_remark(&mut remarks, &transit_remarks(message));
+    remarks
+}
+
+/// Describes a bit flip and, if the value changes, the change.
+pub(crate) fn flipped(bit: &str, before: &str, after: &str) -> String {
+    if before == after {
+        format!("{bit} flips")
+    } else {
+        format!("{bit} flips: {before} → {after}")
+    }
+}
+
+/// Describes any bits flipped in transit, and the weight of a message that counts as several. Empty
+/// if neither applies.
+pub(crate) fn transit_remarks(message: &TracedMessage<'_>) -> String {
+    let mut remarks = String::new();
+    if let Some(flip) = message.flipped {
+        let (before, after) = (payload(&flip.before), payload(message.label));
+        let bits = flip.also.iter().fold(flip.bit.to_string(), |all, bit| format!("{all}, {bit}"));
+        let (bits, verb) = match flip.also.is_empty() {
+            true => (format!("bit {bits}"), "flips"),
+            false => (format!("bits {bits}"), "flip"),
+        };
+        let change =
+            if before == after { String::new() } else { format!(": {before} → {after}") };
+        append_remark(&mut remarks, &format!("{bits} {verb} on the way{change}"));
+    }
+    if message.count > 1 {
+        append_remark(&mut remarks, &format!("counts as {}", counted(message.count, "message")));
+    }
+    remarks
+}
+
+/// Appends a non-empty remark, separated by a semicolon.
+pub(crate) fn append_remark(remarks: &mut String, more: &str) {
+    if !remarks.is_empty() && !more.is_empty() {
+        remarks.push_str("; ");
+    }
+    remarks.push_str(more);
+}
+
+/// Describes why a sent message was not delivered. Empty if it was delivered or never sent.
+pub(crate) fn outcome(message: &TracedMessage<'_>) -> String {
+    let to = message.to;
+    match message.delivery {
+        DeliveryOutcome::Received(_) | DeliveryOutcome::Unsent => String::new(),
+        DeliveryOutcome::Dropped(_, LossCause::Link) => "the link loses it".to_string(),
+        DeliveryOutcome::Dropped(_, LossCause::Cut) => "the link is cut".to_string(),
+        DeliveryOutcome::Dropped(_, LossCause::Down) => format!("p{to} is down"),
+        DeliveryOutcome::Dropped(_, LossCause::Corruption) => {
+            format!("p{to} detects the error and drops it")
+        }
+        DeliveryOutcome::InFlight => "it is still on its way at the end".to_string(),
+        DeliveryOutcome::Missed(_) => format!("p{to} omits to receive it"),
+        DeliveryOutcome::Down => format!("p{to} has crashed"),
+        DeliveryOutcome::Lost => format!("p{to} does not receive it"),
+    }
+}
+
+/// Returns the name of an event's process, with one prime per additional copy (twin) of a Byzantine
+/// process.
+pub(crate) fn name(event: &Event) -> String {
+    let primes = "'".repeat(event.copy.into());
+    format!("p{}{primes}", event.process)
+}
+
+/// Describes an event in one sentence.
+pub(crate) fn event(scene: &TraceIndex<'_>, at: usize, event: &Event) -> String {
+    if scene.time.is_some() {
+        return timed::event(scene, at, event);
+    }
+    let me = event.process;
+    match &event.kind {
+        EventKind::Receive { from, sent } => {
+            format!("p{me} receives {} from p{from}", content(scene, *sent))
+        }
+        EventKind::Missed { from, sent } => {
+            format!("p{me} omits to receive {} from p{from}", content(scene, *sent))
+        }
+        EventKind::Crash { reached, .. } if reached.is_empty() => {
+            format!("p{me} crashes; its last messages reach nobody")
+        }
+        EventKind::Crash { reached, .. } => {
+            format!("p{me} crashes; its last messages reach {}", names(reached.iter().copied()))
+        }
+        EventKind::Flip { bit, before, after } => {
+            flipped(&format!("bit {bit} of p{me}"), before, after)
+        }
+        EventKind::State { fields, computed, .. } => {
+            format!("p{me} ends the round with {}", state(computed, fields))
+        }
+        _ => timed::event(scene, at, event),
+    }
+}
+
+fn send_sentence(me: &str, to: u16, message: &TracedMessage<'_>) -> String {
+    let label = payload(message.label);
+    let odd = anomaly(message);
+    match message.cause {
+        Some(_) if !message.is_lie() => format!("{me} {odd} to p{to}"),
+        None if odd.is_empty() => format!("{me} sends {label} to p{to}"),
+        _ if message.is_lie() => format!("{me} to p{to}: {odd}"),
+        _ => format!("{me} sends {label} to p{to} ({odd})"),
+    }
+}
+
+/// Returns the label of the message sent by event `sent`, or a placeholder.
+pub(crate) fn content(scene: &TraceIndex<'_>, sent: u32) -> String {
+    match scene.by_index(sent).map(|event| &event.kind) {
+        Some(EventKind::Send { message, .. }) => payload(message).to_string(),
+        _ => UNKNOWN.to_string(),
+    }
+}
+
+/// Formats the values that a step computed and the resulting state fields on one line.
+pub(crate) fn state(computed: &[(String, String)], fields: &[(String, String)]) -> String {
+    let all = computed.iter().chain(fields);
+    let fields: Vec<String> = all.map(|(name, value)| format!("{name} = {value}")).collect();
+    fields.join(", ")
+}
+
+/// Formats the protocol rules that fired, each with its text.
+pub(crate) fn rules(header: &Header, ids: &[String]) -> Vec<String> {
+    let text = |id: &String| header.rules.iter().find(|rule| rule.id == *id);
+    let rule = |id: &String| match text(id) {
+        Some(rule) => format!("rule {id}: {}", rule.text),
+        None => format!("rule {id}"),
+    };
+    ids.iter().map(rule).collect()
+}
+
+/// Reports the invalid and out-of-order events of a damaged trace. Empty if there are none.
+pub(crate) fn damage_note(scene: &TraceIndex<'_>) -> String {
+    let mut remarks = match scene.invalid_events {
+        0 => String::new(),
+        1 => "1 event is not drawn: it names a process that is not in the group.".to_string(),
+        more => {
+            format!("{more} events are not drawn: they name processes that are not in the group.")
+        }
+    };
+    if scene.out_of_order > 0 {
+        let events = counted(scene.out_of_order as u64, "event");
+        let gap = if remarks.is_empty() { "" } else { " " };
+        remarks.push_str(&format!("{gap}Out of order in time: {events}."));
+    }
+    remarks
+}

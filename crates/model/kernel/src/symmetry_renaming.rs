@@ -1,0 +1,203 @@
+//! Permutations of process ids and values, and shifts of round numbers, for symmetry reduction.
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::cell::Cell;
+use core::convert::Infallible;
+use core::marker::PhantomData;
+
+use crate::{Process, ProcessSet, Round, Value};
+
+/// A permutation of process ids and of values, or a shift of round numbers.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Renaming {
+    processes: Vec<Process>,
+    values: Vec<Value>,
+    rounds: RoundMapping,
+}
+
+/// How a `Renaming`, the transformation that symmetry reduction applies to a state, treats round
+/// numbers.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+enum RoundMapping {
+    #[default]
+    Unchanged,
+    /// Subtracts this amount from every round; a negative amount raises them. Round 0 is unchanged,
+    /// and no other round falls below 1.
+    Lowered(i64),
+    /// Leaves round numbers unchanged, and records in the cell the lowest non-zero one that the
+    /// renaming is applied to.
+    FindLowest(Cell<u32>),
+}
+
+impl Renaming {
+    pub(crate) fn of(processes: Vec<Process>, values: Vec<Value>) -> Self {
+        Self { processes, values, rounds: RoundMapping::Unchanged }
+    }
+
+    pub(crate) fn lowered(by: i64) -> Self {
+        Self { rounds: RoundMapping::Lowered(by), ..Self::default() }
+    }
+
+    pub(crate) fn lowest(mut visit: impl FnMut(&Self)) -> Option<u32> {
+        let by = Self { rounds: RoundMapping::FindLowest(Cell::new(u32::MAX)), ..Self::default() };
+        visit(&by);
+        match by.rounds {
+            RoundMapping::FindLowest(lowest) => {
+                Some(lowest.get()).filter(|lowest| *lowest < u32::MAX)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the number to which this renaming shifts a round, ballot or phase number. Round 0 is
+    /// unchanged, and no other round falls below 1.
+    pub fn round(&self, round: u32) -> u32 {
+        match &self.rounds {
+            RoundMapping::Lowered(by) if round > 0 => {
+                u32::try_from(i64::from(round) - by).unwrap_or(0).max(1)
+            }
+            RoundMapping::FindLowest(lowest) if round > 0 => {
+                lowest.set(lowest.get().min(round));
+                round
+            }
+            _ => round,
+        }
+    }
+
+    /// Returns the id to which this permutation maps process `p`. Processes outside the permutation
+    /// map to themselves.
+    pub fn process(&self, p: Process) -> Process {
+        self.processes.get(p.index()).copied().unwrap_or(p)
+    }
+
+    /// Returns the value to which this permutation maps a proposal value. Values outside the
+    /// permutation map to themselves.
+    pub fn value(&self, value: Value) -> Value {
+        self.values.get(usize::from(value.0)).copied().unwrap_or(value)
+    }
+
+    /// Permutes a list that is indexed by process, and renames each entry. Does nothing if the
+    /// permutation would move an entry beyond the end of the list.
+    pub fn by_process<T: Renamed>(&self, list: &mut Vec<T>) {
+        let position = |at: usize| self.process(Process(at as u16)).index();
+        if (0..list.len()).any(|at| position(at) >= list.len()) {
+            return;
+        }
+        let mut moved: Vec<Option<T>> = list.iter().map(|_| None).collect();
+        for (at, mut item) in core::mem::take(list).into_iter().enumerate() {
+            item.rename(self);
+            moved[position(at)] = Some(item);
+        }
+        list.extend(moved.into_iter().flatten());
+    }
+}
+
+/// Data whose process ids, values and round numbers can be renamed.
+///
+/// Engines use it for symmetry reduction and to find states that recur with higher rounds. It
+/// places no obligation on a protocol: if data is left unchanged, as by default, or only partly
+/// renamed, the engine detects that the protocol is not symmetric in those names.
+pub trait Renamed {
+    /// Applies the renaming to every process id, value and round in `self`.
+    fn rename(&mut self, by: &Renaming) {
+        let _ = by;
+    }
+}
+
+impl Renamed for Process {
+    fn rename(&mut self, by: &Renaming) {
+        *self = by.process(*self);
+    }
+}
+
+impl Renamed for Value {
+    fn rename(&mut self, by: &Renaming) {
+        *self = by.value(*self);
+    }
+}
+
+impl Renamed for ProcessSet {
+    fn rename(&mut self, by: &Renaming) {
+        *self = self.iter().map(|p| by.process(p)).collect();
+    }
+}
+
+macro_rules! nameless {
+    ($($plain:ty)*) => { $( impl Renamed for $plain {} )* };
+}
+
+nameless!(() bool char u8 u16 u32 u64 usize i8 i16 i32 i64 isize String Infallible);
+
+impl<T> Renamed for PhantomData<T> {}
+
+impl Renamed for Round {
+    fn rename(&mut self, by: &Renaming) {
+        self.0 = by.round(self.0);
+    }
+}
+
+impl<T: Renamed> Renamed for Option<T> {
+    fn rename(&mut self, by: &Renaming) {
+        if let Some(inner) = self {
+            inner.rename(by);
+        }
+    }
+}
+
+impl<T: Renamed> Renamed for Vec<T> {
+    fn rename(&mut self, by: &Renaming) {
+        self.iter_mut().for_each(|part| part.rename(by));
+    }
+}
+
+impl<T: Renamed> Renamed for VecDeque<T> {
+    fn rename(&mut self, by: &Renaming) {
+        self.iter_mut().for_each(|part| part.rename(by));
+    }
+}
+
+impl<T: Renamed, const N: usize> Renamed for [T; N] {
+    fn rename(&mut self, by: &Renaming) {
+        self.iter_mut().for_each(|part| part.rename(by));
+    }
+}
+
+impl<T: Renamed> Renamed for Box<T> {
+    fn rename(&mut self, by: &Renaming) {
+        self.as_mut().rename(by);
+    }
+}
+
+impl<T: Renamed + Clone> Renamed for Arc<[T]> {
+    fn rename(&mut self, by: &Renaming) {
+        let mut parts: Vec<T> = self.to_vec();
+        parts.rename(by);
+        *self = parts.into();
+    }
+}
+
+impl<T: Renamed + Clone> Renamed for Arc<T> {
+    fn rename(&mut self, by: &Renaming) {
+        Arc::make_mut(self).rename(by);
+    }
+}
+
+impl<T: Renamed + Ord> Renamed for BTreeSet<T> {
+    fn rename(&mut self, by: &Renaming) {
+        let mut members: Vec<T> = core::mem::take(self).into_iter().collect();
+        members.rename(by);
+        self.extend(members);
+    }
+}
+
+impl<K: Renamed + Ord, T: Renamed> Renamed for BTreeMap<K, T> {
+    fn rename(&mut self, by: &Renaming) {
+        let mut entries: Vec<(K, T)> = core::mem::take(self).into_iter().collect();
+        entries.rename(by);
+        self.extend(entries);
+    }
+}

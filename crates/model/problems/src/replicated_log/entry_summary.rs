@@ -1,0 +1,82 @@
+//! Compact summaries of log entries, sufficient to check the log matching property.
+
+use alloc::vec::Vec;
+use core::fmt::{self, Debug};
+use core::ops::Deref;
+
+use quorate_kernel::{Process, Renamed, Renaming};
+
+/// The fields that identify a log entry, without its payloads.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+pub struct EntrySummary {
+    /// The term of the leader that created the entry.
+    pub term: u32,
+    /// The process that proposed the commands in the log entry.
+    pub client: Process,
+    /// The sequence number of the entry's first command, from 1.
+    pub first: u32,
+    /// The number of commands in the entry, which may be 0.
+    pub count: u32,
+    /// Whether the log entry holds a cluster membership configuration.
+    pub members: bool,
+    /// Whether the entry is in the log of a witness, which stores no commands, so that only `term`
+    /// and `members` are meaningful.
+    pub on_witness: bool,
+}
+
+impl Renamed for EntrySummary {
+    fn rename(&mut self, by: &Renaming) {
+        self.term.rename(by);
+        self.client.rename(by);
+    }
+}
+
+/// Summaries of consecutive log entries. A single one, the common case, is stored without
+/// allocation.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct EntrySummaries(OneOrManySummaries);
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+enum OneOrManySummaries {
+    One(EntrySummary),
+    /// Holds the summaries of no log entry or of several, on the heap.
+    Many(Vec<EntrySummary>),
+}
+
+impl FromIterator<EntrySummary> for EntrySummaries {
+    fn from_iter<I: IntoIterator<Item = EntrySummary>>(entries: I) -> Self {
+        let mut entries = entries.into_iter().fuse();
+        Self(match (entries.next(), entries.next()) {
+            (Some(entry), None) => OneOrManySummaries::One(entry),
+            (first, second) => {
+                OneOrManySummaries::Many(first.into_iter().chain(second).chain(entries).collect())
+            }
+        })
+    }
+}
+
+impl Deref for EntrySummaries {
+    type Target = [EntrySummary];
+
+    fn deref(&self) -> &[EntrySummary] {
+        match &self.0 {
+            OneOrManySummaries::One(entry) => core::slice::from_ref(entry),
+            OneOrManySummaries::Many(entries) => entries,
+        }
+    }
+}
+
+impl Debug for EntrySummaries {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        (**self).fmt(out)
+    }
+}
+
+impl Renamed for EntrySummaries {
+    fn rename(&mut self, by: &Renaming) {
+        match &mut self.0 {
+            OneOrManySummaries::One(entry) => entry.rename(by),
+            OneOrManySummaries::Many(entries) => entries.rename(by),
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! Tests the text and SVG renderings of proofs.
+
+use quorate_prover::{
+    Answer, ProofSearchLimits, Question, RoundModel, SmallByteList, chain_svg, complex_svg,
+    draw_chain, draw_simplices, drawable_graph, prove, view_graph_svg,
+};
+
+use crate::question;
+
+#[test]
+fn chain_picture_shows_every_execution_and_witness() {
+    for problem in [question(RoundModel::Crash, 3, 1, 1), question(RoundModel::LossInTurn, 2, 0, 3)]
+    {
+        let Answer::Impossible { chain } = prove(problem, ProofSearchLimits::NONE).unwrap().answer
+        else {
+            panic!("{problem:?}")
+        };
+        let picture = chain_svg(&problem, &chain, "a < b");
+        assert!(picture.contains("a &lt; b"));
+        for (at, link) in chain.iter().enumerate() {
+            assert!(picture.contains(&format!(">run {at}<")), "run {at}");
+            assert_eq!(link.same.is_some(), picture.contains(&format!("same in run {}", at + 1)));
+        }
+        let values = 2 * usize::from(problem.n);
+        assert!(picture.matches("class=\"v0\"").count() >= values / 2);
+        assert_eq!(picture.matches("must be decided").count(), 2);
+        let text = draw_chain(&problem, &chain, usize::MAX);
+        assert_eq!(text.matches("cannot tell").count(), chain.len() - 1);
+    }
+}
+
+#[test]
+fn long_chain_is_abridged_with_a_note() {
+    let problem = question(RoundModel::Crash, 4, 2, 2);
+    let Answer::Impossible { chain } = prove(problem, ProofSearchLimits::NONE).unwrap().answer
+    else {
+        panic!()
+    };
+    assert_eq!(chain.len(), 32);
+    assert!(chain_svg(&problem, &chain, "").contains("... 8 more executions ..."));
+    let text = draw_chain(&problem, &chain, 12);
+    assert!(text.contains("... 20 more executions ..."), "{text}");
+    assert!(text.contains("run 31"), "{text}");
+}
+
+#[test]
+fn the_graph_of_three_processes_has_its_views_in_the_order_of_the_chain() {
+    let views = drawable_graph(question(RoundModel::Crash, 3, 1, 1), ProofSearchLimits::NONE)
+        .unwrap()
+        .unwrap();
+    assert_eq!(views.views.len(), 48);
+    // A chain has one more execution than it has linking views.
+    assert_eq!(views.chain.len(), 6);
+    let columns: Vec<usize> = views.chain.iter().map(|at| views.views[*at].column).collect();
+    assert_eq!(columns, [5, 4, 3, 2, 1, 0]);
+    assert!(view_graph_svg(&views, "").contains(">p1 -00<"));
+    assert_eq!(
+        drawable_graph(question(RoundModel::Crash, 4, 2, 2), ProofSearchLimits::NONE),
+        Ok(None)
+    );
+}
+
+#[test]
+fn simplices_are_drawn_as_a_subdivided_triangle() {
+    for (problem, corners, edges) in [
+        (question(RoundModel::ImmediateSnapshot, 3, 1, 1), 12, 24),
+        (question(RoundModel::Crash, 5, 2, 1), 40, 96),
+    ] {
+        let problem = Question { k: 2, ..problem };
+        let Answer::Parity { simplices } = prove(problem, ProofSearchLimits::NONE).unwrap().answer
+        else {
+            panic!("{problem:?}")
+        };
+        let picture = complex_svg(&problem, &simplices, "a & b").expect("it is a triangle");
+        assert!(picture.contains("a &amp; b"));
+        assert_eq!(picture.matches("<circle").count(), corners, "{problem:?}");
+        assert_eq!(picture.matches("<line").count(), edges, "{problem:?}");
+        // Euler's formula for a triangulated disc: V - E + F = 1.
+        assert_eq!(corners + simplices.len(), edges + 1);
+        for tip in [">0<", ">1<", ">2<"] {
+            assert_eq!(picture.matches(tip).count(), 1, "{problem:?}");
+        }
+        let text = draw_simplices(&problem, &simplices, 5);
+        assert_eq!(text.matches("have heard of").count(), 5);
+        assert!(text.contains(&format!("... {} more executions ...", simplices.len() - 5)));
+        assert_eq!(complex_svg(&problem, &simplices[1..], ""), None, "without one it is none");
+    }
+}
+
+#[test]
+fn early_deciders_are_marked_in_the_chain() {
+    let early = SmallByteList::try_from(vec![1, 3, 3]).unwrap();
+    let problem = Question { early, uniform: true, ..question(RoundModel::Crash, 4, 2, 3) };
+    let Answer::Impossible { chain } = prove(problem, ProofSearchLimits::NONE).unwrap().answer
+    else {
+        panic!()
+    };
+    let picture = chain_svg(&problem, &chain, "");
+    let decided = chain.iter().filter(|link| link.round.is_some()).count();
+    assert!(decided > 0 && picture.matches("decided; same in run").count() >= decided);
+    assert!(draw_chain(&problem, &chain, usize::MAX).contains("after round 1, and has decided"));
+}

@@ -1,0 +1,103 @@
+//! Checks a student's answer to an exercise.
+
+use quorate_catalogue::Catalogue;
+
+use super::grading::{ExerciseGrade, grade, parse_processes};
+use super::possible_traitors::suspects;
+use super::run_diff::{TraceWithArguments, added_options, execute, split};
+use super::solution;
+use super::toml_format::{ExerciseGoal, ExerciseTask};
+use quorate_cli::command_error::CommandError;
+use quorate_cli::text::plural;
+
+/// The answer by which a student claims that the run requested by an exercise does not exist.
+const IMPOSSIBLE: &str = "impossible";
+
+/// Checks a student's answer to an exercise: the arguments of a run, a list of possible traitors,
+/// or `impossible`.
+pub(super) fn check(
+    catalogue: &Catalogue,
+    task: &ExerciseTask,
+    answer: &str,
+) -> Result<ExerciseGrade, CommandError> {
+    let goal = task.goal()?;
+    if let ExerciseGoal::Traitor(observers) = goal {
+        return check_suspects(catalogue, task, observers, answer);
+    }
+    if answer.trim() == IMPOSSIBLE {
+        let solution = solution::solve(catalogue, task)?;
+        return Ok(ExerciseGrade::new(
+            solution.is_proof,
+            match solution.is_proof {
+                true => format!("there is no such run. {}", solution.headline),
+                false => "there is such a run".into(),
+            },
+        ));
+    }
+    let arguments = split(answer)?;
+    let arguments: Vec<String> = arguments
+        .into_iter()
+        .skip_while(|argument| argument == "quorate" || argument == "run")
+        .collect();
+    let (base, changed) =
+        (execute(catalogue, &split(&task.run)?)?, execute(catalogue, &arguments)?);
+    if let Some(text) = forbidden_change(task, &base, &changed) {
+        return Ok(ExerciseGrade::new(false, text));
+    }
+    Ok(grade(goal, &changed.trace))
+}
+
+/// Returns an explanation if the submitted run differs from the base run in a way that the task
+/// forbids.
+fn forbidden_change(
+    task: &ExerciseTask,
+    base: &TraceWithArguments,
+    changed: &TraceWithArguments,
+) -> Option<String> {
+    let options: Vec<String> = task.options.iter().map(|name| format!("--{name}")).collect();
+    let options = options.join(", ");
+    let Some(added) = added_options(base, changed) else {
+        return Some(format!("only {options} may be added to: quorate run {}", task.run));
+    };
+    if let Some((name, _)) = added.iter().find(|(name, _)| !task.options.iter().any(|o| o == name))
+    {
+        return Some(format!("--{name} may not be used here, only {options}"));
+    }
+    let most = task.changes.unwrap_or(usize::MAX);
+    let count = |number: usize| plural(number as u128, "change");
+    (added.len() > most)
+        .then(|| format!("this takes {}, and {most} may be made", count(added.len())))
+}
+
+/// Checks that the answer lists exactly the processes that could be the traitor.
+fn check_suspects(
+    catalogue: &Catalogue,
+    task: &ExerciseTask,
+    observers: &[String],
+    answer: &str,
+) -> Result<ExerciseGrade, CommandError> {
+    let by = parse_processes(observers)?;
+    let mut names: Vec<String> = answer.split(',').map(|name| name.trim().to_string()).collect();
+    names.sort();
+    let found = suspects(catalogue, &task.run, &by)?;
+    let right: Vec<String> = found.iter().map(|(who, _)| format!("p{who}")).collect();
+    if names == right {
+        let text = match &*right {
+            [one] => format!("only {one} can have lied"),
+            all => format!("each of {} can have lied, and nobody can tell which", all.join(", ")),
+        };
+        return Ok(ExerciseGrade::new(true, text));
+    }
+    let missing = right.iter().find(|who| !names.contains(who));
+    let wrong = names.iter().find(|who| !right.contains(who));
+    Ok(ExerciseGrade::new(
+        false,
+        match (wrong, missing) {
+            (Some(who), _) => {
+                format!("{who} cannot have lied alone: the others would have seen other messages")
+            }
+            (None, Some(_)) => "somebody else can have lied too".into(),
+            (None, None) => "name each process once".into(),
+        },
+    ))
+}

@@ -1,0 +1,45 @@
+//! The options of `check` for checkpoints, distributed search and exported runs.
+
+use std::path::PathBuf;
+
+use clap::{Args, ValueEnum};
+
+/// The options of `check` that name files: checkpoints, the hosts list and exported runs.
+#[derive(Args, Clone, Debug, Default)]
+#[command(next_help_heading = "Search")]
+pub(crate) struct SearchFileArgs {
+    /// Save an unfinished search to this file, also after Ctrl-C
+    ///
+    /// For message-passing protocols. Without explicit bounds, the search uses the widest default
+    /// bounds.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) checkpoint: Option<PathBuf>,
+    /// Continue the search that --checkpoint saved to this file
+    #[arg(long, value_name = "FILE")]
+    pub(crate) resume: Option<PathBuf>,
+    /// Distribute the search over several machines: a file with one ADDRESS:PORT per line
+    ///
+    /// Start the same command once for each line. A process takes the first address on which it
+    /// can listen. Each has its own checkpoint, FILE.1, FILE.2 and so on, and --memory is for one
+    /// process. Hosts trust each other: use a private network.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) hosts: Option<PathBuf>,
+    /// Write runs into this new folder, as tests for another implementation
+    #[arg(long, value_name = "DIR", conflicts_with_all = [
+        "checkpoint", "resume", "hosts", "max_flips", "undecided", "adversary",
+    ])]
+    pub(crate) export_runs: Option<PathBuf>,
+    /// What the exported runs must cover
+    #[arg(long, value_enum, default_value_t, requires = "export_runs")]
+    pub(crate) cover: CoverageGoal,
+}
+
+/// The coverage criterion of exported runs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
+pub(crate) enum CoverageGoal {
+    /// Each event in each state of each process
+    #[default]
+    Transitions,
+    /// Each event in each state of the whole group: far more runs
+    Edges,
+}

@@ -1,0 +1,271 @@
+//! The subcommands of `prove`: each turns its options into a question for the prover and reports
+//! the answer.
+
+use std::fmt::Write;
+use std::path::Path;
+use std::time::Instant;
+
+use quorate_prover::{
+    Certificate, ExecutionsExamined, ProofSearchLimits, Question, RoundModel, SearchStopped,
+    SmallByteList, prove, prove_by,
+};
+
+use super::args::{
+    BenignFaultModel, CommunicationModel, GroupSizeArgs, ProofOutputArgs, ProveAsynchronyArgs,
+    ProveByzantineArgs, ProveRoundBoundArgs, ProveTwoArmiesArgs,
+};
+use super::loss_patterns::read_loss;
+use super::report::{ProofRequest, ProofResult};
+use crate::explain::hybrid_faults::HybridFaultCounts;
+use crate::report::trace_files::check_output;
+use quorate_cli::command_error::CommandError;
+use quorate_cli::output::OutputFormat;
+use quorate_cli::output::{colour, print};
+use quorate_cli::text::quoted;
+use quorate_cli::units::{read_bytes, read_time};
+
+/// The largest number of processes that `prove` accepts.
+const N_MAX: u16 = 12;
+/// The largest k of k-set agreement that `prove` accepts.
+const K_MAX: u16 = 7;
+/// The largest number of rounds that `prove` accepts.
+const ROUNDS_MAX: u16 = 64;
+
+pub(super) fn rounds(args: &ProveRoundBoundArgs) -> Result<u8, CommandError> {
+    let GroupSizeArgs { n, f } = args.size;
+    let model = match args.faults {
+        BenignFaultModel::Crash => RoundModel::Crash,
+        BenignFaultModel::Omission => RoundModel::Omission,
+        BenignFaultModel::GeneralOmission => RoundModel::GeneralOmission,
+    };
+    let early = match &args.early {
+        Some(text) => read_early(text, f, args.rounds)?,
+        None => SmallByteList::default(),
+    };
+    let last = early.all().last().copied().map(u16::from);
+    let rounds = last.or(args.rounds).unwrap_or((f / args.k.max(1)).max(1));
+    let question =
+        Question { uniform: args.uniform, k: args.k, early, ..Question::new(model, n, f, rounds) };
+    let mut line = format!("quorate prove rounds -n {n} -f {f}");
+    match &args.early {
+        Some(_) => {
+            let each: Vec<String> = early.all().iter().map(ToString::to_string).collect();
+            let _ = write!(line, " --early {}", each.join(","));
+        }
+        None => {
+            let _ = write!(line, " --rounds {rounds}");
+        }
+    }
+    match args.faults {
+        BenignFaultModel::Crash => {}
+        BenignFaultModel::Omission => line.push_str(" --faults omission"),
+        BenignFaultModel::GeneralOmission => line.push_str(" --faults general-omission"),
+    }
+    if args.k != 1 {
+        let _ = write!(line, " --k {}", args.k);
+    }
+    for (given, option) in [(args.uniform, " --uniform"), (args.whole, " --whole")] {
+        line.push_str(if given { option } else { "" });
+    }
+    prove_and_report(ProofRequest { theorem: "rounds", question, line }, args.whole, &args.output)
+}
+
+/// Parses `--early` into the decision deadline for each number of failures from 0 to f.
+fn read_early(text: &str, f: u16, rounds: Option<u16>) -> Result<SmallByteList, CommandError> {
+    let bad = |why: &str| CommandError::usage(format!("--early {text}: {why}"));
+    let each = text.split(',').map(|number| number.parse::<u8>().ok().filter(|round| *round > 0));
+    let mut each: Vec<u8> = each
+        .collect::<Option<_>>()
+        .ok_or_else(|| bad("give rounds from 1 to 255, one for each number of failures"))?;
+    if let ([more], 1..) = (&each[..], f) {
+        let last = rounds.unwrap_or(f.saturating_add(1));
+        let by = |fail: u16| fail.saturating_add(u16::from(*more)).min(last);
+        each = (0..=f).map(|fail| by(fail).min(255) as u8).collect();
+        // With f failures, the deadline is the last round.
+        if let Some(end) = each.last_mut() {
+            *end = last.min(255) as u8;
+        }
+    } else if rounds.is_some_and(|rounds| each.last().map(|last| u16::from(*last)) != Some(rounds))
+    {
+        return Err(bad("the last of these is the number of rounds: leave out --rounds"));
+    }
+    if each.len() != usize::from(f) + 1 {
+        return Err(bad(&format!("give {} rounds, for 0 to {f} failures", f + 1)));
+    }
+    if !each.is_sorted() {
+        return Err(bad("the rounds must not decrease with more failures"));
+    }
+    SmallByteList::try_from(each).map_err(bad)
+}
+
+pub(super) fn traitors(args: &ProveByzantineArgs) -> Result<u8, CommandError> {
+    let GroupSizeArgs { n, f } = match &args.faults {
+        Some(faults) => without_manifest(args.size.n, faults, args.output.format)?,
+        None => args.size,
+    };
+    let rounds = args.rounds.unwrap_or(f.saturating_add(1));
+    let model = match (args.late, args.signed) {
+        (true, _) => RoundModel::LateSigned,
+        (_, true) => RoundModel::Signed,
+        _ => RoundModel::Byzantine,
+    };
+    if args.late && n > f.saturating_mul(3) {
+        return Err(CommandError::usage(
+            "with n > 3f, traitors can be tolerated if messages are eventually timely: \
+             take n <= 3f, or leave out --late",
+        ));
+    }
+    let question = Question::new(model, n, f, rounds);
+    let mut line = format!("quorate prove traitors -n {n} -f {f} --rounds {rounds}");
+    for (given, option) in
+        [(args.signed, " --signed"), (args.late, " --late"), (args.whole, " --whole")]
+    {
+        line.push_str(if given { option } else { "" });
+    }
+    prove_and_report(ProofRequest { theorem: "traitors", question, line }, args.whole, &args.output)
+}
+
+/// Reduces a hybrid fault model to the equivalent purely Byzantine group, by removing the other
+/// faulty processes.
+fn without_manifest(
+    n: u16,
+    faults: &str,
+    format: OutputFormat,
+) -> Result<GroupSizeArgs, CommandError> {
+    let Some(hybrid) = HybridFaultCounts::read(faults)? else {
+        return Err(CommandError::usage(format!(
+            "{faults:?} has no numbers of faults: write byzantine=1,manifest=1, or take -f"
+        )));
+    };
+    if !hybrid.reduces(n) {
+        return Err(CommandError::usage(format!(
+            "with these faults `prove` shows only what is impossible; `quorate advise -n {n} \
+             --faults {faults}` has the known bound"
+        )));
+    }
+    let remaining = hybrid.remaining(n);
+    if format == OutputFormat::Text && remaining < n {
+        print(&format!(
+            "Faulty processes that are not byzantine may be silent: {remaining} of {n} are left.\n"
+        ))?;
+    }
+    Ok(GroupSizeArgs { n: remaining, f: hybrid.byzantine })
+}
+
+pub(super) fn two_armies(args: &ProveTwoArmiesArgs) -> Result<u8, CommandError> {
+    let none = SmallByteList::default();
+    let (model, f, losses, rounds, text) = match (&args.loss, args.rounds) {
+        (None, None) => (
+            RoundModel::LossInTurn,
+            0,
+            none,
+            args.messages,
+            format!("--messages {}", args.messages),
+        ),
+        (None, Some(rounds)) => (RoundModel::Loss, 0, none, rounds, format!("--rounds {rounds}")),
+        (Some(loss), rounds) => {
+            let (model, f, losses) = read_loss(loss)?;
+            let rounds = rounds.unwrap_or(3);
+            (model, f, losses, rounds, format!("--rounds {rounds} --loss {loss}"))
+        }
+    };
+    let question = Question { losses, ..Question::new(model, 2, f, rounds) };
+    let line = format!("quorate prove two-armies {text}");
+    prove_and_report(ProofRequest { theorem: "two-armies", question, line }, false, &args.output)
+}
+
+pub(super) fn asynchrony(args: &ProveAsynchronyArgs) -> Result<u8, CommandError> {
+    let (model, by) = match args.by {
+        CommunicationModel::Messages if args.order => (RoundModel::LateOrder, " --order"),
+        CommunicationModel::Messages => (RoundModel::Late, ""),
+        CommunicationModel::ImmediateSnapshot => {
+            (RoundModel::ImmediateSnapshot, " --by immediate-snapshot")
+        }
+        CommunicationModel::Snapshot => (RoundModel::Snapshot, " --by snapshot"),
+    };
+    let (n, f, rounds, k) = (args.n.unwrap_or(3), args.f.unwrap_or(1), args.rounds, args.k);
+    if args.f.is_some() && args.by != CommunicationModel::Messages {
+        return Err(CommandError::usage(
+            "the snapshot models are wait-free, for any number of slow processes: leave out -f",
+        ));
+    }
+    if f == 0 {
+        return Err(CommandError::usage(
+            "if nobody may be late, rounds are synchronous: take -f 1 or more, or prove rounds",
+        ));
+    }
+    let question = Question { k, ..Question::new(model, n, f, rounds) };
+    let f = if f == 1 { String::new() } else { format!(" -f {f}") };
+    let mut line = format!("quorate prove asynchrony -n {n}{f}{by} --rounds {rounds}");
+    if k != 1 {
+        let _ = write!(line, " --k {k}");
+    }
+    prove_and_report(ProofRequest { theorem: "asynchrony", question, line }, false, &args.output)
+}
+
+/// Checks that n, f, k and the number of rounds are within the prover's limits.
+fn validate_size(question: &Question) -> Result<(), CommandError> {
+    let Question { n, f, rounds, .. } = *question;
+    if !(2..=N_MAX).contains(&n) {
+        return Err(CommandError::usage(format!(
+            "agreement of n = {n} processes cannot be proved: take 2 to {N_MAX}"
+        )));
+    }
+    if f >= n && question.model != RoundModel::LossFew {
+        return Err(CommandError::usage(format!(
+            "f = {f} of n = {n} processes leaves nobody to agree: take f < n"
+        )));
+    }
+    if !(1..=K_MAX).contains(&question.k) {
+        return Err(CommandError::usage(format!(
+            "agreement on k = {} of k + 1 values cannot be proved: take 1 to {K_MAX}",
+            question.k
+        )));
+    }
+    if !(1..=ROUNDS_MAX).contains(&rounds) {
+        return Err(CommandError::usage(format!(
+            "nothing can be proved of {rounds} rounds: take 1 to {ROUNDS_MAX}"
+        )));
+    }
+    Ok(())
+}
+
+fn prove_and_report(
+    mut request: ProofRequest,
+    whole: bool,
+    output: &ProofOutputArgs,
+) -> Result<u8, CommandError> {
+    validate_size(&request.question)?;
+    for (option, given, default) in
+        [("budget", &output.budget, "60s"), ("memory", &output.memory, "4G")]
+    {
+        if given != default {
+            let _ = write!(request.line, " --{option} {}", quoted(given));
+        }
+    }
+    let budget = read_time(&output.budget)?;
+    let bytes = usize::try_from(read_bytes(&output.memory)?).unwrap_or(usize::MAX);
+    let mut files: Vec<&Path> = Vec::new();
+    for path in [&output.certificate, &output.svg, &output.graph].into_iter().flatten() {
+        check_output(path, &files)?;
+        files.push(path);
+    }
+    let started = Instant::now();
+    let limits = ProofSearchLimits { deadline: started.checked_add(budget), bytes };
+    let proof = match whole {
+        true => prove_by(request.question, ExecutionsExamined::Whole, limits)
+            .and_then(|proof| proof.ok_or(SearchStopped::Inconclusive)),
+        false => prove(request.question, limits),
+    };
+    let seconds = started.elapsed().as_secs_f64();
+    if let (Ok(proof), Some(path)) = (&proof, &output.certificate) {
+        let certificate = Certificate::new(request.question, proof.answer.clone());
+        super::certificate_files::write(path, &certificate)?;
+    }
+    if let Ok(proof) = &proof {
+        super::svg_output::write(&request, proof, output, limits)?;
+    }
+    let result = ProofResult { request, proof, seconds, certificate: output.certificate.clone() };
+    print(&result.render(output, colour()))?;
+    Ok(result.exit_code(output.expect))
+}

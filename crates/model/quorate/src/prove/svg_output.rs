@@ -1,0 +1,89 @@
+//! Draws impossibility proofs and indistinguishability graphs as SVG.
+
+use std::path::Path;
+
+use quorate_prover::{
+    Answer, ChainLink, CoveringRingGroup, ExecutionsExamined, ProofSearchLimits, ProofSearchResult,
+    Question, RoundModel, chain_svg, complex_svg, drawable_graph, ring_svg, view_graph_svg,
+};
+
+use super::args::ProofOutputArgs;
+use super::report::{ProofRequest, question_text};
+use quorate_cli::command_error::CommandError;
+
+/// Writes the SVG drawings of an impossibility proof (`--svg`) and of the indistinguishability
+/// graph (`--graph`), if requested.
+pub(super) fn write(
+    request: &ProofRequest,
+    proof: &ProofSearchResult,
+    output: &ProofOutputArgs,
+    limits: ProofSearchLimits,
+) -> Result<(), CommandError> {
+    let question = &request.question;
+    if let Some(path) = &output.svg {
+        let title = format!("impossible: {}", question_text(question));
+        let picture = match (&proof.answer, proof.method) {
+            (Answer::Solvable { .. }, _) => {
+                return Err(CommandError::usage(
+                    "there is a chain to draw only for an impossibility: leave out --svg",
+                ));
+            }
+            (Answer::Parity { simplices }, _) => complex_svg(question, simplices, &title)
+                .ok_or_else(|| {
+                    CommandError::usage(
+                        "these executions make no triangle that can be drawn: leave out --svg, or \
+                         take -k 2 and fewer processes",
+                    )
+                })?,
+            (Answer::Impossible { chain }, ExecutionsExamined::Covering)
+                if !matches!(question.model, RoundModel::Late | RoundModel::LateSigned) =>
+            {
+                covering(question, chain, &title)
+            }
+            (Answer::Impossible { chain }, _) => chain_svg(question, chain, &title),
+        };
+        save(path, &picture)?;
+    }
+    let Some(path) = &output.graph else { return Ok(()) };
+    match drawable_graph(*question, limits) {
+        Ok(Some(views)) => save(
+            path,
+            &view_graph_svg(&views, &format!("the views of {}", question_text(question))),
+        ),
+        _ => Err(CommandError::usage(
+            "the graph has too many views to be drawn: leave out --graph, or take fewer processes \
+             or rounds",
+        )),
+    }
+}
+
+pub(super) fn save(path: &Path, picture: &str) -> Result<(), CommandError> {
+    std::fs::write(path, picture).map_err(|error| {
+        CommandError::file(format!("{} cannot be written: {error}", path.display()))
+    })
+}
+
+/// Draws a three-execution covering argument as a ring.
+fn covering(question: &Question, chain: &[ChainLink], title: &str) -> String {
+    let faulty = |at: usize| chain.get(at).map(|link| link.execution.faulty.clone());
+    let groups = [0, 1, 2].map(|at| CoveringRingGroup {
+        processes: faulty(at).unwrap_or_default(),
+        copy_label: "has",
+        decides: None,
+    });
+    let names = |of: &[u16]| {
+        let names: Vec<String> = of.iter().map(|p| format!("p{p}")).collect();
+        if names.is_empty() { "nobody".to_string() } else { names.join(" and ") }
+    };
+    let [a, b, c] = groups.each_ref().map(|group| names(&group.processes));
+    let lie = |traitors: &str| match question.model {
+        _ if traitors == "nobody" => "nobody lies".to_string(),
+        _ => format!("{traitors} faulty, saying what the copies in the ring say"),
+    };
+    let scenarios = [
+        (1, format!("{}: the others have 0 and must decide 0", lie(&a))),
+        (2, format!("{}: {c} with 0 and {a} with 1 must agree", lie(&b))),
+        (3, format!("{}: the others have 1 and must decide 1", lie(&c))),
+    ];
+    ring_svg(&groups, &scenarios, title)
+}

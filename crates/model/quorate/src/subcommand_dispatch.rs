@@ -1,0 +1,56 @@
+//! Decides which command lines are forwarded to the programs `quorate-test` and `quorate-store`.
+
+use std::ffi::OsString;
+
+use quorate_catalogue::Catalogue;
+use quorate_cli::executables::{Executable, STORE, TEST};
+use quorate_cli::file_io::InputFileFormat;
+use quorate_protocols::log::STORE_PROTOCOLS;
+
+/// The options that name an output file. The existing content of such a file must not affect which
+/// program handles the command line.
+const OUTPUT_OPTIONS: [&str; 4] = ["--certificate", "--html", "--svg", "--trace"];
+
+/// Returns the program (`quorate-test` or `quorate-store`) to which these arguments are forwarded,
+/// if any. `judge`, `replay` and `up` are shared: whatever needs a protocol's code is handled here.
+/// `catalogue` is called only for `up`.
+pub(crate) fn sibling_for(
+    args: &[OsString],
+    catalogue: impl FnOnce() -> Catalogue,
+) -> Option<&'static Executable> {
+    let (command, rest) = args.split_first()?;
+    let inputs =
+        args.iter().zip(rest).filter(|(before, _)| !OUTPUT_OPTIONS.iter().any(|it| before == it));
+    let has = |kind| inputs.clone().any(|(_, arg)| InputFileFormat::of(arg.as_ref()) == kind);
+    match command.to_str()? {
+        "help" => sibling_for(rest.get(..1)?, catalogue),
+        "judge" if has(InputFileFormat::Trace) => None,
+        "replay" if has(InputFileFormat::Drive) => Some(&TEST),
+        "up" => is_store(rest, &catalogue()).then_some(&STORE),
+        command => [&TEST, &STORE].into_iter().find(|sibling| sibling.has_command(command)),
+    }
+}
+
+/// Returns true if the arguments of `up` name a protocol that drives the key-value store, or no
+/// protocol at all.
+fn is_store(args: &[OsString], catalogue: &Catalogue) -> bool {
+    let mut names = args.iter().filter_map(|arg| arg.to_str());
+    match names.clone().find(|name| catalogue.find(name).is_some()) {
+        Some(protocol) => STORE_PROTOCOLS.contains(&protocol),
+        // Handle a misspelt protocol name here, where the closest match can be suggested.
+        None => names.next().is_none_or(|first| first.starts_with('-')),
+    }
+}
+
+/// Returns the error for a command that needs a disabled Cargo feature.
+#[cfg(not(all(feature = "hosts", feature = "sockets")))]
+pub(crate) fn missing_feature(
+    what: &str,
+    feature: &str,
+) -> quorate_cli::command_error::CommandError {
+    quorate_cli::command_error::CommandError::usage(format!(
+        "{what} needs the feature `{feature}` of the crate quorate. In Quorate's repository, run: \
+         cargo install --path {} --features {feature}",
+        quorate_cli::executables::QUORATE.folder
+    ))
+}

@@ -1,0 +1,50 @@
+//! Cycle detection: whether a run has returned to an earlier state, and so can repeat for ever.
+
+use quorate_kernel::{Process, Protocol, Renamed, Renaming, engine};
+
+use crate::simulation::{SimulatedProcess, Simulation};
+
+/// The part of a process that determines its future behaviour: state, stable storage and running
+/// timers.
+#[derive(PartialEq)]
+pub(crate) struct ProcessSnapshot<P: Protocol> {
+    state: Option<P>,
+    stable: P::Stable,
+    timers: Vec<P::Timer>,
+}
+
+impl<P: Protocol> Renamed for ProcessSnapshot<P> {
+    fn rename(&mut self, by: &Renaming) {
+        self.state.rename(by);
+        self.stable.rename(by);
+        self.timers.rename(by);
+    }
+}
+
+impl<P: Protocol> Simulation<'_, P> {
+    /// Returns the state, stable storage and timers of the processes, for cycle detection. Round
+    /// numbers are shifted to a common base if the protocol does not depend on their absolute
+    /// values.
+    pub(crate) fn snapshot_processes(&self) -> Vec<ProcessSnapshot<P>> {
+        let snapshot = |node: &SimulatedProcess<P>| {
+            let mut timers: Vec<P::Timer> =
+                node.timers.iter().map(|(timer, ..)| timer.clone()).collect();
+            timers.sort_unstable();
+            ProcessSnapshot {
+                state: node.host.state().cloned(),
+                stable: node.host.stable().clone(),
+                timers,
+            }
+        };
+        // A traitor's own state does not affect its lies, so it is excluded.
+        let counts = |who: Process| self.is_twinned(who) || !self.traitors.contains(who);
+        let nodes = self.nodes.iter().zip(0..).filter(|(_, who)| counts(Process(*who)));
+        let mut all: Vec<ProcessSnapshot<P>> = nodes.map(|(node, _)| snapshot(node)).collect();
+        if P::is_round_invariant(self.setup.config)
+            && let Some(lowest) = engine::lowest_round(|renaming| all.rename(renaming))
+        {
+            all.rename(&engine::round_shift(i64::from(lowest) - 1));
+        }
+        all
+    }
+}

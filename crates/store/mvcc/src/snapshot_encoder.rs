@@ -1,0 +1,155 @@
+//! Serialises a snapshot of the store incrementally, while the store continues to apply commands.
+
+use std::ops::ControlFlow;
+
+use crate::change::Revision;
+use crate::change_log::ChangeLog;
+use crate::codec::{put_varint, varint_len};
+use crate::index::SupersededVersions;
+use crate::snapshot::{CHECKSUM_BYTES, PREFIX_BYTES, SnapshotFormat};
+use crate::store::Store;
+
+/// The maximum number of compacted versions that one step of measuring a snapshot's size removes.
+const COLLECT_BATCH: usize = 1 << 10;
+/// The maximum number of changes that one step of measuring a snapshot's size counts.
+const MEASURE_BATCH: usize = 1 << 15;
+/// The size in bytes after which a chunk of the snapshot ends.
+const CHUNK_BYTES: usize = 256 << 10;
+
+/// Serialises a snapshot of the store in chunks, with the same bytes as [`Store::save`]. It holds a
+/// point-in-time view of the store, which later changes do not affect and which shares memory with
+/// the live store.
+#[derive(Clone, Debug)]
+pub struct SnapshotEncoder {
+    format: SnapshotFormat,
+    revision: i64,
+    changes: ChangeLog,
+    /// The superseded versions that identify the garbage in `changes`; `None` once that is removed.
+    garbage: Option<SupersededVersions>,
+    /// The encoded leases, administrative state and cluster version, which follow the key changes
+    /// in the snapshot.
+    tail: Vec<u8>,
+    /// The progress of computing the snapshot's size: the revision of the last change measured, and
+    /// the numbers of changes and bytes so far.
+    measured: (Revision, u64, usize),
+    /// The revision of the last change written to the snapshot, and the running checksum; `None`
+    /// until the header is written.
+    written: Option<(Revision, u32)>,
+    has_ended: bool,
+}
+
+/// A revision that precedes all changes.
+const START: Revision = Revision::first(0);
+
+fn after(at: Revision) -> Revision {
+    Revision { sub: at.sub + 1, ..at }
+}
+
+impl Store {
+    /// Returns an incremental encoder of the store's current state. This takes about as long as
+    /// copying the leases and users.
+    pub fn snapshot_encoder(&self) -> SnapshotEncoder {
+        let (mut tail, superseded) = (Vec::new(), &self.index.superseded);
+        SnapshotEncoder {
+            format: self.write_tail(&mut tail),
+            revision: self.revision,
+            changes: self.changes.clone(),
+            garbage: superseded.has_garbage(self.changes.compacted).then(|| superseded.clone()),
+            tail,
+            measured: (START, 0, 0),
+            written: None,
+            has_ended: false,
+        }
+    }
+}
+
+impl SnapshotEncoder {
+    /// Does a bounded step of computing the snapshot's size. Returns the total in bytes once it is
+    /// known.
+    pub fn measure(&mut self) -> Option<usize> {
+        for _ in 0..COLLECT_BATCH {
+            let compacted = self.changes.compacted;
+            match self.garbage.as_mut().and_then(|superseded| superseded.pop_garbage(compacted)) {
+                Some((_, version)) if version.is_put() => self.changes.remove(version.at),
+                Some(_) => {}
+                None => {
+                    self.garbage = None;
+                    return self.measure_changes();
+                }
+            }
+        }
+        None
+    }
+
+    fn measure_changes(&mut self) -> Option<usize> {
+        let (last, count, bytes) = &mut self.measured;
+        let before = *count;
+        for (slot, size) in self.changes.slots(after(*last)).take(MEASURE_BATCH) {
+            let at = slot.at();
+            *bytes += varint_len((at.main - last.main) as u64) + varint_len(at.sub as u64);
+            (*last, *count, *bytes) = (at, *count + 1, *bytes + size);
+        }
+        (*count - before < MEASURE_BATCH as u64)
+            .then(|| PREFIX_BYTES + self.head().1 + CHECKSUM_BYTES)
+    }
+
+    /// Returns the snapshot header that precedes the key changes, and the number of bytes from the
+    /// start of that header to the checksum.
+    fn head(&self) -> (Vec<u8>, usize) {
+        let (mut head, (_, count, bytes)) = (Vec::new(), self.measured);
+        put_varint(&mut head, self.revision as u64);
+        put_varint(&mut head, (self.changes.compacted + 1) as u64);
+        put_varint(&mut head, count);
+        let length = head.len() + bytes + self.tail.len();
+        (head, length)
+    }
+
+    /// Appends the next chunk of the snapshot to `out`, or returns false if none is left. `measure`
+    /// must have finished first.
+    pub fn write(&mut self, out: &mut Vec<u8>) -> bool {
+        if self.has_ended {
+            return false;
+        }
+        let from = out.len();
+        let (mut last, checksum) = self.written.unwrap_or_else(|| {
+            let (head, length) = self.head();
+            out.extend([&self.format.magic()[..], &(length as u64).to_le_bytes(), &head].concat());
+            (START, 0)
+        });
+        let is_full = self.changes.scan(after(last), |change| {
+            put_varint(out, (change.at.main - last.main) as u64);
+            put_varint(out, change.at.sub as u64);
+            change.write(out);
+            last = change.at;
+            if out.len() - from < CHUNK_BYTES {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            }
+        });
+        self.has_ended = is_full.is_none();
+        out.extend(if self.has_ended { &self.tail[..] } else { &[] });
+        let checksum = crc32c::crc32c_append(checksum, &out[from..]);
+        out.extend(self.has_ended.then(|| checksum.to_le_bytes()).into_iter().flatten());
+        self.written = Some((last, checksum));
+        true
+    }
+
+    /// Returns an encoder of the same snapshot that starts again from the beginning.
+    #[must_use]
+    pub fn rewound(&self) -> Self {
+        Self { written: None, has_ended: false, ..self.clone() }
+    }
+
+    /// Appends the whole snapshot to `out`, regardless of the chunks already written.
+    pub fn write_all(&self, out: &mut Vec<u8>) {
+        let mut all = self.rewound();
+        let bytes = loop {
+            if let Some(bytes) = all.measure() {
+                break bytes;
+            }
+        };
+        out.reserve(bytes);
+        while all.write(out) {}
+    }
+}

@@ -1,0 +1,114 @@
+//! Creates a new group on disk: a configuration file and a data directory for each process.
+
+use std::path::{Path, PathBuf};
+
+use bytesize::ByteSize;
+use quorate_mvcc::Store;
+use quorate_server::{
+    ClientTls, Config, MemberAddresses, ServerError, clear_unused, create_log, create_log_from,
+};
+
+use crate::to_failure;
+use quorate_cli::command_error::CommandError;
+use quorate_cli::local_cluster_processes::{addresses, parse_settings, random_id};
+
+/// The total number of members that a new cluster can ever have, since member numbers are never
+/// reused. A cluster of three can replace 29.
+const MEMBER_SLOTS: u16 = 32;
+
+/// The settings of a new group on this machine.
+pub(super) struct NewClusterSettings<'a> {
+    pub(super) protocol: &'a str,
+    pub(super) nodes: u16,
+    pub(super) f: Option<u16>,
+    pub(super) port: Option<u16>,
+    pub(super) quota: Option<ByteSize>,
+    pub(super) set: &'a [String],
+    /// The TLS settings for client connections.
+    pub(super) clients: Option<ClientTls>,
+}
+
+/// Checks that the group size is between 1 and 64.
+pub(super) fn check_nodes(nodes: u16) -> Result<(), CommandError> {
+    match nodes {
+        1..=64 => Ok(()),
+        _ => Err(CommandError::usage("a group has between 1 and 64 processes: --nodes 3")),
+    }
+}
+
+/// Returns the path of the configuration file of process `number`.
+pub(super) fn config_path(folder: &Path, number: u16) -> PathBuf {
+    folder.join(format!("p{number}.toml"))
+}
+
+/// Returns the client address of the process that `config` describes, or an empty string if its
+/// member list lacks that process.
+pub(super) fn client_address(config: &Config) -> String {
+    let number = config.process.strip_prefix('p').and_then(|number| number.parse::<usize>().ok());
+    let own = number.and_then(|number| config.members.get(number));
+    own.map(|own| own.clients.clone()).unwrap_or_default()
+}
+
+impl NewClusterSettings<'_> {
+    /// Creates the group in `folder` with a new cluster ID. Every process starts from `store`, or
+    /// empty.
+    pub(super) fn create(
+        &self,
+        folder: &Path,
+        store: Option<&Store>,
+    ) -> Result<Vec<(Config, PathBuf)>, CommandError> {
+        let set = parse_settings(self.set)?;
+        let members = addresses(self.nodes, self.port)?.into_iter();
+        let members: Vec<MemberAddresses> =
+            members.map(|at| MemberAddresses { peers: at.peers, clients: at.clients }).collect();
+        let cluster = random_id()?;
+        let can_change = self.protocol != "multi-paxos";
+        let configs = (0..self.nodes).map(|number| {
+            let config = Config {
+                protocol: self.protocol.into(),
+                process: format!("p{number}"),
+                f: self.f,
+                cluster: format!("{cluster:x}"),
+                data: format!("p{number}").into(),
+                heartbeat: "100ms".into(),
+                election: "1s".into(),
+                quota: self.quota,
+                certificates: None,
+                version: None,
+                fail_sync: None,
+                corrupt_state: None,
+                drop_from: Some(format!("p{number}.cut").into()),
+                set: set.clone(),
+                clients: self.clients.clone(),
+                member_slots: can_change.then_some(MEMBER_SLOTS),
+                initial_members: None,
+                listen: None,
+                service: Default::default(),
+                members: members.clone(),
+            };
+            Ok((config, config_path(folder, number)))
+        });
+        let configs = configs.collect::<Result<Vec<_>, CommandError>>()?;
+        initialise(&configs, folder, store).map_err(|error| to_failure(&error))?;
+        Ok(configs)
+    }
+}
+
+/// Writes all logs first and p0's configuration, which marks the group as existing, last. A group
+/// that exists after a crash therefore has all its logs.
+fn initialise(
+    configs: &[(Config, PathBuf)],
+    folder: &Path,
+    store: Option<&Store>,
+) -> Result<(), ServerError> {
+    let all = configs.iter().map(|(config, _)| config.settings(folder));
+    let all = all.collect::<Result<Vec<_>, ServerError>>()?;
+    for settings in &all {
+        clear_unused(settings)?;
+        match store {
+            Some(store) => create_log_from(settings, store)?,
+            None => create_log(settings)?,
+        }
+    }
+    configs.iter().rev().try_for_each(|(config, at)| config.write(at))
+}

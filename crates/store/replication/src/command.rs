@@ -1,0 +1,76 @@
+//! The payload of the store's log entries: opaque bytes.
+
+use std::fmt;
+use std::sync::Arc;
+
+use quorate_kernel::{Bits, Coded, DecodeError, Domain, Process, Reader, Renamed, Writer};
+use quorate_problems::Payload;
+
+/// Size of a command's header: the originating process and the request token.
+const HEADER_BYTES: usize = 10;
+/// The number of bytes for which a log command gains one more unit of weight, the measure that
+/// bounds messages and logs. That limits a message to about 4 MiB, and trims the log at 32 MiB, or
+/// at 512 MiB while a follower needs it.
+const WEIGHT_BYTES: usize = 4 << 10;
+
+/// An encoded command of the store; empty for a no-op that only marks a log position.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+pub struct LogCommand(pub Arc<[u8]>);
+
+impl fmt::Debug for LogCommand {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str("0x")?;
+        self.0.iter().try_for_each(|byte| write!(out, "{byte:02x}"))
+    }
+}
+
+impl LogCommand {
+    /// Prefixes `command` with the process that proposed it and a token unique within that process.
+    pub fn with_origin(origin: Process, token: u64, command: &[u8]) -> Self {
+        Self([&origin.0.to_le_bytes()[..], &token.to_le_bytes(), command].concat().into())
+    }
+
+    /// Returns the originating process, the token and the command, or `None` if there is no header.
+    pub fn parts(&self) -> Option<(Process, u64, &[u8])> {
+        let (header, command) = self.0.split_first_chunk::<HEADER_BYTES>()?;
+        let (origin, token) = header.split_first_chunk::<2>()?;
+        let (token, _) = token.split_first_chunk::<8>()?;
+        Some((Process(u16::from_le_bytes(*origin)), u64::from_le_bytes(*token), command))
+    }
+}
+
+impl Coded for LogCommand {
+    fn encode(&self, to: &mut Writer<'_>) {
+        to.number(self.0.len() as u64);
+        to.raw(&self.0);
+    }
+
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let length = from.length()?;
+        from.raw(length).map(|bytes| Self(bytes.into()))
+    }
+}
+
+impl Renamed for LogCommand {}
+
+impl Bits for LogCommand {
+    fn bits(&self, _: Domain) -> u32 {
+        u32::try_from(8 * self.0.len() as u64).unwrap_or(u32::MAX)
+    }
+
+    fn flip(&mut self, bit: u32, _: Domain) {
+        let mut bytes = self.0.to_vec();
+        bytes[bit as usize / 8] ^= 1 << (bit % 8);
+        self.0 = bytes.into();
+    }
+}
+
+impl Payload for LogCommand {
+    fn is_in(&self, _: Domain) -> bool {
+        true
+    }
+
+    fn weight(&self) -> usize {
+        1 + self.0.len() / WEIGHT_BYTES
+    }
+}

@@ -1,0 +1,173 @@
+//! The consensus thread: reads the log, waits for admission, and runs the node's event loop.
+//!
+//! The peer links run on this thread too, so their messages need no thread switch and no client
+//! request delays a heartbeat.
+
+mod instrumented_disk;
+
+use std::sync::Arc;
+use std::sync::mpsc::sync_channel;
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use bytes::Bytes;
+use quorate_kernel::{Process, Randomness};
+use quorate_mvcc::Quota;
+use quorate_replication::{LogProtocol, TICK};
+use quorate_runtime::{
+    Application, MessageSink, Node, NodeEvent, PeerLogRegistry, ProcessSetup, RecoveryError,
+    RuntimeRandomness, StopReason, Storage, TickClock, run,
+};
+use quorate_wal::LockedDirectory;
+use tokio::runtime::Handle;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::timeout;
+
+use self::instrumented_disk::InstrumentedDisk;
+use crate::data_dir;
+use crate::kv::{InitialMembers, KvRequest, KvStateMachine};
+use crate::settings::{ServerError, Settings, member_id};
+use crate::shared_state::MemberSharedState;
+
+/// The name of the consensus thread.
+pub(crate) const CONSENSUS_THREAD: &str = "consensus";
+
+/// Time allowed for sending queued messages after the node has stopped.
+const FLUSH_TIMEOUT: Duration = Duration::from_millis(200);
+
+/// The minimum log growth in bytes before a snapshot is written.
+const LOG_GROWTH_MIN: usize = 32 << 20;
+
+/// Sends the node's messages over the transport's links.
+struct TransportSink(Arc<quorate_transport::PeerLinks>);
+
+impl MessageSink for TransportSink {
+    fn send(&mut self, to: Process, message: Bytes) {
+        // The protocols tolerate message loss, so an unsendable message is dropped.
+        let _ = self.0.send(to.0, message);
+    }
+}
+
+/// The one-shot sender that starts the consensus thread's event loop by giving it the peer links.
+/// Dropping it instead ends the thread before any write.
+pub(crate) type ConsensusStartSignal = oneshot::Sender<Arc<quorate_transport::PeerLinks>>;
+
+/// A handle to the thread that runs the node's event loop.
+pub(crate) struct ConsensusThread {
+    pub(crate) thread: JoinHandle<Result<StopReason, ServerError>>,
+    pub(crate) start: ConsensusStartSignal,
+    /// The thread's tokio runtime, on which the links run.
+    pub(crate) runtime: Handle,
+}
+
+/// Spawns the consensus thread and waits until it has read the log. Returns the thread with the
+/// registry of each process's log id and length.
+pub(crate) fn spawn_consensus<L: LogProtocol>(
+    settings: &Settings,
+    setup: ProcessSetup<L>,
+    shared: Arc<MemberSharedState>,
+    (mut events, exit_signal): (mpsc::Receiver<NodeEvent<KvRequest>>, oneshot::Sender<()>),
+) -> Result<(ConsensusThread, Arc<PeerLogRegistry>), ServerError> {
+    let settings = settings.clone();
+    let (ready, is_ready) = sync_channel(1);
+    let (start, started) = oneshot::channel::<Arc<quorate_transport::PeerLinks>>();
+    let token = first_token(&settings)?;
+    let body = move || {
+        // Dropping this sender signals the thread's exit, even after a panic.
+        let _exit_signal = exit_signal;
+        let failed = |damage| ServerError::Recovery(data_dir::log_dir(&settings), damage);
+        let mut kv = KvStateMachine::<L>::new(setup.me, setup.group.n, shared.clone(), token);
+        let read = data_dir::open(&settings).and_then(|disk| {
+            let disk = InstrumentedDisk {
+                disk,
+                marker: settings.fail_sync.clone(),
+                shared: shared.clone(),
+            };
+            let (owner, of) = (data_dir::owner(&settings)?, (&setup.config, setup.group.n));
+            let load = &mut |chunk: &[u8]| kv.load_chunk(setup.me, chunk);
+            let read = Storage::read_loading::<L>(disk, owner, of, load).map_err(failed)?;
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+            Ok((read, runtime.map_err(ServerError::System)?))
+        });
+        let (read, runtime) = match read {
+            Ok(read) => read,
+            Err(failure) => {
+                let _ = ready.send(Err(failure));
+                return Ok(StopReason::Requested);
+            }
+        };
+        let _ = ready.send(Ok((read.logs().clone(), runtime.handle().clone())));
+        let Ok(links) = runtime.block_on(started) else { return Ok(StopReason::Requested) };
+        let mut found =
+            read.open(quorate_wal::Settings::default()).map_err(|damage| match damage {
+                RecoveryError::Log(error) => ServerError::Disk(error),
+                other => failed(other),
+            })?;
+        // An explicit snapshot interval overrides the minimum log growth.
+        if !settings.parameters.iter().any(|(key, _)| key == "snapshot") {
+            found.storage.set_min_log_growth(LOG_GROWTH_MIN);
+        }
+        let member = member_id(settings.cluster, settings.me);
+        if settings.quota_bytes > Quota::BYTES_MAX {
+            tracing::warn!("the quota is taken as 8 GiB: no store can be larger");
+        }
+        let kv = kv.with_quota(Quota { bytes: settings.quota_bytes, member });
+        let kv = kv.with_initial_members(initial_members(&settings));
+        let randomness =
+            RuntimeRandomness::from_entropy(settings.cluster).map_err(ServerError::System)?;
+        let mut node = Node::new(setup, found, randomness, kv).map_err(failed)?;
+        let ended = runtime.block_on(async {
+            let (clock, sink) = (TickClock::new(TICK), &mut TransportSink(links));
+            let ended =
+                run(&mut node, &mut events, sink, clock, |node, _| publish_status(node, &shared));
+            let ended = ended.await;
+            let _ = timeout(FLUSH_TIMEOUT, sink.0.flushed()).await;
+            ended
+        });
+        Ok(ended)
+    };
+    let thread = std::thread::Builder::new().name(CONSENSUS_THREAD.into()).spawn(body);
+    let thread = thread.map_err(ServerError::System)?;
+    let (logs, runtime) =
+        is_ready.recv().map_err(|_| ServerError::Panicked("the event loop"))??;
+    Ok((ConsensusThread { thread, start, runtime }, logs))
+}
+
+/// Returns the initial member list, if membership can change.
+fn initial_members(settings: &Settings) -> Option<InitialMembers> {
+    let member = |at: u16| {
+        let url =
+            |all: &[String], scheme| all.get(usize::from(at)).map(|to| format!("{scheme}://{to}"));
+        let scheme = if settings.client_files.is_some() { "https" } else { "http" };
+        quorate_mvcc::Member {
+            name: format!("p{at}"),
+            peers: url(&settings.peers, "http").into_iter().collect(),
+            clients: url(&settings.clients, scheme).into_iter().collect(),
+            learner: false,
+        }
+    };
+    let own = member(settings.me);
+    Some(InitialMembers {
+        members: (0..settings.initial_members?).map(member).collect(),
+        slots: settings.group.n,
+        own: (own.name, own.clients),
+    })
+}
+
+/// Draws a random first token for this incarnation. Tokens are the sequence numbers that identify
+/// the member's proposed commands.
+fn first_token(settings: &Settings) -> Result<u64, ServerError> {
+    let mut random =
+        RuntimeRandomness::from_entropy(settings.cluster).map_err(ServerError::System)?;
+    Ok((0..2).fold(0, |all, _| all << 32 | u64::from(random.choose(u32::MAX))))
+}
+
+fn publish_status<L: LogProtocol>(
+    node: &mut Node<L, KvStateMachine<L>, InstrumentedDisk<LockedDirectory>>,
+    shared: &MemberSharedState,
+) {
+    let (undecodable, batches) = (node.undecodable(), node.logs().own().batches);
+    let mut known = shared.lock();
+    (known.undecodable, known.batches, known.disk_bytes) =
+        (undecodable, batches, node.disk_bytes());
+}

@@ -1,0 +1,224 @@
+//! The apply queue: protocol outputs that are not yet applied to the store (decision 0043).
+//!
+//! The consensus thread does a bounded amount of work between two commits, and the rest waits here.
+//! An expensive command is applied by another thread to a copy of the store, which then replaces
+//! the store.
+
+use std::collections::VecDeque;
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use quorate_etcd_api::ProposalOutcome;
+use quorate_mvcc::{Command, CommandResult, Error, LONG_WORK, Store};
+use quorate_problems::LogOutput;
+use quorate_replication::{LogCommand, LogProtocol};
+use quorate_runtime::BacklogStatus;
+
+use super::KvStateMachine;
+
+/// The work of applying commands that is allowed between two commits, in bytes-equivalent units
+/// ([`Store::work`]): about 8 ms.
+const APPLY_BUDGET: u64 = 8 * LONG_WORK;
+/// Garbage collection steps per commit; each `WORK_PER_GC_STEP` of applied work adds one.
+const GC_STEPS: u64 = 4;
+const WORK_PER_GC_STEP: u64 = 64 << 10;
+/// The queue size in bytes above which the member drops large messages from the leader
+/// (backpressure).
+const CONGESTED_BYTES: usize = 256 << 20;
+/// When the queue becomes idle, free memory is returned to the system if there were more than this
+/// many collection steps, or the backlog exceeded `TRIM_AFTER_BYTES`.
+const TRIM_AFTER_GC_STEPS: u64 = 64;
+const TRIM_AFTER_BYTES: usize = 32 << 20;
+/// A background command that takes longer than this is logged.
+const SLOW: Duration = Duration::from_millis(500);
+
+/// The name of the threads that apply long commands.
+pub(crate) const APPLY_THREAD: &str = "apply";
+
+/// An expensive command that is being applied on another thread.
+#[derive(Debug)]
+struct BackgroundApply {
+    slot: u64,
+    entry: LogCommand,
+    thread: JoinHandle<(Store, Command, Result<CommandResult, Error>)>,
+}
+
+/// The queue of protocol outputs (mostly committed commands) waiting to be applied to the store,
+/// with the work done since the last commit.
+#[derive(Debug)]
+pub(super) struct ApplyQueue {
+    /// The protocol outputs waiting to be applied to the store, each with the term in which it was
+    /// produced.
+    outputs: VecDeque<(LogOutput<LogCommand>, u64)>,
+    /// The size in bytes of the protocol outputs waiting to be applied. `peak_bytes` is its maximum
+    /// since the queue was last idle.
+    bytes: usize,
+    peak_bytes: usize,
+    job: Option<BackgroundApply>,
+    work: u64,
+    pub(super) budget: u64,
+    /// The number of garbage collection steps since the queue was last idle.
+    gc_steps: u64,
+    has_garbage: bool,
+}
+
+impl Default for ApplyQueue {
+    fn default() -> Self {
+        let (outputs, bytes, peak_bytes, job, work, gc_steps, has_garbage) = Default::default();
+        let budget = APPLY_BUDGET;
+        Self { outputs, bytes, peak_bytes, job, work, budget, gc_steps, has_garbage }
+    }
+}
+
+fn bytes(output: &LogOutput<LogCommand>) -> usize {
+    let command = if let LogOutput::Command { payload, .. } = output { payload.0.len() } else { 0 };
+    size_of_val(output) + command
+}
+
+impl ApplyQueue {
+    /// Returns whether every protocol output has been applied to the store: none is queued or
+    /// running in the background.
+    pub(super) fn is_empty(&self) -> bool {
+        self.outputs.is_empty() && self.job.is_none()
+    }
+
+    pub(super) fn backlog(&self) -> BacklogStatus {
+        match self.job {
+            Some(_) => BacklogStatus::Blocked,
+            None if self.outputs.is_empty() && !self.has_garbage => BacklogStatus::Empty,
+            None => BacklogStatus::Ready,
+        }
+    }
+
+    pub(super) fn is_congested(&self) -> bool {
+        self.bytes > CONGESTED_BYTES
+    }
+
+    /// Renews the budget for applying commands after a commit, by zeroing the work done.
+    pub(super) fn reset_budget(&mut self) {
+        self.work = 0;
+    }
+}
+
+impl<L: LogProtocol> KvStateMachine<L> {
+    /// Queues a protocol output, and applies queued outputs to the store as far as the work budget
+    /// allows.
+    pub(super) fn enqueue(&mut self, output: LogOutput<LogCommand>, term: u64) {
+        self.queue.bytes += bytes(&output);
+        self.queue.peak_bytes = self.queue.peak_bytes.max(self.queue.bytes);
+        self.queue.outputs.push_back((output, term));
+        self.drain(false);
+    }
+
+    /// Applies queued protocol outputs to the store until the work budget is used up or, with
+    /// `all`, until none is left.
+    pub(super) fn drain(&mut self, all: bool) {
+        loop {
+            if let Some(job) = self.queue.job.take_if(|job| all || job.thread.is_finished()) {
+                let ended = job.thread.join().unwrap_or_else(|why| std::panic::resume_unwind(why));
+                let (store, command, answer) = ended;
+                self.shared.replace(store);
+                self.applied_command(job.slot, &job.entry, Some((&command, answer)));
+            }
+            let may = self.queue.job.is_none() && (all || self.queue.work < self.queue.budget);
+            let Some((output, term)) = may.then(|| self.queue.outputs.pop_front()).flatten() else {
+                return;
+            };
+            self.queue.bytes -= bytes(&output);
+            self.queue.work += bytes(&output) as u64;
+            self.apply_output(output, term);
+        }
+    }
+
+    /// Applies queued protocol outputs within the work budget, and collects some of the garbage
+    /// that compactions have left.
+    pub(super) fn work_on_backlog(&mut self) {
+        self.drain(false);
+        let queue = &mut self.queue;
+        if queue.job.is_some() {
+            return;
+        }
+        queue.has_garbage = self.shared.store().has_garbage();
+        for _ in 0..GC_STEPS + queue.work / WORK_PER_GC_STEP {
+            if !queue.has_garbage {
+                break;
+            }
+            queue.has_garbage = self.shared.change(Store::collect_garbage);
+            queue.gc_steps += 1;
+        }
+        if queue.backlog() == BacklogStatus::Empty {
+            let (gc_steps, bytes) = (&mut queue.gc_steps, &mut queue.peak_bytes);
+            let freed = (std::mem::take(gc_steps), std::mem::take(bytes));
+            if freed.0 > TRIM_AFTER_GC_STEPS || freed.1 > TRIM_AFTER_BYTES {
+                queue.outputs.shrink_to_fit();
+                self.shared.request_memory_trim();
+            }
+        }
+    }
+
+    /// Applies a command, or starts applying it on another thread if it is expensive.
+    ///
+    /// # Panics
+    /// If it cannot be decoded, because skipping it would make this member diverge.
+    pub(super) fn apply_command(&mut self, slot: u64, entry: LogCommand) {
+        let length = entry.parts().map_or(entry.0.len(), |(.., command)| command.len());
+        if length == 0 {
+            return self.applied_command(slot, &entry, None);
+        }
+        let command =
+            Command::decode_within(&entry.0, entry.0.len() - length).unwrap_or_else(|_| {
+                panic!(
+                    "command {slot} of the log cannot be decoded. If another member runs a newer \
+                 program, run that here too"
+                )
+            });
+        let applied = self.shared.change(|store| {
+            let work = store.work(&command);
+            (work <= LONG_WORK).then(|| (work, store.apply(&command)))
+        });
+        match applied {
+            Some((work, answer)) => {
+                self.queue.work += work;
+                self.applied_command(slot, &entry, Some((&command, answer)));
+            }
+            None => {
+                let mut store = Store::clone(&self.shared.store());
+                let apply = move || {
+                    let (began, answer) = (Instant::now(), store.apply(&command));
+                    if began.elapsed() > SLOW {
+                        let took = began.elapsed();
+                        tracing::warn!(
+                            slot,
+                            ?took,
+                            "a command on many keys has held up the others"
+                        );
+                    }
+                    (store, command, answer)
+                };
+                let thread = thread::Builder::new().name(APPLY_THREAD.into()).spawn(apply);
+                let thread = thread.expect("the system starts a thread for a long command");
+                self.queue.job = Some(BackgroundApply { slot, entry, thread });
+            }
+        }
+    }
+
+    /// Completes an applied command, and replies to its client if this member proposed it.
+    fn applied_command(
+        &mut self,
+        slot: u64,
+        entry: &LogCommand,
+        done: Option<(&Command, Result<CommandResult, Error>)>,
+    ) {
+        let outcome = done.map(|(command, answer)| {
+            let store = self.shared.store();
+            assert!(store.revision() >= self.revision, "the revision of the store never falls");
+            self.leases.applied(command, &answer, &store, self.leader_term);
+            self.revision = store.revision();
+            ProposalOutcome { result: answer, revision: self.revision, term: self.term }
+        });
+        if let Some((_, token, _)) = entry.parts().filter(|(origin, ..)| *origin == self.me) {
+            self.answer(token, outcome);
+        }
+        self.advance_applied(slot);
+    }
+}

@@ -1,0 +1,160 @@
+//! The state that the event loop shares with the client API and other tasks.
+
+pub(crate) mod leadership;
+pub(crate) mod stalls;
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use quorate_etcd_api::Histogram;
+use quorate_mvcc::Store;
+use tokio::sync::watch;
+
+use self::leadership::LeadershipCounts;
+use self::stalls::StallDetector;
+
+/// A replaced store with at least this many keys is freed on a background thread.
+const BACKGROUND_FREE_KEYS: usize = 1 << 12;
+
+/// The status of a node as of its last commit.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct NodeStatus {
+    /// The term, or the round of the highest ballot.
+    pub term: u64,
+    /// The current leader, if it is known.
+    pub leader: Option<u16>,
+    /// The highest log index that this node knows to be committed.
+    pub commit: u64,
+    /// A log index through which this node has applied every entry to its store.
+    pub applied: u64,
+    /// The index of the last entry in this node's durable log.
+    pub last: u64,
+    /// The logical size of the store in bytes.
+    pub bytes: u64,
+    /// The size of the log on disk in bytes.
+    pub disk_bytes: u64,
+    /// The number of batches ever committed to the log, one fsync each.
+    pub batches: u64,
+    /// The number of applied log slots: commands, no-op entries and configuration changes.
+    pub commands: u64,
+    /// The number of group commits in this incarnation.
+    pub commits: u64,
+    /// The number of received messages that could not be decoded.
+    pub undecodable: u64,
+    /// The number of peers' answers in the corruption check that confirmed this member's store
+    /// hash.
+    pub hash_matches: u64,
+    /// True if this member's state has diverged and no majority shares it; it then stops serving.
+    pub corrupt: bool,
+    /// Bit mask of the processes with a corruption alarm.
+    pub alarmed: u64,
+    /// Bit mask of the processes that vote in the current configuration.
+    pub voters: u64,
+    /// Bit mask of the processes that are non-voting learners in the current configuration.
+    pub learners: u64,
+    /// Bit mask of the processes heard from recently.
+    pub alive: u64,
+    /// True if this member was removed from the group.
+    pub removed: bool,
+    /// The numbers of new terms, new leaders and lost leaders that this node has observed since it
+    /// started.
+    pub leadership: LeadershipCounts,
+}
+
+/// The store, status and metrics that the event loop shares with the client API.
+#[derive(Debug, Default)]
+pub struct MemberSharedState {
+    /// The current store. Readers lock it only to clone the `Arc`, and the event loop for one short
+    /// change.
+    store: Mutex<Arc<Store>>,
+    /// True if much memory was freed since it was last given back to the system.
+    pub(crate) freed_memory: AtomicBool,
+    pub(crate) stalls: StallDetector,
+    revision: watch::Sender<i64>,
+    status: Mutex<NodeStatus>,
+    /// The durations of the log's syncs.
+    pub(crate) syncs: Histogram,
+    /// The number of proposals in flight; `failed` counts those that failed.
+    pub(crate) pending: AtomicU64,
+    pub(crate) failed: AtomicU64,
+}
+
+/// A guard that counts one proposal as in flight until it is dropped.
+#[derive(Debug)]
+pub(crate) struct PendingProposalGuard<'a>(&'a MemberSharedState);
+
+impl Drop for PendingProposalGuard<'_> {
+    fn drop(&mut self) {
+        self.0.pending.fetch_sub(1, Relaxed);
+    }
+}
+
+impl MemberSharedState {
+    /// Creates the shared state with `store` as the initial store.
+    pub fn of(store: Store) -> Self {
+        Self { store: Mutex::new(store.into()), ..Self::default() }
+    }
+
+    /// Returns a point-in-time view of the store. Holding it does not block writers.
+    pub fn store(&self) -> Arc<Store> {
+        self.locked_store().clone()
+    }
+
+    fn locked_store(&self) -> MutexGuard<'_, Arc<Store>> {
+        self.store.lock().expect("no change of the store has stopped in the middle")
+    }
+
+    /// Runs `change` on the shared store under its lock. Readers wait for that, so it must be
+    /// short.
+    pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Store) -> T) -> T {
+        change(Arc::make_mut(&mut self.locked_store()))
+    }
+
+    pub(crate) fn replace(&self, store: Store) {
+        let old = std::mem::replace(&mut *self.locked_store(), store.into());
+        if old.len() >= BACKGROUND_FREE_KEYS {
+            // If no thread can be started, the store is freed here.
+            let _ = std::thread::Builder::new().name("free".into()).spawn(|| drop(old));
+        }
+    }
+
+    pub(crate) fn request_memory_trim(&self) {
+        self.freed_memory.store(true, Relaxed);
+    }
+
+    /// Records that the event loop has handled a tick, and so is not stalled.
+    pub(crate) fn record_tick(&self) {
+        self.stalls.record_tick();
+    }
+
+    /// Changes the store outside the log, to test corruption detection.
+    pub(crate) fn inject_corruption(&self) {
+        let put = quorate_mvcc::Put { key: b"spoiled".to_vec(), ..Default::default() };
+        // A put of a key is never refused.
+        let _ = self.change(|store| store.put(&put));
+    }
+
+    /// Subscribes to the store's current revision.
+    pub(crate) fn revisions(&self) -> watch::Receiver<i64> {
+        self.revision.subscribe()
+    }
+
+    pub(crate) fn publish_revision(&self, revision: i64) {
+        self.revision.send_if_modified(|last| std::mem::replace(last, revision) != revision);
+    }
+
+    /// Counts a proposal as in flight until the guard is dropped.
+    pub(crate) fn track_proposal(&self) -> PendingProposalGuard<'_> {
+        self.pending.fetch_add(1, Relaxed);
+        PendingProposalGuard(self)
+    }
+
+    /// Returns the node's status as of its last commit.
+    pub fn status(&self) -> NodeStatus {
+        *self.lock()
+    }
+
+    pub(crate) fn lock(&self) -> MutexGuard<'_, NodeStatus> {
+        self.status.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,147 @@
+//! Simulated lease holders, one per member, which renew their lease and sometimes abandon it.
+
+use std::time::Duration;
+
+use quorate_etcd_api::{LeaseTtl, ProposalOutcome, Unavailable};
+use quorate_kernel::Process;
+use quorate_mvcc::{Command, CommandResult};
+use quorate_server::KvRequest;
+use tokio::sync::oneshot::error::TryRecvError;
+use tokio::sync::oneshot::{Receiver, channel};
+
+use super::SimulatedProtocol;
+use super::event_loop::{ClusterSimulation, MS, SimEvent};
+use super::sim_member::MemberInput;
+
+/// The time-to-live of a lease, in seconds; `TTL_TICKS` is the same in simulator ticks.
+const TTL: i64 = 1;
+const TTL_TICKS: u64 = 1_000 * MS;
+/// Interval between a member's clock ticks, at which its lease client also acts.
+const POLL_TICKS: u64 = 50 * MS;
+/// The time for which a lease client waits for a reply, in simulator ticks.
+const TIMEOUT_TICKS: u64 = 400 * MS;
+
+/// The cluster version to which some runs upgrade; it enables background checkpoints and chunked
+/// snapshots.
+const VERSION: u16 = 3;
+
+/// The reply that a lease client is waiting for.
+enum AwaitedLeaseReply {
+    Grant(Receiver<Result<ProposalOutcome, Unavailable>>),
+    Renewal(Receiver<Option<LeaseTtl>>),
+}
+
+/// A client that acquires and renews a lease.
+#[derive(Default)]
+pub(crate) struct LeaseClient {
+    /// The number of leases that this client has requested so far.
+    requested: i64,
+    /// The id of the lease that the client holds, and the time until which it is guaranteed to
+    /// live.
+    lease: Option<(i64, u64)>,
+    /// The client's pending grant or renewal request, and the time at which it was sent.
+    awaiting: Option<(AwaitedLeaseReply, u64)>,
+    /// True if the client has stopped renewing its lease.
+    abandons: bool,
+}
+
+impl<L: SimulatedProtocol> ClusterSimulation<L> {
+    /// Gives `p` a clock tick, and lets its client request or renew a lease.
+    pub(crate) fn lease_tick(&mut self, p: Process) -> Result<(), String> {
+        self.schedule(POLL_TICKS, SimEvent::LeaseTick(p));
+        // Every process has a different clock offset.
+        let clock = self.now + u64::from(p.0) * 7_000 * MS;
+        self.post(p, MemberInput::Request(KvRequest::Tick(Duration::from_micros(clock))));
+        self.poll_lease_reply(p)?;
+        self.raise_version(p);
+        let abandons = self.random_below(12) == 0;
+        let now = self.now;
+        let tenant = &mut self.lease_clients[p.index()];
+        tenant.awaiting.take_if(|(_, since)| *since + TIMEOUT_TICKS < now);
+        tenant.abandons |= abandons || self.after_gst;
+        if tenant.abandons && tenant.lease.is_some_and(|(_, until)| until < now) {
+            (tenant.lease, tenant.abandons) = (None, false);
+        }
+        if tenant.awaiting.is_some() || tenant.abandons || self.after_gst {
+            return Ok(());
+        }
+        let (awaiting, request) = match tenant.lease {
+            Some((lease, _)) => {
+                let (to, awaiting) = channel();
+                (AwaitedLeaseReply::Renewal(awaiting), KvRequest::Lease(lease, true, to))
+            }
+            None => {
+                tenant.requested += 1;
+                let id = (i64::from(p.0) + 1) * 1_000 + tenant.requested;
+                let (to, awaiting) = channel();
+                let grant = Command::Grant { id, ttl: TTL };
+                (AwaitedLeaseReply::Grant(awaiting), KvRequest::Propose(grant.encode(), to))
+            }
+        };
+        tenant.awaiting = Some((awaiting, now));
+        self.post(p, MemberInput::Request(request));
+        Ok(())
+    }
+
+    /// Has member `p` propose an upgrade of the cluster version, in runs with an even seed.
+    fn raise_version(&mut self, p: Process) {
+        let version = self.members[p.index()].shared.store().version();
+        if self.seed.is_multiple_of(2) && version < VERSION {
+            let raise = Command::Version(VERSION).encode();
+            self.post(p, MemberInput::Request(KvRequest::Propose(raise, channel().0)));
+        }
+    }
+
+    /// Handles the reply to the lease client of `p`, if it has arrived.
+    fn poll_lease_reply(&mut self, p: Process) -> Result<(), String> {
+        let number = (i64::from(p.0) + 1) * 1_000;
+        let tenant = &mut self.lease_clients[p.index()];
+        let Some((mut awaiting, since)) = tenant.awaiting.take() else { return Ok(()) };
+        match &mut awaiting {
+            AwaitedLeaseReply::Grant(from) => match from.try_recv() {
+                Ok(Ok(ProposalOutcome { result: Ok(CommandResult::Lease(_)), .. })) => {
+                    tenant.lease = Some((number + tenant.requested, since + TTL_TICKS));
+                }
+                Ok(Ok(outcome)) => return Err(format!("a new lease is refused: {outcome:?}")),
+                Err(TryRecvError::Empty) => tenant.awaiting = Some((awaiting, since)),
+                // The lease may still be granted; it is then never renewed.
+                Ok(Err(_)) | Err(TryRecvError::Closed) => {}
+            },
+            AwaitedLeaseReply::Renewal(from) => match (from.try_recv(), &mut tenant.lease) {
+                (Ok(Some(_)), Some((_, until))) => {
+                    *until = since + TTL_TICKS;
+                    self.tally.renewed += 1;
+                }
+                (Ok(None), Some((lease, until))) if *until > self.now => {
+                    return Err(format!("{p} says that lease {lease} has ended, and it lives"));
+                }
+                (Ok(_), lease) => *lease = None,
+                (Err(TryRecvError::Empty), _) => tenant.awaiting = Some((awaiting, since)),
+                (Err(TryRecvError::Closed), _) => {}
+            },
+        }
+        Ok(())
+    }
+
+    /// Checks that no lease expired before the time guaranteed to its client.
+    pub(crate) fn check_expired_leases(&mut self) -> Result<(), String> {
+        let ended = std::mem::take(&mut self.oracle.borrow_mut().ended);
+        for lease in ended {
+            self.tally.ended += 1;
+            let early = self.lease_clients.iter().filter_map(|tenant| tenant.lease);
+            let mut early = early.filter(|(id, until)| *id == lease && *until > self.now);
+            if let Some((_, until)) = early.next() {
+                let until = until / MS;
+                return Err(format!("lease {lease} ends, and was to live until {until} ms"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether all leases are gone from the stores of the members still in the cluster.
+    pub(crate) fn all_leases_expired(&self) -> bool {
+        let lasting = self.remaining();
+        let mut there = self.members.iter().filter(|member| lasting.contains(&member.me));
+        there.all(|member| member.shared.store().leases().count() == 0)
+    }
+}

@@ -1,0 +1,234 @@
+//! A wrapper around the state machine that checks state machine safety across all members.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::rc::Rc;
+
+use bytes::Bytes;
+use quorate_kernel::{InputOf, OutputOf, Process, RecordOf};
+use quorate_mvcc::Command;
+use quorate_problems::LogOutput;
+use quorate_replication::LogCommand;
+use quorate_runtime::{Application, BacklogStatus, SnapshotStream};
+use quorate_server::{KvRequest, KvStateMachine};
+
+use super::{SimulatedProtocol, Tally};
+
+/// An applied log entry: its proposer, the proposer's sequence number and the command; `None` for a
+/// no-op or a membership change.
+type AppliedEntry = Option<(Process, u32, LogCommand)>;
+
+/// The log entries and store states observed across all members and restarts, which must agree slot
+/// by slot.
+#[derive(Default)]
+pub(crate) struct ReplicaAgreementOracle {
+    slots: BTreeMap<u64, AppliedEntry>,
+    /// The store's revision and hash after each log slot, as first reported by any member.
+    states: BTreeMap<u64, (i64, u32)>,
+    /// The ids of expired leases that have not yet been checked for early expiry.
+    pub(crate) ended: Vec<i64>,
+    /// A description of the first violation of state machine safety found, if any.
+    pub(crate) violation: Option<String>,
+    pub(crate) tally: Tally,
+}
+
+impl ReplicaAgreementOracle {
+    fn check_entry(&mut self, me: Process, slot: u64, entry: AppliedEntry) {
+        let before = match self.slots.entry(slot) {
+            Entry::Vacant(vacant) => {
+                vacant.insert(entry);
+                return;
+            }
+            Entry::Occupied(before) => before.into_mut(),
+        };
+        if *before != entry {
+            let label =
+                |entry: &AppliedEntry| entry.as_ref().map(|(client, number, _)| (*client, *number));
+            let text = format!(
+                "{me} applies {:?} in slot {slot}, and another applied {:?}",
+                label(&entry),
+                label(before)
+            );
+            self.violation.get_or_insert(text);
+        }
+    }
+
+    /// Checks that the state of `me` after `slot` equals that of every other process.
+    pub(crate) fn check_state(&mut self, me: Process, slot: u64, state: (i64, u32)) {
+        self.tally.compared += 1;
+        let before = *self.states.entry(slot).or_insert(state);
+        if before != state {
+            let text = format!(
+                "after {slot} commands {me} has revision and hash {state:?}, another had {before:?}"
+            );
+            self.violation.get_or_insert(text);
+        }
+    }
+}
+
+/// The state machine of one simulated member, which reports what it applies to the oracle that
+/// compares all members.
+pub(crate) struct MonitoredStore<L> {
+    me: Process,
+    inner: KvStateMachine<L>,
+    oracle: Rc<RefCell<ReplicaAgreementOracle>>,
+    /// The number of log slots that this member has applied.
+    slot: u64,
+    /// Applied entries that may not be durable yet, since a sole voter applies at once.
+    undurable: Vec<(u64, AppliedEntry)>,
+    /// True after booting, when installed snapshots no longer come from the local disk.
+    pub(crate) booted: bool,
+    /// True if the message being handled is a leader's `InstallSnapshot`.
+    pub(crate) installs: bool,
+}
+
+impl<L: SimulatedProtocol> MonitoredStore<L> {
+    pub(crate) fn new(
+        me: Process,
+        inner: KvStateMachine<L>,
+        oracle: Rc<RefCell<ReplicaAgreementOracle>>,
+    ) -> Self {
+        Self { me, inner, oracle, slot: 0, undurable: Vec::new(), booted: false, installs: false }
+    }
+
+    /// Returns the number of log slots that this member has applied.
+    pub(crate) fn slot(&self) -> u64 {
+        self.slot
+    }
+
+    fn next(&mut self, slot: u64, line: AppliedEntry) {
+        let mut oracle = self.oracle.borrow_mut();
+        if slot != self.slot + 1 {
+            let text = format!("{} applies slot {slot} right after {}", self.me, self.slot);
+            oracle.violation.get_or_insert(text);
+        }
+        self.slot = slot;
+        self.undurable.push((slot, line));
+    }
+
+    fn installed(&mut self, through: u64) {
+        if self.slot < through && self.booted {
+            let tally = &mut self.oracle.borrow_mut().tally;
+            *(if self.installs { &mut tally.installed } else { &mut tally.brought }) += 1;
+        }
+        self.slot = self.slot.max(through);
+    }
+}
+
+impl<L: SimulatedProtocol> Application<L> for MonitoredStore<L> {
+    type Request = KvRequest;
+
+    fn request(&mut self, ask: KvRequest, stable: &L::Stable) -> Option<InputOf<L>> {
+        self.inner.request(ask, stable)
+    }
+
+    fn apply(&mut self, output: OutputOf<L>, state: Option<&L>, stable: &L::Stable) {
+        match &output {
+            LogOutput::Command { slot, client, number, payload } => {
+                self.next(*slot, Some((*client, *number, payload.clone())));
+            }
+            // Slot 0 only announces the initial members.
+            LogOutput::Members { slot: 0, .. } => {}
+            LogOutput::Noop { slot } | LogOutput::Members { slot, .. } => self.next(*slot, None),
+            // The process rejoins with an empty log.
+            LogOutput::Reset { .. } => self.slot = 0,
+            LogOutput::Installed { through, .. } => self.installed(*through),
+            _ => {}
+        }
+        let expires = match &output {
+            LogOutput::Command { payload, .. } => {
+                payload.parts().and_then(|(.., command)| match Command::decode(command) {
+                    Ok(Command::Expire { ids, .. }) => Some(ids),
+                    _ => None,
+                })
+            }
+            _ => None,
+        };
+        let shared = self.inner.shared().clone();
+        let there = |id: &i64| shared.store().lease(*id).is_some();
+        let (is_expiry, ids) = (expires.is_some(), expires.into_iter().flatten());
+        if is_expiry {
+            self.inner.flush();
+        }
+        let before: Vec<i64> = ids.filter(there).collect();
+        self.inner.apply(output, state, stable);
+        if is_expiry {
+            self.inner.flush();
+        }
+        let ended = before.into_iter().filter(|id| !there(id));
+        self.oracle.borrow_mut().ended.extend(ended);
+    }
+
+    fn work(&mut self) {
+        self.inner.work();
+    }
+
+    fn backlog(&self) -> BacklogStatus {
+        self.inner.backlog()
+    }
+
+    fn flush(&mut self) {
+        self.inner.flush();
+    }
+
+    /// Returns the snapshot chunk size: one byte on even-numbered members if chunking is enabled,
+    /// so that even tiny snapshots are chunked.
+    fn chunk_bytes(&self) -> usize {
+        let chunked = self.inner.chunk_bytes() < usize::MAX && self.me.0.is_multiple_of(2);
+        if chunked { 1 } else { self.inner.chunk_bytes() }
+    }
+
+    fn load_chunk(&mut self, from: Process, chunk: &[u8]) -> bool {
+        self.inner.load_chunk(from, chunk)
+    }
+
+    fn abandon_snapshot(&mut self, from: Process) {
+        self.inner.abandon_snapshot(from);
+    }
+
+    fn on_durable(&mut self, state: &L, stable: &L::Stable) {
+        for (slot, line) in self.undurable.drain(..) {
+            self.oracle.borrow_mut().check_entry(self.me, slot, line);
+        }
+        self.inner.on_durable(state, stable);
+    }
+
+    fn on_message(&mut self, from: Process, payload: &[u8]) -> Vec<InputOf<L>> {
+        self.inner.on_message(from, payload)
+    }
+
+    fn poll_message(&mut self) -> Option<(Process, Bytes)> {
+        self.inner.poll_message()
+    }
+
+    fn restore(&mut self, state: &[u8], stable: &L::Stable) -> bool {
+        self.inner.restore(state, stable)
+    }
+
+    fn compacts_log(&self, record: &RecordOf<L>) -> bool {
+        self.inner.compacts_log(record)
+    }
+
+    fn on_compaction(&mut self, stable: &L::Stable) {
+        self.oracle.borrow_mut().tally.checkpoints += 1;
+        self.inner.on_compaction(stable);
+    }
+
+    fn take_snapshot(&mut self) -> Option<Box<dyn SnapshotStream>> {
+        self.inner.take_snapshot()
+    }
+
+    fn replaces_log(&self, is_due: bool) -> bool {
+        self.inner.replaces_log(is_due)
+    }
+
+    fn needs_snapshot(&self, message: &L::Message) -> bool {
+        self.inner.needs_snapshot(message)
+    }
+
+    fn accept_snapshot(&mut self, from: Process, message: &L::Message, state: Bytes) -> bool {
+        self.installs = L::is_install(message);
+        self.inner.accept_snapshot(from, message, state)
+    }
+}

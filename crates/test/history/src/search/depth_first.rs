@@ -1,0 +1,280 @@
+//! Depth-first search for a linearization: Wing and Gong ("Testing and verifying concurrent
+//! objects", JPDC 1993, section 3) with Lowe's memoisation ("Testing for linearizability", CCPE
+//! 2017, section 3), which explores each pair of a state and a set of linearized operations once.
+//!
+//! The linearized set is stored as its complement among the operations invoked before the earliest
+//! completion not yet linearized. A cache entry therefore grows with the concurrency, not with the
+//! length of the history.
+
+use super::specification::{
+    IndeterminateOperationClass, Limits, LinearizationFailurePoint, LinearizationOutcome,
+    RealTimeInterval, SequentialSpecification, StopReason, UNOBSERVED_STATE, indeterminate_classes,
+};
+use super::visited_configurations::VisitedConfigurations;
+
+/// The number of search configurations explored between two checks of the time and memory limits.
+const LIMIT_CHECK_INTERVAL: u64 = 64;
+/// The number of concurrent operations above which the search checks its time and memory limits at
+/// every step.
+const HIGH_CONCURRENCY: usize = 1000;
+
+/// Searches depth-first for a linearization, and adds the number of configurations explored to
+/// `configurations`.
+pub(crate) fn search_depth_first(
+    object: &mut dyn SequentialSpecification,
+    intervals: &[RealTimeInterval],
+    limits: Limits,
+    configurations: &mut u64,
+) -> LinearizationOutcome {
+    let mut search = DepthFirstSearch::new(object, intervals);
+    let outcome = search.run(limits);
+    *configurations += search.explored;
+    outcome
+}
+
+#[derive(Clone, Copy)]
+enum LinearizationChoice {
+    Completed(u32),
+    Indeterminate(u32),
+}
+
+struct SearchStackFrame {
+    choice: LinearizationChoice,
+    state: u32,
+    base: usize,
+}
+
+struct DepthFirstSearch<'s> {
+    object: &'s mut dyn SequentialSpecification,
+    pending: UnlinearizedEventList,
+    classes: Vec<IndeterminateOperationClass>,
+    visited: VisitedConfigurations,
+    /// The untried choices of the operation to linearize next, each with its resulting state, for
+    /// all configurations on the search stack. Those of the current one start at `base`.
+    choices: Vec<(LinearizationChoice, u32)>,
+    frames: Vec<SearchStackFrame>,
+    base: usize,
+    explored: u64,
+    failure: LinearizationFailurePoint,
+    /// A reusable buffer for the operations that can be linearized next.
+    candidates: Vec<u32>,
+    next: Vec<u32>,
+    key: Vec<u32>,
+}
+
+impl<'s> DepthFirstSearch<'s> {
+    fn new(object: &'s mut dyn SequentialSpecification, intervals: &[RealTimeInterval]) -> Self {
+        let classes = indeterminate_classes(object, intervals);
+        Self {
+            object,
+            pending: UnlinearizedEventList::new(intervals),
+            classes,
+            visited: VisitedConfigurations::default(),
+            choices: Vec::new(),
+            frames: Vec::new(),
+            base: 0,
+            explored: 0,
+            failure: LinearizationFailurePoint::default(),
+            candidates: Vec::new(),
+            next: Vec::new(),
+            key: Vec::new(),
+        }
+    }
+
+    fn run(&mut self, limits: Limits) -> LinearizationOutcome {
+        let mut state = self.object.initial_state();
+        loop {
+            if self.pending.is_done() {
+                return LinearizationOutcome::Linearizable(self.order());
+            }
+            self.explored += 1;
+            if (self.explored % LIMIT_CHECK_INTERVAL == 1
+                || self.candidates.len() > HIGH_CONCURRENCY)
+                && let Some(limit_reached) = self.limit_reached(limits)
+            {
+                return LinearizationOutcome::Stopped(limit_reached);
+            }
+            self.expand(state);
+            loop {
+                if self.choices.len() > self.base
+                    && let Some((choice, next)) = self.choices.pop()
+                {
+                    self.frames.push(SearchStackFrame { choice, state, base: self.base });
+                    self.base = self.choices.len();
+                    self.linearize(choice);
+                    state = next;
+                    break;
+                }
+                let Some(frame) = self.frames.pop() else {
+                    return LinearizationOutcome::NotLinearizable(std::mem::take(
+                        &mut self.failure,
+                    ));
+                };
+                self.undo(frame.choice);
+                (state, self.base) = (frame.state, frame.base);
+            }
+        }
+    }
+
+    fn limit_reached(&self, limits: Limits) -> Option<StopReason> {
+        let stack = self.choices.capacity() * size_of::<(LinearizationChoice, u32)>()
+            + self.frames.capacity() * size_of::<SearchStackFrame>();
+        let held = stack + self.visited.bytes() + self.pending.bytes() + self.object.bytes();
+        limits.exceeded(self.explored, held)
+    }
+
+    /// Pushes each operation that can be linearized next from `state` as a choice, unless this
+    /// search configuration has been visited before.
+    fn expand(&mut self, state: u32) {
+        let (first, limit) = self.pending.candidates(&mut self.candidates);
+        // An indeterminate operation takes effect only just before it is observed, so the next
+        // operation must not overwrite it.
+        let must_observe = matches!(
+            self.frames.last(),
+            Some(SearchStackFrame { choice: LinearizationChoice::Indeterminate(_), .. })
+        );
+        self.key.clear();
+        self.key.extend([state, first << 1 | u32::from(must_observe)]);
+        self.key.extend(&self.candidates);
+        if !self.visited.insert(&self.key, &self.classes, limit) {
+            return;
+        }
+        self.failure.record(limit, state);
+        for (number, class) in self.classes.iter().enumerate() {
+            if class.matters_until < limit {
+                continue;
+            }
+            let Some(operation) = class.next(limit) else { continue };
+            if must_observe && self.object.overwrites(operation) {
+                continue;
+            }
+            self.next.clear();
+            self.object.step(state, operation, &mut self.next);
+            let fresh = self.next.iter().filter(|next| **next != state);
+            self.choices.extend(
+                fresh.map(|next| (LinearizationChoice::Indeterminate(number as u32), *next)),
+            );
+        }
+        for operation in self.candidates.iter().rev() {
+            if must_observe && self.object.overwrites(*operation) {
+                continue;
+            }
+            self.next.clear();
+            self.object.step(state, *operation, &mut self.next);
+            if self.next == [state] && self.object.is_read_only(*operation) {
+                // A legal read-only operation can be linearized at once without losing solutions.
+                self.choices.truncate(self.base);
+                self.choices.push((LinearizationChoice::Completed(*operation), state));
+                return;
+            }
+            self.choices.extend(
+                self.next.iter().map(|next| (LinearizationChoice::Completed(*operation), *next)),
+            );
+        }
+        // Choices are popped from the end, so those that lead to an unobservable state are tried
+        // last.
+        self.choices[self.base..].sort_by_key(|(_, next)| *next != UNOBSERVED_STATE);
+    }
+
+    fn linearize(&mut self, choice: LinearizationChoice) {
+        match choice {
+            LinearizationChoice::Completed(operation) => self.pending.linearize(operation),
+            LinearizationChoice::Indeterminate(class) => self.classes[class as usize].used += 1,
+        }
+    }
+
+    fn undo(&mut self, choice: LinearizationChoice) {
+        match choice {
+            LinearizationChoice::Completed(operation) => self.pending.undo(operation),
+            LinearizationChoice::Indeterminate(class) => self.classes[class as usize].used -= 1,
+        }
+    }
+
+    fn order(&self) -> Vec<u32> {
+        let mut used = vec![0; self.classes.len()];
+        let one = |frame: &SearchStackFrame| match frame.choice {
+            LinearizationChoice::Completed(operation) => operation,
+            LinearizationChoice::Indeterminate(class) => {
+                let class = class as usize;
+                used[class] += 1;
+                self.classes[class].operations[used[class] - 1]
+            }
+        };
+        self.frames.iter().map(one).collect()
+    }
+}
+
+/// The invocations and completions of the operations not yet linearized, as a doubly linked list.
+/// Removals are undone in constant time, in reverse order.
+struct UnlinearizedEventList {
+    /// For each event: its operation, its event index, and whether it is a completion. Entry 0 is
+    /// the sentinel.
+    events: Vec<(u32, u32, bool)>,
+    after: Vec<u32>,
+    before: Vec<u32>,
+    /// For each operation, the list nodes of its invocation and its completion.
+    event_nodes: Vec<(u32, u32)>,
+}
+
+impl UnlinearizedEventList {
+    fn new(intervals: &[RealTimeInterval]) -> Self {
+        let mut events = vec![(0, 0, false)];
+        for (operation, span) in intervals.iter().enumerate() {
+            if let Some(returned) = span.returned {
+                events.push((operation as u32, span.invoked, false));
+                events.push((operation as u32, returned, true));
+            }
+        }
+        events[1..].sort_unstable_by_key(|(_, position, _)| *position);
+        let count = events.len() as u32;
+        let mut of = vec![(0, 0); intervals.len()];
+        for (at, (operation, _, is_completion)) in events.iter().enumerate().skip(1) {
+            let of = &mut of[*operation as usize];
+            *(if *is_completion { &mut of.1 } else { &mut of.0 }) = at as u32;
+        }
+        let after = (0..count).map(|at| (at + 1) % count).collect();
+        let before = (0..count).map(|at| (at + count - 1) % count).collect();
+        Self { events, after, before, event_nodes: of }
+    }
+
+    fn is_done(&self) -> bool {
+        self.after[0] == 0
+    }
+
+    /// Collects the operations that can be linearized next: those invoked before the earliest
+    /// remaining completion. Returns the operation and the event index of that completion.
+    fn candidates(&self, candidates: &mut Vec<u32>) -> (u32, u32) {
+        candidates.clear();
+        let mut at = self.after[0];
+        loop {
+            let (operation, position, is_completion) = self.events[at as usize];
+            if is_completion {
+                return (operation, position);
+            }
+            candidates.push(operation);
+            at = self.after[at as usize];
+        }
+    }
+
+    fn linearize(&mut self, operation: u32) {
+        let (invocation, completion) = self.event_nodes[operation as usize];
+        for at in [invocation, completion] {
+            let (before, after) = (self.before[at as usize], self.after[at as usize]);
+            self.after[before as usize] = after;
+            self.before[after as usize] = before;
+        }
+    }
+
+    fn undo(&mut self, operation: u32) {
+        let (invocation, completion) = self.event_nodes[operation as usize];
+        for at in [completion, invocation] {
+            let (before, after) = (self.before[at as usize], self.after[at as usize]);
+            self.after[before as usize] = at;
+            self.before[after as usize] = at;
+        }
+    }
+
+    fn bytes(&self) -> usize {
+        self.events.len() * (size_of::<(u32, u32, bool)>() + 16)
+    }
+}

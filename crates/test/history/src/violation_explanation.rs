@@ -1,0 +1,231 @@
+//! Explains a linearizability violation in one sentence.
+
+use std::fmt::Display;
+
+use crate::abbreviate::abbreviate;
+use crate::history::{History, Operation};
+use crate::linearizability::{ViolationWitness, WitnessMinimality};
+use crate::object_type::ObjectType;
+use crate::value::Value;
+use crate::value_shapes::{observed_values, written_values};
+
+impl ViolationWitness {
+    /// Returns a sentence, without a final full stop, that explains why the history is not
+    /// linearizable.
+    #[must_use]
+    pub fn reason(&self, history: &History) -> String {
+        let explainer = ViolationExplainer { witness: self, history };
+        let first_failure = self.first_failure.and_then(|at| history.operations.get(at));
+        let shown = self.operations.iter().filter_map(|at| history.operations.get(*at));
+        shown
+            .chain(first_failure)
+            .find_map(|one| {
+                explainer.explain_unwritten_value(one).or_else(|| explainer.explain_duplicate(one))
+            })
+            .or_else(|| explainer.explain_lock_counts(first_failure?))
+            .or_else(|| explainer.explain_misplaced_element())
+            .or_else(|| explainer.explain_possible_states(first_failure?))
+            .unwrap_or_else(|| "no linearization explains all results".into())
+    }
+
+    /// Returns a sentence that states whether the reported operations are a violation on their own,
+    /// and under which assumption.
+    #[must_use]
+    pub fn minimality_note(&self, history: &History) -> String {
+        let line = |at: &usize| history.operations.get(*at).map_or(0, |one| one.line);
+        match &self.minimality {
+            WitnessMinimality::Minimal => "these operations are a minimal violation".into(),
+            WitnessMinimality::Sufficient => {
+                "these operations are a violation, perhaps not a minimal one".into()
+            }
+            WitnessMinimality::SufficientSince(at) => {
+                format!("these operations are a violation whatever preceded line {}", line(at))
+            }
+            WitnessMinimality::RecentOnly => {
+                "these are only the last operations before the violation".into()
+            }
+        }
+    }
+}
+
+struct ViolationExplainer<'r> {
+    witness: &'r ViolationWitness,
+    history: &'r History,
+}
+
+impl ViolationExplainer<'_> {
+    fn same_key(&self, one: &&Operation) -> bool {
+        one.key == self.witness.key
+    }
+
+    /// Explains a read of a value whose write had not been invoked when the read completed.
+    fn explain_unwritten_value(&self, one: &Operation) -> Option<String> {
+        let object = self.history.object;
+        let returned = one.returned?;
+        for (key, value) in observed_values(object, one) {
+            let text = short(value);
+            let wrote = |other: &&Operation| written_values(other).contains(&(key, value));
+            let mut writes = self.history.operations.iter().filter(wrote);
+            if writes.clone().any(|write| write.invoked < returned) {
+                continue;
+            }
+            let in_time = |write: &&Operation| wrote(write) && write.invoked < returned;
+            let failed = self.history.failed.iter().find(in_time);
+            let why = match (failed, writes.next()) {
+                (Some(failed), _) => format!(
+                    "{text} was written only in line {}, which is marked as failed. An operation \
+                     that timed out must be marked as info: it may take effect",
+                    failed.line
+                ),
+                (None, Some(later)) => format!(
+                    "no write of {text} had been invoked by then; the first is in line {}",
+                    later.line
+                ),
+                (None, None) => format!("no operation wrote {text}"),
+            };
+            return Some(format!("{}: {why}", describe_operation(one)));
+        }
+        None
+    }
+
+    /// Explains a read of a set that contains an element twice.
+    fn explain_duplicate(&self, one: &Operation) -> Option<String> {
+        let Some(Value::List(all) | Value::Set(all)) = &one.call.output else { return None };
+        let mut seen = std::collections::BTreeSet::new();
+        let twice = all
+            .iter()
+            .find(|value| self.history.object == ObjectType::Set && !seen.insert(*value))?;
+        Some(format!("{}: the set has {} twice", describe_operation(one), short(twice)))
+    }
+
+    /// Explains a lock that was acquired more often than its releases allow, or conversely.
+    fn explain_lock_counts(&self, first_failure: &Operation) -> Option<String> {
+        let what = match self.history.object {
+            ObjectType::Lock | ObjectType::OwnedLock | ObjectType::FencedLock => "the lock",
+            _ => return None,
+        };
+        let until = first_failure.returned?;
+        let count = |name: &str, is: fn(&Operation, u32) -> bool| {
+            let of =
+                |one: &&Operation| self.same_key(one) && one.call.name == name && is(one, until);
+            self.history.operations.iter().filter(of).count()
+        };
+        let completed = |one: &Operation, until| one.returned.is_some_and(|at| at <= until);
+        let invoked = |one: &Operation, until| one.invoked < until;
+        let (acquired, to_release) = (count("acquire", completed), count("release", invoked));
+        let (released, to_acquire) = (count("release", completed), count("acquire", invoked));
+        let line = first_failure.line;
+        if acquired > to_release + 1 {
+            return Some(format!(
+                "by line {line}, {what} was acquired {}, but {}",
+                times(acquired),
+                requests(to_release, "release"),
+            ));
+        }
+        (released > to_acquire).then(|| {
+            format!(
+                "by line {line}, {what} was released {}, but {}",
+                times(released),
+                requests(to_acquire, "acquire"),
+            )
+        })
+    }
+
+    /// Explains an element that is missing from a set or a queue, or dequeued out of order.
+    fn explain_misplaced_element(&self) -> Option<String> {
+        let (all, object) = (&self.history.operations, self.history.object);
+        let shown = || self.witness.operations.iter().filter_map(|at| all.get(*at));
+        let is = |one: &Operation, name: &str| self.same_key(&one) && one.call.name == name;
+        let before = |one: &Operation, other: &Operation| {
+            one.returned.is_some_and(|position| position < other.invoked)
+        };
+        // Whether no operation can have removed the element of `put` before `until` completed.
+        let stays = |put: &Operation, until: &Operation| {
+            let takes = |one: &Operation| {
+                is(one, "remove") && one.call.input == put.call.input
+                    || is(one, "dequeue") && one.may_have_returned(&put.call.input)
+            };
+            !all.iter().any(|one| takes(one) && !before(until, one))
+        };
+        let explain = |put: &Operation, one: &Operation| {
+            let (value, line) = (short(&put.call.input), put.line);
+            let found = one.call.output.as_ref()?;
+            let is_other = |other: &Operation| is(other, "enqueue") && other.call.input == *found;
+            let what = match (object, found) {
+                (ObjectType::Set, Value::List(all) | Value::Set(all)) if is(one, "read") => (!all
+                    .contains(&put.call.input))
+                .then(|| format!("{value} is missing, though it was added in line {line}")),
+                (ObjectType::Queue | ObjectType::Bag, Value::Nil) if is(one, "dequeue") => {
+                    Some(format!("empty result, but {value} of line {line} was still queued"))
+                }
+                (ObjectType::Queue, _) if is(one, "dequeue") => {
+                    let mut others = all.iter().filter(|other| is_other(other));
+                    others.all(|other| before(put, other)).then(|| {
+                        format!("{value} of line {line} was enqueued earlier and not dequeued")
+                    })
+                }
+                _ => None,
+            };
+            let what = what.filter(|_| before(put, one) && stays(put, one))?;
+            Some(format!("line {} (process {}): {what}", one.line, one.process))
+        };
+        let mut puts = shown().filter(|put| is(put, "add") || is(put, "enqueue"));
+        puts.find_map(|put| shown().find_map(|one| explain(put, one)))
+    }
+
+    /// Names up to three states that the object could have been in when the failing operation
+    /// completed.
+    fn explain_possible_states(&self, first_failure: &Operation) -> Option<String> {
+        let states = &self.witness.states;
+        let [first, rest @ ..] = &states[..] else { return None };
+        let mut text = short(first);
+        let shown = rest.len().min(2);
+        for (at, state) in rest[..shown].iter().enumerate() {
+            text.push_str(if at + 1 == rest.len() { " or " } else { ", " });
+            text.push_str(&short(state));
+        }
+        let only = if rest.len() > shown { "" } else { "only " };
+        let (object, verb) = match self.history.object {
+            ObjectType::Lock
+            | ObjectType::OwnedLock
+            | ObjectType::ReentrantLock
+            | ObjectType::FencedLock => ("the lock", "be"),
+            ObjectType::Semaphore => ("the semaphore", "have"),
+            ObjectType::Queue | ObjectType::Bag => ("the queue", "hold"),
+            ObjectType::Stack => ("the stack", "hold"),
+            ObjectType::Set => ("the set", "hold"),
+            ObjectType::Counter | ObjectType::FetchAndAdd => ("the counter", "be"),
+            ObjectType::Log => ("the list", "hold"),
+            ObjectType::Kv | ObjectType::Etcd => ("the store", "hold"),
+            _ => ("the register", "hold"),
+        };
+        let but = if only.is_empty() { " or others then, but not that" } else { " then" };
+        Some(format!(
+            "{}: {object} could {only}{verb} {text}{but}",
+            describe_operation(first_failure)
+        ))
+    }
+}
+
+/// The maximum length of a value in a message, in characters.
+const MAX_VALUE_CHARS: usize = 60;
+
+fn short(value: &impl Display) -> String {
+    abbreviate(&value.to_string(), MAX_VALUE_CHARS).into_owned()
+}
+
+fn describe_operation(one: &Operation) -> String {
+    format!("line {} (process {}, {})", one.line, one.process, short(&one.call))
+}
+
+fn times(count: usize) -> String {
+    if count == 1 { "once".into() } else { format!("{count} times") }
+}
+
+fn requests(count: usize, verb: &str) -> String {
+    match count {
+        0 => format!("no {verb} was invoked"),
+        1 => format!("only one {verb} was invoked"),
+        _ => format!("only {count} {verb}s were invoked"),
+    }
+}

@@ -1,0 +1,171 @@
+//! Runs one fault injection scenario, from starting an empty cluster to reporting the verdict.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::time::sleep;
+
+use crate::client::EtcdNodeClient;
+use crate::cluster::{ClusterSpec, TestCluster};
+use crate::history::{HistoryRecorder, RecordedOp, longest_write_gap};
+use crate::lock_workload::LockWorkload;
+use crate::nemesis::Nemesis;
+use crate::register_workload::{RegisterWorkload, read_all};
+use crate::report::ScenarioReport;
+use crate::scenarios::{FaultKind, FaultScenario};
+use crate::verdict::{FINAL_TIMEOUT, Verdict, acknowledged};
+use crate::watch_workload::WatchWorkload;
+
+/// The time for which clients run before the first fault. `COOL_DOWN` is the time for which they
+/// run after the last.
+const WARM_UP: Duration = Duration::from_secs(1);
+const COOL_DOWN: Duration = Duration::from_secs(1);
+/// The id of the first client that does the final reads.
+const FINAL_READER: u32 = 100;
+
+/// The options for running one fault injection scenario: the cluster, the duration and the seed.
+#[derive(Clone, Debug)]
+pub(crate) struct ScenarioRunOptions {
+    pub(crate) spec: ClusterSpec,
+    pub(crate) seconds: u64,
+    pub(crate) seed: u64,
+    pub(crate) number: u32,
+    /// The directory for the nodes' log output if a check fails.
+    pub(crate) keep: Option<std::path::PathBuf>,
+}
+
+/// Runs a fault injection scenario on a fresh cluster and returns its report.
+pub(crate) async fn run_scenario(
+    scenario: FaultScenario,
+    options: &ScenarioRunOptions,
+) -> ScenarioReport {
+    let began = Instant::now();
+    let mut report = ScenarioReport::new(scenario, &options.spec, options.seed);
+    if let Err(why) = run_on_cluster(scenario, options, &mut report).await {
+        report.verdict.violations.push(why);
+    }
+    report.seconds = began.elapsed().as_secs_f64();
+    report
+}
+
+/// A workload that runs alongside the register clients.
+enum WatchOrLockWorkload {
+    None,
+    Watch(WatchWorkload),
+    Lock(LockWorkload),
+}
+
+impl WatchOrLockWorkload {
+    /// Stops the workload and checks its history. Returns the violations and a summary.
+    async fn end(self, done: &[RecordedOp]) -> Result<(Vec<String>, Option<String>), String> {
+        match self {
+            Self::None => Ok((Vec::new(), None)),
+            Self::Watch(watching) => watching.end(done).await,
+            Self::Lock(locking) => locking.end().await,
+        }
+    }
+}
+
+async fn run_on_cluster(
+    scenario: FaultScenario,
+    options: &ScenarioRunOptions,
+    report: &mut ScenarioReport,
+) -> Result<(), String> {
+    let mut group = TestCluster::make(options.spec.clone(), options.number)?;
+    group.start_all()?;
+    let all: Vec<u16> = (0..options.spec.n).collect();
+    let mut nemesis = Nemesis::new(group, options.seed);
+    nemesis.wait_until_serving(&all).await?;
+    let endpoints = nemesis.cluster.endpoints();
+    let extra = match scenario.kind {
+        FaultKind::Watches => {
+            WatchOrLockWorkload::Watch(WatchWorkload::start(&endpoints, options.seed))
+        }
+        FaultKind::Locks => {
+            WatchOrLockWorkload::Lock(LockWorkload::start(&endpoints, options.seed))
+        }
+        _ => WatchOrLockWorkload::None,
+    };
+    let load = RegisterWorkload::start(&endpoints, options.seed);
+    nemesis.history = load.history.clone();
+    let from = Instant::now();
+    sleep(WARM_UP).await;
+    nemesis.until = Instant::now() + Duration::from_secs(options.seconds);
+    let injected = scenario.kind.inject(&mut nemesis).await;
+    let ended = finish(&mut nemesis, load, &all, injected.is_ok()).await;
+    let done = nemesis.history.all();
+    report.record_statistics(
+        &nemesis,
+        &done,
+        longest_write_gap(&done, from, Instant::now() - COOL_DOWN),
+    );
+    report.verdict.check_history(&done);
+    if ended.is_ok() {
+        let compacts = matches!(extra, WatchOrLockWorkload::Watch(_));
+        match extra.end(&done).await {
+            Ok((violations, note)) => {
+                report.verdict.add_violations(violations);
+                report.notes.extend(note);
+            }
+            Err(why) => report.verdict.inconclusive.push(why),
+        }
+        check_nodes(&nemesis, &done, compacts, &mut report.verdict).await;
+    }
+    if let (false, Some(folder)) = (injected.is_ok() && report.holds(), &options.keep) {
+        nemesis.cluster.keep_logs(&folder.join(scenario.name))?;
+    }
+    injected.and(ended)
+}
+
+/// Heals all faults, waits until every node responds, stops the load, and reads every key through
+/// each node. If the injection failed (`injected` is false), only stops the load and returns an
+/// error.
+async fn finish(
+    nemesis: &mut Nemesis,
+    load: RegisterWorkload,
+    all: &[u16],
+    injected: bool,
+) -> Result<(), String> {
+    let healed = if injected { nemesis.heal(None) } else { Ok(()) };
+    let answered = match &healed {
+        Ok(()) if injected => nemesis.wait_until_serving(all).await,
+        _ => Ok(()),
+    };
+    sleep(COOL_DOWN).await;
+    let record: Arc<HistoryRecorder> = load.end().await;
+    healed.and(answered)?;
+    if !injected {
+        return Err("the final checks were skipped".into());
+    }
+    for (node, endpoint) in (0..).zip(nemesis.cluster.endpoints()) {
+        let known = EtcdNodeClient::connect(&endpoint, FINAL_TIMEOUT).await?;
+        let read = read_all(&known, FINAL_READER + node, &record).await;
+        read.map_err(|why| format!("p{node} does not answer in the end: {why:?}"))?;
+    }
+    Ok(())
+}
+
+/// Compares the nodes with each other and with the acknowledged writes. A compacted history was
+/// already checked by the watch workload.
+async fn check_nodes(
+    nemesis: &Nemesis,
+    done: &[RecordedOp],
+    compacted: bool,
+    verdict: &mut Verdict,
+) {
+    let mut nodes = Vec::new();
+    for (number, endpoint) in (0..).zip(nemesis.cluster.endpoints()) {
+        match EtcdNodeClient::connect(&endpoint, FINAL_TIMEOUT).await {
+            Ok(node) => nodes.push((number, node)),
+            Err(why) => verdict.inconclusive.push(format!("p{number} {why}")),
+        }
+    }
+    verdict.check_hashes(&nodes).await;
+    // The hashes are equal, so checking one node covers all.
+    if let Some((_, node)) = nodes.first().filter(|_| !compacted) {
+        verdict.check_durability(done, node).await;
+    }
+    if acknowledged(done).next().is_none() {
+        verdict.inconclusive.push("no write was acknowledged: nothing was tested".into());
+    }
+}
