@@ -1,6 +1,6 @@
 //! Runs the benchmark's models through Quorate's checker.
 
-use quorate_checker::Progress;
+use quorate_checker::SearchProgress;
 use quorate_checker::network::{SearchFindings, explore};
 
 use crate::Counts;
@@ -9,9 +9,9 @@ use crate::models::{register, two_phase};
 
 pub(crate) fn search(model: &str, size: u16) -> Option<Counts> {
     let found = match model {
-        "two-phase" => explore(&two_phase::question(size), 1, &Progress::default()),
+        "two-phase" => explore(&two_phase::question(size), 1, &SearchProgress::default()),
         "paxos-register" => {
-            explore(&register::question::<Paxos>(&3, size, false), 1, &Progress::default())
+            explore(&register::question::<Paxos>(&3, size, false), 1, &SearchProgress::default())
         }
         _ => return None,
     };

@@ -158,7 +158,7 @@ pub(crate) fn model(clients: usize) -> ActorModel<RegisterActor<Server>, (), His
         .actors((0..SERVERS).map(server))
         .actors((0..clients).map(client))
         .init_network(Network::new_unordered_nonduplicating([]))
-        .state_properties(Expectation::Always, "linearizable", |_, state| {
+        .property(Expectation::Always, "linearizable", |_, state| {
             state.history.serialized_history().is_some()
         })
         .record_msg_in(RegisterMsg::record_returns)

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use stateright::{Model, StateProperty};
+use stateright::{Model, Property};
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum ParticipantState {
@@ -106,8 +106,8 @@ impl Model for TwoPhaseCommit {
         Some(next)
     }
 
-    fn properties(&self) -> Vec<StateProperty<Self>> {
-        vec![StateProperty::always("agreement", |_, state: &State| {
+    fn properties(&self) -> Vec<Property<Self>> {
+        vec![Property::always("agreement", |_, state: &State| {
             let any = |wanted| state.resources.contains(&wanted);
             !(any(ParticipantState::Committed) && any(ParticipantState::Aborted))
         })]

@@ -1,7 +1,7 @@
 //! Drives OmniPaxos with its in-memory storage.
 
 use omnipaxos::messages::Message;
-use omnipaxos::util::ObservedKafkaEntry;
+use omnipaxos::util::LogEntry;
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 use omnipaxos_storage::memory_storage::MemoryStorage;
 
@@ -36,7 +36,7 @@ impl<const N: usize, const READ: bool> Omni<N, READ> {
             return;
         }
         for entry in node.machine.read_decided_suffix(node.applied as usize).unwrap_or_default() {
-            if let ObservedKafkaEntry::Decided(payload) = entry {
+            if let LogEntry::Decided(payload) = entry {
                 node.applied += 1;
                 node.last = payload;
             }

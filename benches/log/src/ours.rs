@@ -7,7 +7,7 @@ use quorate_kernel::{
     Annotations, Context, Domain, Effects, Group, Process, Protocol, Randomness, Setup, Value,
     engine,
 };
-use quorate_problems::{Applied, Call, ReplicatedLog};
+use quorate_problems::{LogOutput, LogRequest, ReplicatedLog};
 use quorate_protocols::log::{multi_paxos, raft};
 
 use crate::bytes::Bytes;
@@ -117,7 +117,7 @@ impl<const N: usize, M: BenchedProtocol<N>> BenchedLog<N> for Ours<N, M> {
     fn propose(&mut self, payload: Bytes<N>) {
         self.step(Process(0), |machine, cx| {
             if let Some(machine) = machine {
-                machine.on_input(Call::Write(payload), cx);
+                machine.on_input(LogRequest::Write(payload), cx);
             }
         });
     }
@@ -129,7 +129,7 @@ impl<const N: usize, M: BenchedProtocol<N>> BenchedLog<N> for Ours<N, M> {
         let node = &mut *self.nodes[process].borrow_mut();
         let Ok(mut released) = node.effects.store(|_| Ok::<(), Infallible>(()));
         for output in released.outputs() {
-            if let Applied::Command { payload, .. } = output {
+            if let LogOutput::Command { payload, .. } = output {
                 node.applied += 1;
                 node.last = payload;
             }

@@ -12,7 +12,7 @@ use quorate_wal::{Disk, Wal};
 const FILE_PARTS: u8 = 0;
 const RECORD_PARTS: u8 = 1;
 
-fn seeds<L: LogProtocol>(protocol: u8) -> impl Iterator<LogCommand = Vec<Vec<u8>>> {
+fn seeds<L: LogProtocol>(protocol: u8) -> impl Iterator<Item = Vec<Vec<u8>>> {
     [1, 8, 12, 20, 40].into_iter().flat_map(move |ticks| {
         let (_, mut disk) = run::<L>(ticks as u64, ticks).swap_remove(0);
         let mut files = vec![vec![protocol, FILE_PARTS]];

@@ -8,7 +8,7 @@ use quorate_protocols::log::{multi_paxos::MultiPaxos, raft::Raft};
 use quorate_replication::{LogCommand, LogProtocol};
 use quorate_wal::memory::MemoryDisk;
 
-fn seeds<L: LogProtocol>(protocol: u8) -> impl Iterator<LogCommand = Vec<Vec<u8>>> {
+fn seeds<L: LogProtocol>(protocol: u8) -> impl Iterator<Item = Vec<Vec<u8>>> {
     let members = [8, 14, 30, 40].into_iter().flat_map(|ticks| (0..).zip(run::<L>(1, ticks)));
     members.map(move |(me, (events, _))| [vec![vec![protocol, me]], events].concat())
 }

@@ -4,11 +4,11 @@
 
 use quorate_fuzz::{parts, write_seeds};
 use quorate_transport::DeliveryGuarantee;
+use quorate_transport::protocol::fragmentation::{MessageReassembler, put_fragment};
 use quorate_transport::protocol::frame::{self, FRAME_MAX, FrameDecoder, FrameKind};
-use quorate_transport::protocol::hello::{
+use quorate_transport::protocol::handshake::{
     ClusterVersionRange, HandshakeRefusal, Hello, LogIdAndLength, read_number,
 };
-use quorate_transport::protocol::message::{MessageReassembler, put_fragment};
 
 const MESSAGE_MAX: usize = 1_000;
 
