@@ -36,6 +36,9 @@ pub struct ProtocolFactories {
     /// The function that builds the protocol's simulation runner. A runner with concrete types
     /// gives the same runs as the type-erased one.
     pub runner: RunnerFactory,
+    /// The function that returns the requirement that no handler fails, as the protocol's language
+    /// names it.
+    pub no_panic: fn() -> Requirement<AnyProblem>,
 }
 
 impl Debug for ProtocolFactories {
@@ -76,16 +79,24 @@ impl CatalogueEntry {
             configure: Arc::new(configure),
             in_rounds: None,
             runner: |it| it.runner(),
+            no_panic: Requirement::no_panic,
         };
         Self::new(ProtocolDescriptor::hosted::<P>(description), code)
     }
 
-    /// Creates the catalogue entry of a round-based protocol from its description.
-    pub fn of_rounds<R: CataloguedRoundProtocol>(description: Description) -> Self {
+    /// Creates the catalogue entry of a round-based protocol from its description and configuration
+    /// function.
+    pub fn of_rounds<R: CataloguedRoundProtocol>(
+        description: Description,
+        configure: impl Fn(&Setup) -> Result<R::Config, String> + Send + Sync + 'static,
+    ) -> Self {
+        let in_rounds: ConfigureFn<dyn ConfiguredRounds> =
+            Arc::new(move |setup| configure(setup).map(rounds::erase::<R>));
         let code = ProtocolFactories {
-            configure: Arc::new(timed_rounds::configure::<R>),
-            in_rounds: Some(Arc::new(rounds::configure::<R>)),
+            configure: timer_driven(Arc::clone(&in_rounds)),
+            in_rounds: Some(in_rounds),
             runner: |it| it.runner(),
+            no_panic: Requirement::no_panic,
         };
         Self::new(ProtocolDescriptor::in_rounds::<R>(description), code)
     }
@@ -120,11 +131,18 @@ impl CatalogueEntry {
     }
 }
 
+/// Returns the function that configures a round-based protocol to run over message passing.
+fn timer_driven(
+    in_rounds: ConfigureFn<dyn ConfiguredRounds>,
+) -> ConfigureFn<dyn ConfiguredProtocol> {
+    Arc::new(move |setup| Ok(timed_rounds::with_timers(setup, in_rounds(setup)?)))
+}
+
 impl ProtocolMapper for CatalogueEntry {
     type Out = Self;
 
     fn in_rounds<R: CataloguedRoundProtocol>() -> Self {
-        Self::of_rounds::<R>(R::describe())
+        Self::of_rounds::<R>(R::describe(), R::configure)
     }
 
     fn hosted<P: Protocol>(

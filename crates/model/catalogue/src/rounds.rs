@@ -2,7 +2,7 @@
 
 use quorate_checker::{RoundsQuestion, RoundsSearchResult, SearchProgress};
 use quorate_kernel::any::{AnyData, AnyRounds, AnyRoundsConfig};
-use quorate_kernel::{Cost, Group, ProcessSet, Setup, Value};
+use quorate_kernel::{Cost, Group, ProcessSet, Value};
 use quorate_protocols::CataloguedRoundProtocol;
 use quorate_semantics::{
     FaultModel, FinishedSynchronousRun, RoundAdversary, RoundSetup, RoundTraceRecorder,
@@ -24,21 +24,12 @@ struct TypedConfiguredRounds<R: CataloguedRoundProtocol> {
     any: AnyRoundsConfig,
 }
 
-/// Configures the round-based protocol `R` and erases its type.
-///
-/// # Errors
-/// If the protocol rejects the setup. The message says how to fix it.
-pub(crate) fn configure<R: CataloguedRoundProtocol>(
-    setup: &Setup,
-) -> Result<Box<dyn ConfiguredRounds>, String> {
-    let config = R::configure(setup)?;
+/// Wraps a configuration of `R` in a type-erased `ConfiguredRounds`.
+pub(crate) fn erase<R: CataloguedRoundProtocol>(config: R::Config) -> Box<dyn ConfiguredRounds> {
     // Call `domain` now: if the protocol fails to define it, the panic is reported as a usage
     // error.
     R::domain(&config);
-    Ok(Box::new(TypedConfiguredRounds::<R> {
-        any: AnyRoundsConfig::of::<R>(config.clone()),
-        config,
-    }))
+    Box::new(TypedConfiguredRounds::<R> { any: AnyRoundsConfig::of::<R>(config.clone()), config })
 }
 
 impl<R: CataloguedRoundProtocol> ConfiguredRounds for TypedConfiguredRounds<R> {

@@ -5,10 +5,9 @@ use quorate_kernel::any::{AnyConfig, AnyData, AnyRounds, AnyRoundsConfig};
 use quorate_kernel::{
     Cost, Group, Lockstep, LockstepConfig, Request, Rounds, Setup, TailProbability, Value,
 };
-use quorate_protocols::CataloguedRoundProtocol;
 
 use crate::configured_protocol::ConfiguredProtocol;
-use crate::rounds::{self, ConfiguredRounds};
+use crate::rounds::ConfiguredRounds;
 
 /// A round-based protocol whose rounds are driven by timers.
 struct TimerDrivenRounds {
@@ -17,17 +16,11 @@ struct TimerDrivenRounds {
     any: AnyConfig,
 }
 
-/// Configures a round-based protocol to run in timer-driven rounds.
-///
-/// # Errors
-/// If the protocol rejects the setup. The message says how to fix it.
-pub(crate) fn configure<R: CataloguedRoundProtocol>(
+/// Drives the rounds of a configured protocol by timers.
+pub(crate) fn with_timers(
     setup: &Setup,
-) -> Result<Box<dyn ConfiguredProtocol>, String> {
-    rounds::configure::<R>(setup).map(|protocol| with_timers(setup, protocol))
-}
-
-fn with_timers(setup: &Setup, protocol: Box<dyn ConfiguredRounds>) -> Box<dyn ConfiguredProtocol> {
+    protocol: Box<dyn ConfiguredRounds>,
+) -> Box<dyn ConfiguredProtocol> {
     let rounds = protocol.config().clone();
     let last = setup.rounds.unwrap_or_else(|| AnyRounds::rounds(setup.group, &rounds));
     // A message may take the full delay bound, so a round lasts one tick longer.

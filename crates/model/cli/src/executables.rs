@@ -15,7 +15,7 @@ use crate::command_error::{CommandError, exit};
 pub struct Executable {
     /// The file name of the program's executable.
     pub name: &'static str,
-    /// The path of the program's Cargo package within the repository.
+    /// The path of the program's package within the repository.
     pub folder: &'static str,
     /// The commands that `quorate` forwards to this program, each with the first line of its help.
     pub commands: &'static [(&'static str, &'static str)],
@@ -54,11 +54,31 @@ pub const STORE: Executable = Executable {
     ],
 };
 
+/// The command of the Python package, which knows protocols in Python.
+pub const PYTHON: Executable = Executable {
+    name: "quorate-check",
+    folder: "python",
+    commands: &[("grade", "Grade solutions of an assignment that are written in Python")],
+};
+
 /// The environment variable that tells an executable to which a command is forwarded which program
 /// the user called.
 const CALLED_AS: &str = "QUORATE_CALLED_AS";
 
 static NAME: OnceLock<&'static str> = OnceLock::new();
+
+static ARGUMENTS: OnceLock<Vec<OsString>> = OnceLock::new();
+
+/// Returns the command line of this program, beginning with its name.
+pub fn arguments() -> &'static [OsString] {
+    ARGUMENTS.get_or_init(|| std::env::args_os().collect())
+}
+
+/// Sets the command line of a program that runs inside an interpreter, whose own command line is
+/// another. It has no effect once [`arguments`] has been called.
+pub fn set_arguments(arguments: Vec<OsString>) {
+    ARGUMENTS.get_or_init(|| arguments);
+}
 
 /// Returns the name of the program that the user invoked. Help and suggested commands begin with
 /// it.
@@ -111,9 +131,10 @@ impl Executable {
         let file = format!("{}{EXE_SUFFIX}", self.name);
         let mut files = folders.filter(|at| at.is_absolute()).map(|folder| folder.join(&file));
         let found = files.find(|file| file.is_file()).ok_or_else(|| {
+            let install = if *self == PYTHON { "pip install ./" } else { "cargo install --path " };
             CommandError::usage(format!(
                 "this needs the program {}, which is not installed. In Quorate's repository, \
-                 run: cargo install --path {}",
+                 run: {install}{}",
                 self.name, self.folder
             ))
         })?;
@@ -132,7 +153,7 @@ impl Executable {
             let what = format!("{} takes no such command: install the same version", self.name);
             return Err(CommandError::usage(what));
         }
-        let args: Vec<OsString> = std::env::args_os().skip(1).collect();
+        let args = arguments().iter().skip(1);
         let mut command = self.command()?;
         let failed =
             |error| CommandError::file(format!("{} cannot be started: {error}", self.name));

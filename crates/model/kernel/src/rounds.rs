@@ -180,6 +180,16 @@ pub trait Rounds: Data + Bits + crate::Fields {
         a == b
     }
 
+    /// Tests the symmetry that [`Rounds::are_symmetric`] and [`Rounds::ANONYMOUS`] claim, on every
+    /// step taken so far and on its orbit. Only an interpreter that records its steps can do that.
+    ///
+    /// Returns `None` if there is no such test. After `Some(false)` less symmetry is claimed, and a
+    /// search must be repeated. The test withdraws all claims once `must_stop` returns true.
+    #[doc(hidden)]
+    fn check_symmetry(config: &Self::Config, must_stop: &dyn Fn() -> bool) -> Option<bool> {
+        None
+    }
+
     // Engines call the functions below instead of reading associated items, to support type erasure
     // as in `Protocol`.
 

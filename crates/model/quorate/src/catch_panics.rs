@@ -11,6 +11,11 @@ thread_local! {
     static PANIC_LOCATION: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
+/// The panic payload by which an interpreter reports an exception in a protocol's handler. It holds
+/// the rest of the sentence "p0 raises ...".
+#[derive(Debug)]
+pub struct Exception(pub String);
+
 /// Runs protocol code, catching any panic without printing it.
 ///
 /// # Errors
@@ -28,6 +33,9 @@ pub(crate) fn catch(work: &mut dyn FnMut()) -> Result<(), String> {
     let done = catch_unwind(AssertUnwindSafe(work));
     IS_CONTAINED.set(before);
     done.map_err(|payload| {
+        if let Some(Exception(text)) = payload.downcast_ref() {
+            return format!("raises {text}");
+        }
         let message = payload.downcast_ref::<String>().map(String::as_str);
         let message = message.or(payload.downcast_ref::<&str>().copied()).unwrap_or("no message");
         let location =

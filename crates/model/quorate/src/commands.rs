@@ -5,16 +5,16 @@ use std::time::Instant;
 
 use quorate_catalogue::Catalogue;
 use quorate_kernel::Faults;
-use quorate_kernel::any::{NO_PANIC, NO_SUCH_PROCESS};
+use quorate_kernel::any::{NO_SUCH_PROCESS, is_no_panic};
 
 use crate::check::rounds::SynchronousRoundsCheck;
 use crate::check::search_args::SearchArgs;
 use crate::check::{byzantine_adversary, checkpoint, default_bounds, group_sizes};
 use crate::engine;
-use crate::input::args::{CheckArgs, RunArgs, SweepArgs};
+use crate::input::args::{CheckArgs, ReplayArgs, RunArgs, SweepArgs};
 use crate::input::experiment::{ExperimentConfig, UnclaimedRequirementPolicy};
 use crate::input::option_parsers::read_shard;
-use crate::input::question::{ExpectedVerdict, Question, SearchBounds};
+use crate::input::question::{Question, SearchBounds};
 use crate::input::scenario_file::{self, ScenarioFile};
 use crate::report::terminal::present;
 use crate::report::{RequirementResult, Verdict, VerificationReport, trace_files};
@@ -29,11 +29,12 @@ use quorate_cli::units::read_bytes;
 const UNOPTIMISED: &str = "The engines were built without optimisation, and are about ten times \
     slower. Put `opt-level = 3` below `[profile.dev.package.\"*\"]` in your Cargo.toml.";
 
-/// A command's report, with its output options and the expected verdict.
+/// A command's report, with its output options and its exit code.
+#[derive(Debug)]
 pub(crate) struct ReportWithOutputOptions {
     pub(crate) report: VerificationReport,
-    output: OutputArgs,
-    expect: Option<ExpectedVerdict>,
+    pub(crate) output: OutputArgs,
+    pub(crate) exit_code: u8,
 }
 
 impl ReportWithOutputOptions {
@@ -67,13 +68,13 @@ impl ReportWithOutputOptions {
         if experiment.is_user_defined && is_unoptimised && report.command != "run" {
             report.notes.push(UNOPTIMISED.into());
         }
-        Ok(Self { report, output, expect: experiment.expect })
+        Ok(Self { exit_code: report.exit_code(experiment.expect), report, output })
     }
 
     /// Writes the output files, prints the report and returns the exit code.
     pub(crate) fn finish(&self) -> Result<u8, CommandError> {
         present(&self.report, &self.output)?;
-        Ok(self.report.exit_code(self.expect))
+        Ok(self.exit_code)
     }
 }
 
@@ -83,14 +84,15 @@ impl ReportWithOutputOptions {
 /// requirements are violated, so it may miss a later panic.
 fn mark_masked_by_panic(report: &mut VerificationReport) {
     let Some((last, others)) = report.requirements.split_last_mut() else { return };
-    if last.name != NO_PANIC {
+    if !is_no_panic(last.name) {
         return;
     }
     let is_violated = |line: &RequirementResult| line.verdict == Verdict::Violated;
     if is_violated(last) {
+        let failure = last.name.trim_start_matches("no-");
         for line in others.iter_mut().filter(|line| !is_violated(line)) {
             line.verdict = Verdict::Inconclusive;
-            line.remark = "not judged after the panic".into();
+            line.remark = format!("not judged after the {failure}");
         }
     } else if last.verdict == Verdict::Proved
         && !others.is_empty()
@@ -104,7 +106,7 @@ fn mark_masked_by_panic(report: &mut VerificationReport) {
 /// Returns a usage error if the protocol sent a message to a process outside the group.
 fn refuse_misaddressed(report: &VerificationReport) -> Result<(), CommandError> {
     let is_misaddressed = |line: &&RequirementResult| {
-        line.name == NO_PANIC && line.because.ends_with(NO_SUCH_PROCESS)
+        is_no_panic(line.name) && line.because.ends_with(NO_SUCH_PROCESS)
     };
     let Some(line) = report.requirements.iter().find(is_misaddressed) else { return Ok(()) };
     Err(CommandError::usage(format!(
@@ -145,6 +147,16 @@ pub(crate) fn run(
     }
     report.notes.extend(example.map(|(_, note)| note));
     ReportWithOutputOptions::new(catalogue, report, &args.output, &experiment)
+}
+
+/// Executes the `replay` command: repeats a saved run.
+pub(crate) fn replay(
+    catalogue: &Catalogue,
+    args: &ReplayArgs,
+) -> Result<ReportWithOutputOptions, CommandError> {
+    trace_files::check_outputs(&args.output, &[&args.file])?;
+    let (report, output) = (run::replay::replay(catalogue, args)?, args.output.clone());
+    Ok(ReportWithOutputOptions { report, output, exit_code: exit::AS_EXPECTED })
 }
 
 /// Simulates one run of a configured protocol, in timed message passing or in synchronous rounds.

@@ -1,7 +1,7 @@
 //! The help of each command: examples, exit codes, and the options that `-h` shows.
 
 use clap::{Arg, Command, CommandFactory};
-use quorate_cli::executables::{STORE, TEST};
+use quorate_cli::executables::{PYTHON, STORE, TEST};
 use quorate_cli::help::{CommandExamples, with_examples};
 
 use crate::command_line::Cli;
@@ -125,7 +125,7 @@ const EXAMPLES: &[CommandExamples] = &[
 ];
 
 /// Builds the clap command with the help of every subcommand. The subcommands of the sibling
-/// programs quorate-test and quorate-store are only listed.
+/// programs and of the Python package are only listed.
 pub(crate) fn command() -> Command {
     let is_common = |command: &str, option: &str| {
         SHORT_HELP_OPTIONS.contains(&option)
@@ -139,7 +139,8 @@ pub(crate) fn command() -> Command {
     all = all
         .mut_subcommand("run", |it| it.mut_args(|arg| hidden_if(arg.get_id() == "max_flips", arg)));
     let own = all.get_subcommands().count();
-    for (index, (name, about)) in TEST.commands.iter().chain(STORE.commands).enumerate() {
+    let siblings = TEST.commands.iter().chain(STORE.commands).chain(PYTHON.commands);
+    for (index, (name, about)) in siblings.enumerate() {
         if all.find_subcommand(name).is_none() {
             all = all.subcommand(Command::new(name).about(about));
         }

@@ -94,11 +94,13 @@ pub mod prelude {
     pub use crate::{Outcome, Program, Question, Verdict, protocol, rounds};
 }
 
+pub use catch_panics::Exception;
+pub use engine::progress_display::{ProgressHandler, set_progress_handler};
 pub use input::question::{
     ByzantineAdversary, CommaSeparatedList, ExpectedVerdict, Fairness, Question, SearchBounds,
     ValueDomainSpec,
 };
-pub use program::Program;
+pub use program::{PendingOutput, Program};
 pub use quorate_catalogue::{Catalogue, CatalogueEntry};
 pub use quorate_kernel as kernel;
 pub use quorate_problems as problems;

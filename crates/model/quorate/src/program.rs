@@ -8,15 +8,14 @@ use clap::FromArgMatches;
 use clap::Parser;
 use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_cli::command_error::{CommandError, exit};
-use quorate_cli::executables::QUORATE;
+use quorate_cli::executables::{PYTHON, QUORATE, arguments};
 use quorate_cli::output::{OutputFormat, print};
 
 use crate::command_line::{Cli, Command};
+use crate::commands::ReportWithOutputOptions;
 use crate::explain::{advise, describe_catalogue, museum};
 use crate::input::scenario_list;
-use crate::report::terminal::present;
 use crate::report::trace_files;
-use crate::run::replay;
 use crate::subject::{Subject, protocol, rounds};
 use crate::verdict::Verdict;
 use crate::{
@@ -49,8 +48,14 @@ impl Program {
 
     /// Adds a protocol with its invariants and properties, replacing any protocol of the same name.
     #[must_use]
-    pub fn with<P, Q>(mut self, subject: Subject<P, Q>) -> Self {
-        self.added.push(subject.entry);
+    pub fn with<P, Q>(self, subject: Subject<P, Q>) -> Self {
+        self.with_entry(subject.entry)
+    }
+
+    /// Adds a protocol whose type is already erased, replacing any protocol of the same name.
+    #[must_use]
+    pub fn with_entry(mut self, entry: CatalogueEntry) -> Self {
+        self.added.push(entry);
         self
     }
 
@@ -70,11 +75,15 @@ impl Program {
     /// Runs the command line of this process, and returns its exit code.
     pub fn run(self) -> ExitCode {
         QUORATE.main(|| {
-            let args: Vec<OsString> = std::env::args_os().skip(1).collect();
-            if let Some(sibling) = subcommand_dispatch::sibling_for(&args, || self.catalogue()) {
+            let args = arguments().get(1..).unwrap_or_default();
+            // A program that embeds an interpreter has added the protocol that the line names.
+            let is_added = |arg: &OsString| self.added.iter().any(|it| arg == it.descriptor.name);
+            let sibling = subcommand_dispatch::sibling_for(args, || self.catalogue());
+            if let Some(sibling) = sibling.filter(|it| **it != PYTHON || !args.iter().any(is_added))
+            {
                 return sibling.forward();
             }
-            let read = Cli::from_arg_matches(&help::command().get_matches());
+            let read = Cli::from_arg_matches(&help::command().get_matches_from(arguments()));
             dispatch(&self.catalogue(), read.unwrap_or_else(|error| error.exit()))
         })
     }
@@ -85,23 +94,67 @@ impl Program {
     /// # Errors
     /// If the line cannot be parsed, or its question is invalid.
     pub fn answer(&self, line: &str) -> crate::Result<Verdict> {
+        let unclosed = || crate::Error::Question("a quotation is not closed".into());
+        Ok(self.execute(&shlex::split(line).ok_or_else(unclosed)?)?.verdict())
+    }
+
+    /// Executes a `check`, `run`, `sweep` or `replay` command, but prints and writes nothing yet.
+    /// `arguments` begins with the program's name.
+    ///
+    /// # Errors
+    /// If the arguments cannot be parsed, or their question is invalid.
+    pub fn execute(&self, arguments: &[String]) -> crate::Result<PendingOutput> {
         let usage = |text: String| crate::Error::Question(text);
-        let arguments =
-            shlex::split(line).ok_or_else(|| usage("a quotation is not closed".into()))?;
         let cli = Cli::try_parse_from(arguments).map_err(|error| usage(error.to_string()))?;
         let result = match cli.command {
+            Some(Command::Run(args)) if args.next.is_some() => {
+                return Err(usage("--next lists events, and has no verdict".into()));
+            }
             Some(Command::Run(args)) => commands::run(&self.catalogue(), &args),
             Some(Command::Check(args)) => commands::check(&self.catalogue(), &args),
             Some(Command::Sweep(args)) => commands::sweep(&self.catalogue(), &args),
-            _ => return Err(usage("only check, run and sweep have a verdict".into())),
+            Some(Command::Replay(args)) => commands::replay(&self.catalogue(), &args),
+            _ => return Err(usage("only check, run, sweep and replay have a verdict".into())),
         };
-        Ok(Verdict(result?.report))
+        Ok(PendingOutput(result?))
     }
 
     fn catalogue(&self) -> Catalogue {
         let mut catalogue = Catalogue::known().clone();
         self.added.iter().for_each(|entry| catalogue.add(entry.clone()));
         catalogue
+    }
+}
+
+/// The result of [`Program::execute`]: a verdict, with the output that its command asks for.
+#[derive(Debug)]
+pub struct PendingOutput(ReportWithOutputOptions);
+
+impl PendingOutput {
+    /// Returns the verdict of the command.
+    pub fn verdict(&self) -> Verdict {
+        Verdict(self.0.report.clone())
+    }
+
+    /// Adds a paragraph to the notes of the report.
+    pub fn add_note(&mut self, note: String) {
+        self.0.report.notes.push(note);
+    }
+
+    /// Writes the files that `--svg`, `--html` and `--trace` name.
+    ///
+    /// # Errors
+    /// If one cannot be written.
+    pub fn write_files(&self) -> crate::Result<()> {
+        Ok(trace_files::write_outputs(&self.0.report, &self.0.output).map(drop)?)
+    }
+
+    /// Writes those files, prints the report, and returns the command's exit code.
+    ///
+    /// # Errors
+    /// If a file or standard output cannot be written.
+    pub fn print(&self) -> crate::Result<u8> {
+        Ok(self.0.finish()?)
     }
 }
 
@@ -128,12 +181,7 @@ fn dispatch(catalogue: &Catalogue, cli: Cli) -> Result<u8, CommandError> {
         #[cfg(feature = "lab")]
         Some(Command::Lab(args)) => return crate::lab::lab(catalogue, &args),
         Some(Command::Docs(docs)) => return docs.run(help::command()),
-        Some(Command::Replay(args)) => {
-            trace_files::check_outputs(&args.output, &[&args.file])?;
-            let report = replay::replay(catalogue, &args)?;
-            present(&report, &args.output)?;
-            return Ok(exit::AS_EXPECTED);
-        }
+        Some(Command::Replay(args)) => return commands::replay(catalogue, &args)?.finish(),
         Some(Command::List { museum, scenarios, format }) => match (format, museum, scenarios) {
             (OutputFormat::Text, true, _) => museum::list_text(catalogue),
             (OutputFormat::Text, _, true) => scenario_list::list_text(),

@@ -16,7 +16,7 @@ use std::fmt::Write;
 use quorate_checker::RoundsSearchStats;
 use quorate_checker::network::DecisionProbabilities;
 use quorate_diagram::TextOptions;
-use quorate_kernel::any::NO_PANIC;
+use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Cost, Group, RequirementClass, Timing};
 use quorate_protocols::ProtocolDescriptor;
 use quorate_trace::Trace;
@@ -39,7 +39,7 @@ use quorate_cli::text::{grouped, plural};
 pub(crate) fn overall_verdict(lines: &[RequirementResult]) -> Verdict {
     // The absence of panics counts towards the verdict only if it is the sole requirement.
     let counts = |line: &&RequirementResult| {
-        line.name != NO_PANIC || line.verdict == Verdict::Violated || lines.len() == 1
+        !is_no_panic(line.name) || line.verdict == Verdict::Violated || lines.len() == 1
     };
     let any = |verdict| lines.iter().filter(counts).any(|line| line.verdict == verdict);
     let order = [

@@ -1,19 +1,24 @@
-//! Decides which command lines are forwarded to the programs `quorate-test` and `quorate-store`.
+//! Decides which command lines are forwarded to the programs `quorate-test` and `quorate-store`,
+//! or to the Python package.
 
 use std::ffi::OsString;
+use std::fs::File;
+use std::io::BufReader;
+use std::path::Path;
 
 use quorate_catalogue::Catalogue;
-use quorate_cli::executables::{Executable, STORE, TEST};
+use quorate_cli::executables::{Executable, PYTHON, STORE, TEST};
 use quorate_cli::file_io::InputFileFormat;
 use quorate_protocols::log::STORE_PROTOCOLS;
+use quorate_trace::Header;
 
 /// The options that name an output file. The existing content of such a file must not affect which
 /// program handles the command line.
 const OUTPUT_OPTIONS: [&str; 4] = ["--certificate", "--html", "--svg", "--trace"];
 
-/// Returns the program (`quorate-test` or `quorate-store`) to which these arguments are forwarded,
-/// if any. `judge`, `replay` and `up` are shared: whatever needs a protocol's code is handled here.
-/// `catalogue` is called only for `up`.
+/// Returns the program to which these arguments are forwarded, if any. `judge`, `replay` and `up`
+/// are shared: whatever needs the code of a protocol in Rust is handled here. `catalogue` is called
+/// only for `up`.
 pub(crate) fn sibling_for(
     args: &[OsString],
     catalogue: impl FnOnce() -> Catalogue,
@@ -26,9 +31,28 @@ pub(crate) fn sibling_for(
         "help" => sibling_for(rest.get(..1)?, catalogue),
         "judge" if has(InputFileFormat::Trace) => None,
         "replay" if has(InputFileFormat::Drive) => Some(&TEST),
+        "run" | "check" | "sweep" | "explain" if rest.iter().any(is_python) => Some(&PYTHON),
+        "replay" if inputs.clone().any(|(_, arg)| is_python_trace(arg)) => Some(&PYTHON),
         "up" => is_store(rest, &catalogue()).then_some(&STORE),
-        command => [&TEST, &STORE].into_iter().find(|sibling| sibling.has_command(command)),
+        command => {
+            [&TEST, &STORE, &PYTHON].into_iter().find(|sibling| sibling.has_command(command))
+        }
     }
+}
+
+/// Returns true if an argument has the form `FILE.py` or `FILE.py:CLASS`.
+fn is_python(arg: &OsString) -> bool {
+    arg.to_str().is_some_and(|arg| arg.ends_with(".py") || arg.contains(".py:"))
+}
+
+/// Returns true if `path` is the trace of a protocol in a Python file.
+fn is_python_trace(path: &OsString) -> bool {
+    let header = || {
+        let file = Path::new(path).is_file().then(|| File::open(path).ok())??;
+        let lines = serde_json::Deserializer::from_reader(BufReader::new(file));
+        lines.into_iter::<Header>().next()?.ok()
+    };
+    header().is_some_and(|header| is_python(&header.protocol.into()))
 }
 
 /// Returns true if the arguments of `up` name a protocol that drives the key-value store, or no

@@ -74,7 +74,7 @@ pub fn rounds<R: CataloguedRoundProtocol>() -> Subject<R, R::Problem> {
 /// Makes the synchronous round-based protocol `R` available for checking, with a description other
 /// than its own.
 pub fn rounds_as<R: CataloguedRoundProtocol>(description: Description) -> Subject<R, R::Problem> {
-    Subject { entry: CatalogueEntry::of_rounds::<R>(description), types: PhantomData }
+    Subject { entry: CatalogueEntry::of_rounds::<R>(description, R::configure), types: PhantomData }
 }
 
 impl<P: 'static, Q: Problem> Subject<P, Q> {

@@ -264,7 +264,7 @@ impl NetworkRunner<'_> {
             if let Some(path) = &options.results {
                 save_results(path, &results)?;
             }
-            if ended {
+            if ended || progress.stop.load(Ordering::Relaxed) {
                 break;
             }
             if begun.elapsed() < Duration::from_secs(1) {
@@ -274,7 +274,7 @@ impl NetworkRunner<'_> {
                 break;
             }
         }
-        progress.stop.store(true, Ordering::Relaxed);
+        let is_stopped = progress.stop.swap(true, Ordering::Relaxed);
         let out_of_time = !ended && results.next < results.to;
         let (done, all) = (results.next - results.from, results.to - results.from);
         let note = || format!("The time was up after {done} of {all} runs.");
@@ -283,7 +283,7 @@ impl NetworkRunner<'_> {
             results,
             failure,
             notes,
-            is_incomplete: out_of_time && options.runs.is_some(),
+            is_incomplete: out_of_time && (options.runs.is_some() || is_stopped),
         })
     }
 

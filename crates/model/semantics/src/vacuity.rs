@@ -5,7 +5,7 @@
 
 use alloc::vec::Vec;
 
-use quorate_kernel::any::NO_PANIC;
+use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{
     Domain, Group, Observation, Observations, Problem, Process, Renamed, Requirement, RunEnd,
     Value, engine,
@@ -41,7 +41,7 @@ pub fn outputs_to_try<O: Renamed + Clone + Ord>(
 /// that are not built in, whose checks must not see invented outputs.
 pub fn always_tested<P: Problem>(requirements: &[Requirement<P>]) -> u64 {
     let indexed = requirements.iter().enumerate();
-    let always_tested = indexed.filter(|(_, one)| !one.is_standard() || one.name == NO_PANIC);
+    let always_tested = indexed.filter(|(_, one)| !one.is_standard() || is_no_panic(one.name));
     always_tested.fold(0, |set, (at, _)| set | 1 << at)
 }
 

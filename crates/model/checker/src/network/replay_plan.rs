@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_kernel::{Links, Process};
+use quorate_kernel::{Links, Process, Timing};
 use quorate_semantics::{ByzantineStrategy, FaultEvent, LieChoice, MidStepCrash};
 use quorate_simulator::{
     ByzantineTwin, MessageId, MessageOutcome, NEVER, RunPlan, ScheduledRequest,
@@ -234,6 +234,7 @@ impl ReplayPlanBuilder<'_> {
     fn finish(&mut self, (traitors, faulty): (&[Process], &[Process]), complete: Option<u64>) {
         let is_reliable = self.plan.model.links != Links::Lossy;
         let strong = self.plan.model.links == Links::Strong;
+        let is_synchronous = self.plan.model.timing == Timing::Synchronous;
         let mut last = complete.unwrap_or(0);
         for (message_id, sent) in self.sent.iter().filter(|(l, _)| !traitors.contains(&l.to)) {
             let is_hit = |(who, from, until): &(Process, u64, u64)| {
@@ -252,6 +253,8 @@ impl ReplayPlanBuilder<'_> {
                 self.plan.model.fifo && self.plan.message_outcomes.range(later).count() > 0;
             let outcome = match complete {
                 _ if is_skipped => MessageOutcome::Lost,
+                // Under synchrony a message that misses its delay bound is lost.
+                None if is_synchronous && !is_reliable => MessageOutcome::Lost,
                 None => MessageOutcome::Arrives(NEVER),
                 Some(_) if must_arrive => {
                     last += STEP_TICKS;

@@ -21,6 +21,14 @@ use crate::{
 /// The name of the requirement that no code of a protocol panics.
 pub const NO_PANIC: &str = "no-panic";
 
+/// The name of [`NO_PANIC`] for a protocol in a language that has exceptions.
+pub const NO_EXCEPTION: &str = "no-exception";
+
+/// Returns true if `name` is [`NO_PANIC`] or [`NO_EXCEPTION`].
+pub fn is_no_panic(name: &str) -> bool {
+    name == NO_PANIC || name == NO_EXCEPTION
+}
+
 /// The suffix of the error text for a message addressed to a process outside the group.
 pub const NO_SUCH_PROCESS: &str = "which does not exist";
 

@@ -19,7 +19,8 @@ mod synchronous;
 pub use config::{AnyConfig, DynConfig};
 pub use data::{AnyData, DynData, DynOrdered, Erased};
 pub use instrumentation::{
-    Instrumentation, NO_PANIC, NO_SUCH_PROCESS, PanicCatcher, StateProperty,
+    Instrumentation, NO_EXCEPTION, NO_PANIC, NO_SUCH_PROCESS, PanicCatcher, StateProperty,
+    is_no_panic,
 };
 pub use messages_and_storage::{
     AnyMessage, AnyRecord, AnyStable, DynMessage, DynRecord, DynStable,

@@ -9,7 +9,7 @@ use core::any::Any;
 use core::cmp::Ordering;
 
 use super::data::{Erased, order};
-use super::instrumentation::{NO_PANIC, Panic, PanicCatcher, PanickedObservations};
+use super::instrumentation::{NO_EXCEPTION, NO_PANIC, Panic, PanicCatcher, PanickedObservations};
 use super::problem::{AnyObservations, AnyOutput, AnyProblem, DynObservations, DynOutput};
 use crate::{Monitor, Observation, Process, Requirement, RequirementClass, Value, Violation};
 
@@ -29,7 +29,7 @@ impl DynOutput for Panic {
     }
 
     fn show(&self, _: &dyn Fn(Value) -> String) -> String {
-        "panic".into()
+        if self.0.starts_with("raises") { "exception" } else { "panic" }.into()
     }
 }
 
@@ -66,6 +66,11 @@ impl DynObservations for PanickedObservations {
 }
 
 impl Requirement<AnyProblem> {
+    /// Returns the requirement [`NO_EXCEPTION`], which is [`Self::no_panic`] under another name.
+    pub fn no_exception() -> Self {
+        Self { name: NO_EXCEPTION, text: "no handler raises an exception", ..Self::no_panic() }
+    }
+
     /// Returns the requirement [`NO_PANIC`]. It must be checked whenever a configuration catches
     /// panics, because every other requirement accepts a run with a panic.
     pub fn no_panic() -> Self {

@@ -151,6 +151,7 @@ pub trait DynRoundsConfig: DynData {
     fn alike(&self, a: Process, b: Process, group: Group) -> bool;
     fn is_signed(&self) -> bool;
     fn is_anonymous(&self) -> bool;
+    fn check_symmetry(&self, must_stop: &dyn Fn() -> bool) -> Option<bool>;
     fn additions(&self) -> &Instrumentation;
     fn with(&self, additions: Instrumentation) -> AnyRoundsConfig;
     fn observations(&self, group: Group) -> AnyObservations;
@@ -217,6 +218,10 @@ impl<R: Rounds> DynRoundsConfig for TypedRoundsConfig<R> {
 
     fn is_anonymous(&self) -> bool {
         R::is_anonymous(&self.0)
+    }
+
+    fn check_symmetry(&self, must_stop: &dyn Fn() -> bool) -> Option<bool> {
+        R::check_symmetry(&self.0, must_stop)
     }
 
     fn additions(&self) -> &Instrumentation {

@@ -27,6 +27,10 @@ impl Rounds for AnyRounds {
         config.0.is_anonymous()
     }
 
+    fn check_symmetry(config: &AnyRoundsConfig, must_stop: &dyn Fn() -> bool) -> Option<bool> {
+        config.0.check_symmetry(must_stop)
+    }
+
     fn observations(config: &AnyRoundsConfig, group: Group) -> AnyObservations {
         let observations = config.0.observations(group).0.with_catch(config.additions().catch);
         StateObservations::wrap(observations, group, config.additions())

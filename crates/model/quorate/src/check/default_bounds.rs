@@ -8,7 +8,7 @@
 use std::time::{Duration, Instant};
 
 use quorate_checker::network::{DEFAULT_TIMEOUTS, SearchScope};
-use quorate_kernel::any::NO_PANIC;
+use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{DefaultSearch, Group, Process, Timing};
 
 use super::search_args::{SearchArgs, reproduce_command};
@@ -134,8 +134,10 @@ fn answer(
     if !experiment.require.is_empty() && requires_liveness(&runner) {
         let report = check_liveness(args, experiment, &runner, search_args)?;
         // That search checks safety without any timeout, so safety needs the search below too.
-        let has_safety =
-            runner.requirements.iter().any(|one| !one.class.is_liveness() && one.name != NO_PANIC);
+        let has_safety = runner
+            .requirements
+            .iter()
+            .any(|one| !one.class.is_liveness() && !is_no_panic(one.name));
         if report.verdict == Verdict::Violated || !has_safety {
             return Ok(report);
         }

@@ -7,7 +7,7 @@ use quorate_checker::network::{
     RunStep, SearchFindings, SearchScope, SymmetryClasses, TIMER_RATIO_GROUP_MAX, all_inputs,
 };
 use quorate_checker::{RoundsSearchStats, SearchBudget, SearchProgress};
-use quorate_kernel::any::NO_PANIC;
+use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Faults, Links, Process, ProcessSet, Timing, Value};
 
 use super::describe_search_bounds::{absent_faults, describe_bounds, faults_searched, scope_text};
@@ -445,7 +445,7 @@ fn counts_timeouts(
     found: &SearchFindings,
 ) -> bool {
     let mut requirements =
-        report.requirements.iter().enumerate().filter(|(_, line)| line.name != NO_PANIC);
+        report.requirements.iter().enumerate().filter(|(_, line)| !is_no_panic(line.name));
     let exceeds = |counterexample: &Counterexample| {
         let is_timeout = |one: &&RunStep| matches!(one.event, RunEvent::Timer { .. });
         let timeouts = counterexample.run.steps.iter().filter(is_timeout).count();

@@ -1,12 +1,13 @@
 //! Model-checks a protocol in synchronous rounds and turns the result into a report.
 
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use quorate_catalogue::{run, search};
-use quorate_checker::{RoundsSearchResult, ScriptedRun, SearchBudget, StopReason};
+use quorate_checker::{RoundsSearchResult, ScriptedRun, SearchBudget, SearchProgress, StopReason};
 use quorate_kernel::any::AnyRounds;
 use quorate_kernel::{Faults, Process, ProcessSet, Rounds, Value};
-use quorate_semantics::{ByzantineStrategy, FaultScript};
+use quorate_semantics::{ByzantineStrategy, FaultScript, RoundSetup};
 use quorate_validator::{CounterexampleKind, validate};
 
 use super::byzantine_adversary::undeclared_note;
@@ -83,21 +84,10 @@ impl SynchronousRoundsCheck<'_> {
             runner.sample_byzantine_runs(&mut report, self.until)?;
             return Ok(report);
         }
-        let question = runner.question(budget, self.symmetry);
         let display = progress_display::SearchProgressDisplay::new("searching");
         let guard =
             progress_display::MemoryLimitWatchdog::new(&display.progress, self.memory_bytes);
-        let mut pairs = group.processes().flat_map(|p| group.others(p).map(move |q| (p, q)));
-        let is_declared =
-            pairs.any(|(p, q)| AnyRounds::are_symmetric(p, q, group, question.arena.config));
-        let mut is_assumed = experiment.is_user_defined && self.symmetry && is_declared;
-        let whole = is_assumed.then(|| {
-            let budget = SearchBudget { steps_max: Some(UNREDUCED_STEPS_MAX), ..budget };
-            search(&runner.question(budget, false), self.threads, &display.progress)
-        });
-        let whole = whole.filter(|whole| whole.stopped.is_none() || !whole.findings.is_empty());
-        is_assumed &= whole.is_none();
-        let answer = whole.unwrap_or_else(|| search(&question, self.threads, &display.progress));
+        let (answer, is_assumed) = self.search_with_symmetry(&runner, budget, &display.progress);
         drop(guard);
         drop(display);
         let seconds = started.elapsed().as_secs_f64();
@@ -120,6 +110,43 @@ impl SynchronousRoundsCheck<'_> {
         report.premises.extend(is_assumed.then(|| "symmetry assumed".into()));
         runner.conclude(&answer, &mut report, (is_assumed, self.until))?;
         Ok(report)
+    }
+
+    /// Searches with as much symmetry as can be trusted. Also returns true if the result rests on
+    /// symmetry that a user's protocol declares and that was not checked.
+    fn search_with_symmetry(
+        &self,
+        runner: &RoundsRunner<'_>,
+        budget: SearchBudget,
+        progress: &SearchProgress,
+    ) -> (RoundsSearchResult<AnyRounds>, bool) {
+        let question = runner.question(budget, self.symmetry);
+        let RoundSetup { group, config, .. } = question.arena;
+        let must_stop = || {
+            progress.halt.load(Ordering::Relaxed)
+                || progress.memory_full.load(Ordering::Relaxed)
+                || budget.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+        };
+        let check_symmetry = || AnyRounds::check_symmetry(config, &must_stop);
+        if self.symmetry && check_symmetry().is_some() {
+            loop {
+                let answer = search(&question, self.threads, progress);
+                if answer.stopped.is_some() || check_symmetry() == Some(true) {
+                    return (answer, false);
+                }
+            }
+        }
+        let mut pairs = group.processes().flat_map(|p| group.others(p).map(move |q| (p, q)));
+        let is_declared = pairs.any(|(p, q)| AnyRounds::are_symmetric(p, q, group, config));
+        let is_assumed = self.experiment.is_user_defined && self.symmetry && is_declared;
+        if is_assumed {
+            let budget = SearchBudget { steps_max: Some(UNREDUCED_STEPS_MAX), ..budget };
+            let whole = search(&runner.question(budget, false), self.threads, progress);
+            if whole.stopped.is_none() || !whole.findings.is_empty() {
+                return (whole, false);
+            }
+        }
+        (search(&question, self.threads, progress), is_assumed)
     }
 }
 

@@ -1,8 +1,9 @@
 //! Progress display on standard error for searches and sweeps, and the memory limit of a search.
 
 use std::io::{IsTerminal, Write};
+use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -14,6 +15,33 @@ use quorate_cli::text::grouped;
 /// How long a search or a batch of random runs lasts before its progress is displayed.
 const DISPLAY_DELAY: Duration = Duration::from_secs(1);
 
+/// A function that gets a line such as "searching: 1,000 states" ten times a second, and stops the
+/// work by returning `Break`. The verdict of stopped work is inconclusive or violated.
+pub type ProgressHandler = fn(&str) -> ControlFlow<()>;
+
+static HANDLER: OnceLock<ProgressHandler> = OnceLock::new();
+
+/// Sends the progress of all searches and sweeps of this process to `handler` instead of the
+/// terminal. Only the first call has an effect.
+pub fn set_progress_handler(handler: ProgressHandler) {
+    HANDLER.get_or_init(|| handler);
+}
+
+/// Calls `handler` with the current line until the work is `done`, and sets `stop` if it says so.
+fn report_to(
+    handler: ProgressHandler,
+    (done, stop): (&AtomicBool, &AtomicBool),
+    line: impl Fn(Duration) -> String,
+) {
+    let started = Instant::now();
+    while !done.load(Ordering::Relaxed) {
+        if handler(&line(started.elapsed())).is_break() {
+            stop.store(true, Ordering::Relaxed);
+        }
+        std::thread::park_timeout(Duration::from_millis(100));
+    }
+}
+
 /// Displays the progress of a search until dropped, if it is slow and standard error is a terminal.
 pub(crate) struct SearchProgressDisplay {
     pub(crate) progress: Arc<SearchProgress>,
@@ -24,7 +52,7 @@ pub(crate) struct SearchProgressDisplay {
 impl SearchProgressDisplay {
     pub(crate) fn new(what: &'static str) -> Self {
         let (progress, done) = (Arc::<SearchProgress>::default(), Arc::<AtomicBool>::default());
-        let is_watched = std::io::stderr().is_terminal();
+        let is_watched = HANDLER.get().is_some() || std::io::stderr().is_terminal();
         let watcher = is_watched.then(|| {
             let (progress, done) = (Arc::clone(&progress), Arc::clone(&done));
             spawn_watcher(move || watch(what, &progress, &done))
@@ -45,6 +73,10 @@ impl Drop for SearchProgressDisplay {
 }
 
 fn watch(what: &str, progress: &SearchProgress, done: &AtomicBool) {
+    if let Some(handler) = HANDLER.get() {
+        let line = |elapsed| format!("{what}: {}", line(progress, elapsed));
+        return report_to(*handler, (done, &progress.halt), line);
+    }
     let started = Instant::now();
     let mut bar: Option<ProgressBar> = None;
     while !done.load(Ordering::Relaxed) {
@@ -130,7 +162,7 @@ impl SweepProgressDisplay {
     /// Starts the progress display for a batch of `runs` random runs.
     pub(crate) fn new(progress: &Arc<quorate_simulator::SweepProgress>, runs: u64) -> Self {
         let done = Arc::<AtomicBool>::default();
-        let is_watched = std::io::stderr().is_terminal();
+        let is_watched = HANDLER.get().is_some() || std::io::stderr().is_terminal();
         let watcher = is_watched.then(|| {
             let (progress, done) = (Arc::clone(progress), Arc::clone(&done));
             spawn_watcher(move || watch_sweep(&progress, &done, runs))
@@ -184,6 +216,11 @@ fn stop_watcher(done: &AtomicBool, watcher: &mut Option<JoinHandle<()>>) {
 }
 
 fn watch_sweep(progress: &quorate_simulator::SweepProgress, done: &AtomicBool, runs: u64) {
+    if let Some(handler) = HANDLER.get() {
+        let made = || grouped(progress.runs.load(Ordering::Relaxed).into());
+        let line = |_| format!("simulating: {} of {} runs", made(), grouped(runs.into()));
+        return report_to(*handler, (done, &progress.stop), line);
+    }
     let started = Instant::now();
     let mut bar: Option<ProgressBar> = None;
     while !done.load(Ordering::Relaxed) {

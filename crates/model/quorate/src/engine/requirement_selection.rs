@@ -1,6 +1,6 @@
 //! Selects the requirements (safety and liveness properties) that a run or search checks.
 
-use quorate_kernel::any::{AnyProblem, NO_PANIC};
+use quorate_kernel::any::{AnyProblem, is_no_panic};
 use quorate_kernel::{Claim, Requirement};
 use quorate_protocols::{SystemAssumptions, is_promised, promised};
 
@@ -36,7 +36,7 @@ pub(crate) fn select_requirements(
             let text = format!("--require could not name {name:?}: take a name like one-leader");
             return Err(CommandError::usage(text));
         }
-        if name == NO_PANIC || known.iter().any(|one| one.name == name) {
+        if is_no_panic(name) || known.iter().any(|one| one.name == name) {
             return Err(CommandError::usage(format!(
                 "two requirements are called {name:?}: rename yours"
             )));
@@ -54,7 +54,7 @@ pub(crate) fn select_requirements(
     let mut left_out = Vec::new();
     let mut requirements = Vec::new();
     for name in
-        experiment.require.iter().filter(|name| !experiment.is_user_defined || *name != NO_PANIC)
+        experiment.require.iter().filter(|name| !experiment.is_user_defined || !is_no_panic(name))
     {
         requirements.push(find(experiment, &known, name)?.clone());
     }
@@ -88,7 +88,7 @@ pub(crate) fn select_requirements(
     }
     let names = requirements.iter().map(|one: &Requirement<AnyProblem>| one.name);
     let unpromised = names.filter(|name| !is_promised(name, claims, terms, settings)).collect();
-    requirements.extend(experiment.is_user_defined.then(Requirement::no_panic));
+    requirements.extend(experiment.is_user_defined.then(experiment.code.no_panic));
     Ok(SelectedRequirements { requirements, unpromised, left_out })
 }
 
@@ -101,7 +101,7 @@ pub(crate) const NEVER_PROMISED: u8 = 3;
 pub(crate) fn rank(experiment: &ExperimentConfig, name: &str, is_promised: bool) -> u8 {
     let claims = |claim: &Claim| claim.requirement == name && claim.is_promise();
     match (is_promised, experiment.descriptor.claims.iter().any(claims)) {
-        _ if name == NO_PANIC => 0,
+        _ if is_no_panic(name) => 0,
         (true, _) => 1,
         (false, true) => 2,
         (false, false) => NEVER_PROMISED,

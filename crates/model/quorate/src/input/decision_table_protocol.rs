@@ -333,10 +333,9 @@ pub(crate) fn resolve_protocol(
         required.extend((!early.is_empty()).then_some("deadline"));
         asked.require = Some(required.into_iter().collect());
     }
-    let mut entry = CatalogueEntry::of_rounds::<DecisionTableProcess>(Description {
-        faults,
-        ..DecisionTableProcess::describe()
-    });
+    let description = Description { faults, ..DecisionTableProcess::describe() };
+    let configure = DecisionTableProcess::configure;
+    let mut entry = CatalogueEntry::of_rounds::<DecisionTableProcess>(description, configure);
     entry.descriptor.mutant_variants.clear();
     Ok(entry)
 }

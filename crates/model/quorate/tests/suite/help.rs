@@ -2,16 +2,16 @@
 
 use std::process::{Command, Stdio};
 
-use quorate_cli::executables::{STORE, TEST};
+use quorate_cli::executables::{PYTHON, STORE, TEST};
 
 use crate::program::{check_help, commands, quorate, split, temp_folder};
 
-/// The `-h` of each command fits one screen. The commands of `quorate-test` and `quorate-store` are
+/// The `-h` of each command fits one screen. The commands of the other programs are
 /// covered by their own suites.
 #[test]
 fn the_short_help_of_every_command_fits_one_screen() {
-    let own =
-        commands().into_iter().filter(|name| !TEST.has_command(name) && !STORE.has_command(name));
+    let is_own = |name: &String| ![TEST, STORE, PYTHON].iter().any(|it| it.has_command(name));
+    let own = commands().into_iter().filter(is_own);
     own.for_each(|command| check_help(&command));
     check_help("up paxos");
 }

@@ -75,3 +75,14 @@ fn the_working_directory_is_not_searched_for_a_sibling() {
     install("quorate-store", &at.join("bin"));
     assert!(run(&at, Path::new("bin"), "status").1.contains("is not installed"));
 }
+
+#[test]
+fn a_protocol_in_python_needs_the_python_package() {
+    for line in ["check king.py:PhaseKing -n 5", "grade assignment.toml king.py"] {
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_quorate"));
+        let output = command.args(line.split(' ')).env("PATH", "").output().expect("it starts");
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(2), "{error}");
+        assert!(error.contains("pip install ./python"), "{error}");
+    }
+}

@@ -198,3 +198,15 @@ fn any_flipped_byte_is_refused_or_harmless() {
         assert!(!result.err.contains("panicked") && !result.err.contains("defect"), "{result:#?}");
     }
 }
+
+/// The run that breaks agreement ends while a message is undelivered. Its replay once counted that
+/// message as not lost, and so reported that validity was violated too.
+#[test]
+fn a_message_that_misses_its_delay_bound_is_replayed_as_lost() {
+    let file = temp_folder("replay-two-generals").join("run.json").display().to_string();
+    let checked = quorate(&format!("check two-generals --links lossy --trace {file}"));
+    assert_eq!(checked.code, 10, "{}", checked.out);
+    let replayed = quorate(&format!("replay {file}")).out;
+    let line = replayed.lines().find(|line| line.trim_start().starts_with("validity-attack"));
+    assert!(line.is_some_and(|line| line.contains("holds")), "{replayed}");
+}

@@ -1,7 +1,7 @@
 //! Records the inputs, outputs and faults of a simulated run, and checks requirements on them as
 //! the run proceeds.
 
-use quorate_kernel::any::NO_PANIC;
+use quorate_kernel::any::is_no_panic;
 use quorate_kernel::engine::Step;
 use quorate_kernel::{
     Observations, ObservationsOf, Process, ProcessSet, Protocol, RequirementClass, RunEnd, Timing,
@@ -34,7 +34,7 @@ pub(super) fn monitors<P: Protocol>(
 /// That test covers only the problem's own requirements. A user's protocol must also satisfy
 /// `no-panic`, and a timer that it leaves running may still panic or decide again.
 pub(super) fn may_end_early<P: Protocol>(setup: &RunSetup<'_, P>, plan: &RunPlan) -> bool {
-    monitors(setup, plan).is_empty() && setup.requirements.iter().all(|one| one.name != NO_PANIC)
+    monitors(setup, plan).is_empty() && setup.requirements.iter().all(|one| !is_no_panic(one.name))
 }
 
 impl<P: Protocol> Simulation<'_, P> {

@@ -79,7 +79,7 @@ pub(crate) fn command(args: &JudgeArgs) -> Result<u8, CommandError> {
 
 /// Checks every history file against the consistency model, and writes the evidence for the
 /// verdicts to the `--certificate` file, if one is requested.
-fn check_files(args: &JudgeArgs) -> Result<HistoryReport, CommandError> {
+pub(crate) fn check_files(args: &JudgeArgs) -> Result<HistoryReport, CommandError> {
     if let Some(path) = &args.certificate {
         let others = args.files.iter().chain(&args.svg).map(|file| file.as_path());
         check_output(path, &others.collect::<Vec<&Path>>())?;

@@ -1,7 +1,7 @@
 //! Updates the interned observations (a run's recorded inputs, outputs and faults) and evaluates
 //! the requirement monitors on them (see docs/model.md).
 
-use quorate_kernel::any::NO_PANIC;
+use quorate_kernel::any::is_no_panic;
 use quorate_kernel::engine::Step;
 use quorate_kernel::{
     Observation, Observations, ObservationsOf, Process, ProcessSet, Protocol, RequirementClass,
@@ -161,7 +161,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
     /// Returns true if any interned run history ends in a panic. No other monitor sees beyond one.
     pub(crate) fn has_panicked(&self) -> bool {
         let end = self.run_end(RunStatus { down: 0, traitors: 0, complete: false, lost: 0 });
-        let mut monitors = self.question.requirements.iter().filter(|one| one.name == NO_PANIC);
+        let mut monitors = self.question.requirements.iter().filter(|one| is_no_panic(one.name));
         monitors.any(|one| {
             self.observation_table.iter().any(|(observed, _)| one.check(observed, &end).is_err())
         })

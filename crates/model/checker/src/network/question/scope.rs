@@ -1,7 +1,7 @@
 //! The input of the model checker for message-passing protocols: the fault model, bounds, initial
 //! configurations and requirements.
 
-use quorate_kernel::any::NO_PANIC;
+use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Group, InputOf, Links, Mutation, Process, ProcessSet, Protocol, Requirement};
 use quorate_semantics::BitFlipProtection;
 
@@ -164,7 +164,7 @@ impl<P: Protocol> NetworkQuestion<'_, P> {
     /// Returns a bit set with only the requirement that no handler panics, which is checked without
     /// being requested; 0 if it is absent.
     pub(crate) fn implicit_requirements(&self) -> u64 {
-        self.requirements.iter().position(|one| one.name == NO_PANIC).map_or(0, |at| 1 << at)
+        self.requirements.iter().position(|one| is_no_panic(one.name)).map_or(0, |at| 1 << at)
     }
 }
 

@@ -1,0 +1,162 @@
+//! The program `quorate-test`, which checks third-party systems: their histories, Raft logs and
+//! Maelstrom nodes. It is a library so that the Python package can contain it.
+
+#[cfg(unix)]
+mod drive;
+mod judge;
+mod raft_log;
+
+use std::process::ExitCode;
+
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use quorate_cli::command_error::CommandError;
+use quorate_cli::executables::{TEST, arguments};
+use quorate_cli::help::{CommandExamples, DocsCommand, with_examples};
+
+/// Test your own distributed system: its histories, its Raft log, or its Maelstrom nodes
+#[derive(Parser, Debug)]
+#[command(name = "quorate-test", version, max_term_width = 100)]
+struct Cli {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Subcommand, Debug)]
+enum Command {
+    /// Check the histories or traces of a real system
+    ///
+    /// A history is checked against a consistency model, by default linearizability. A trace of one
+    /// of Quorate's protocols is checked against the protocol's code and requirements; that is done
+    /// by the program quorate, which takes only --format and --quiet.
+    Judge(judge::args::JudgeArgs),
+    /// Check the log of an implementation of Raft against its rules
+    ///
+    /// The log is read in one pass, and may still be growing. It holds the trace events that
+    /// etcd-io/raft or CCF write, or those that docs/implementers.md specifies for any
+    /// implementation.
+    Trace(raft_log::args::RaftTraceCheckArgs),
+    /// Run Maelstrom nodes on a faulty network and check their history
+    ///
+    /// A node is a program that reads and writes one JSON message per line. Messages are delivered
+    /// one at a time, so a seed reproduces a run exactly if the nodes use no timers.
+    #[cfg(unix)]
+    Drive(drive::args::DriveArgs),
+    /// Repeat a run that `drive` has saved
+    #[cfg(unix)]
+    Replay(drive::args::ReplayArgs),
+    #[command(flatten)]
+    Docs(DocsCommand),
+}
+
+const EXAMPLES: &[CommandExamples] = &[
+    (
+        "judge",
+        [
+            ("Is a history linearizable?", "$0 judge history.edn --model register"),
+            ("Are transactions serializable?", "$0 judge history.edn --consistency serializable"),
+        ],
+    ),
+    (
+        "trace",
+        [
+            ("Is this log a run of Raft?", "$0 trace raft.ndjson.gz"),
+            ("While the program runs", "./my-raft | $0 trace"),
+        ],
+    ),
+    (
+        "drive",
+        [
+            ("Nodes that echo", "$0 drive --workload echo -- ./node"),
+            (
+                "A store on a network that loses messages",
+                "$0 drive -w lin-kv --loss 5 --partitions 2 -- ./node",
+            ),
+        ],
+    ),
+    (
+        "replay",
+        [
+            ("The same run again", "$0 replay run.json"),
+            ("With a repaired node", "$0 replay run.json -- ./node"),
+        ],
+    ),
+];
+
+/// The options that `drive -h` shows.
+const SHORT_HELP_OPTIONS: &[&str] = &[
+    "command",
+    "workload",
+    "nodes",
+    "loss",
+    "duplicates",
+    "partitions",
+    "crashes",
+    "runs",
+    "budget",
+    "format",
+    "svg",
+    "html",
+    "trace",
+];
+
+fn program() -> clap::Command {
+    with_examples(Cli::command(), EXAMPLES, |_, option| SHORT_HELP_OPTIONS.contains(&option))
+}
+
+/// The report of `judge`, in each of its forms.
+#[derive(Clone, Debug)]
+pub struct Judgement {
+    /// The report as text, without colours.
+    pub text: String,
+    /// The report as the JSON object that `--format json` prints.
+    pub json: serde_json::Value,
+    /// The picture of the first violation as SVG, if there is one.
+    pub svg: Option<String>,
+}
+
+/// Judges histories without printing. `arguments` is a command line that begins with the program's
+/// name and `judge`.
+///
+/// # Errors
+/// If the arguments are invalid, or a history cannot be read.
+pub fn judge(arguments: &[String]) -> Result<Judgement, CommandError> {
+    let cli = Cli::try_parse_from(arguments).map_err(|why| CommandError::usage(why.to_string()))?;
+    let Command::Judge(args) = cli.command else {
+        return Err(CommandError::usage("the command must be judge"));
+    };
+    let report = judge::check_files(&args)?;
+    Ok(Judgement { text: report.text(false, false), json: report.json(), svg: report.svg() })
+}
+
+/// Runs the command line of this process, and returns its exit code.
+pub fn main() -> ExitCode {
+    TEST.main(|| {
+        let cli = Cli::from_arg_matches(&program().get_matches_from(arguments()));
+        match &cli.unwrap_or_else(|error| error.exit()).command {
+            Command::Judge(args) => judge::command(args),
+            Command::Trace(args) => raft_log::trace(args),
+            #[cfg(unix)]
+            Command::Drive(args) => drive::drive(args),
+            #[cfg(unix)]
+            Command::Replay(args) => drive::replay(args),
+            Command::Docs(docs) => docs.run(program()),
+        }
+    })
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quorate_lists_the_commands_of_this_program() {
+        let program = program();
+        for (name, about) in TEST.commands {
+            let command = program.find_subcommand(name).expect(name);
+            assert_eq!(command.get_about().map(ToString::to_string).as_deref(), Some(*about));
+        }
+        let others = program.get_subcommands().map(clap::Command::get_name);
+        let others: Vec<&str> = others.filter(|name| !TEST.has_command(name)).collect();
+        assert_eq!(others, ["replay", "completions", "man"]);
+    }
+}
