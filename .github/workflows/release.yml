@@ -63,8 +63,37 @@ jobs:
           name: programs-${{ matrix.os }}
           path: "*.tar.gz"
 
+  wheels:
+    needs: lab
+    strategy:
+      matrix:
+        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, windows-2025]
+    runs-on: ${{ matrix.os }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v5
+        with:
+          name: lab
+          path: crates/model/quorate/src/lab
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.10"
+      - uses: PyO3/maturin-action@v1
+        with:
+          rust-toolchain: ${{ env.RUSTUP_TOOLCHAIN }}
+          manylinux: "2_28"
+          args: --release --manifest-path python/Cargo.toml --out wheels
+      - name: Try the wheel
+        run: |
+          python -m pip install wheels/*.whl
+          quorate check python/assignments/phase-king/wrong/one-king.py --expect violated
+      - uses: actions/upload-artifact@v4
+        with:
+          name: programs-wheel-${{ matrix.os }}
+          path: wheels/*.whl
+
   draft:
-    needs: build
+    needs: [build, wheels]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -73,8 +102,8 @@ jobs:
         with:
           pattern: programs-*
           merge-multiple: true
-      - run: sha256sum ./*.tar.gz >SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes ./*.tar.gz SHA256SUMS
+      - run: sha256sum ./*.tar.gz ./*.whl >SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes ./*.tar.gz ./*.whl SHA256SUMS
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

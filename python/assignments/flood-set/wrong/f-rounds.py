@@ -1,0 +1,20 @@
+"""Violates agreement: with f rounds, there can be a crash in each."""
+
+import quorate as q
+
+
+class FloodSet(q.Rounds):
+    def rounds(self):
+        return self.f
+
+    def start(self, value):
+        self.seen = {value}
+
+    def send(self, round):
+        return self.seen
+
+    def receive(self, round, inbox):
+        for values in inbox.values():
+            self.seen |= values
+        if round == self.last:
+            self.decide(min(self.seen))

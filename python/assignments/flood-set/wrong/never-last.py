@@ -1,0 +1,20 @@
+"""Violates termination: rounds count from 1, so none is round f + 2."""
+
+import quorate as q
+
+
+class FloodSet(q.Rounds):
+    def rounds(self):
+        return self.f + 1
+
+    def start(self, value):
+        self.seen = {value}
+
+    def send(self, round):
+        return self.seen
+
+    def receive(self, round, inbox):
+        for values in inbox.values():
+            self.seen |= values
+        if round > self.last:
+            self.decide(min(self.seen))

@@ -1,0 +1,54 @@
+"""Model checking of agreement protocols that are written as Python classes.
+
+Subclass `Rounds` or `Protocol`, and ask `check` about it:
+
+>>> import quorate as q
+>>> class FloodSet(q.Rounds):
+...     def rounds(self): return self.f + 1
+...     def start(self, value): self.seen = {value}
+...     def send(self, round): return self.seen
+...     def receive(self, round, inbox):
+...         self.seen = self.seen.union(*inbox.values())
+...         if round == self.last: self.decide(min(self.seen))
+>>> q.check(FloodSet, n=4, f=2).proved
+True
+>>> q.check(FloodSet, n=4, f=2, rounds=2).violated
+['agreement']
+"""
+
+from ._api import Inbox, Protocol, Rounds, durable
+from ._errors import Error, FileError, InternalError, ProtocolError, QuestionError
+from ._grading import Grade, TestResult, grade, homework_tests
+from ._questions import check, judge, replay, run, sweep
+from ._values import ABORT, ATTACK, COMMIT, RETREAT, Message, Process, Signed, Value
+from ._verdict import Verdict
+
+__all__ = [
+    "ABORT",
+    "ATTACK",
+    "COMMIT",
+    "RETREAT",
+    "Error",
+    "FileError",
+    "Grade",
+    "Inbox",
+    "InternalError",
+    "Message",
+    "Process",
+    "Protocol",
+    "ProtocolError",
+    "QuestionError",
+    "Rounds",
+    "Signed",
+    "TestResult",
+    "Value",
+    "Verdict",
+    "check",
+    "durable",
+    "grade",
+    "homework_tests",
+    "judge",
+    "replay",
+    "run",
+    "sweep",
+]

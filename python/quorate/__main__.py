@@ -1,0 +1,7 @@
+"""`python -m quorate` is the command `quorate`."""
+
+import sys
+
+from ._cli import main
+
+sys.exit(main())

@@ -1,0 +1,406 @@
+"""The base classes of protocols. Their methods record the effects of the step that is running."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import sys
+from collections.abc import Callable, Iterable, Sequence, ValuesView
+from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, TypeVar
+
+from . import _core
+from ._errors import Place, ProtocolError, caller
+from ._objects import Unfreezable
+from ._problems import PROBLEMS, as_value
+from ._values import Process, Signed, Value, signed
+
+if TYPE_CHECKING:
+    from ._driver import Driver
+
+T = TypeVar("T")
+
+# The bits of `Step.reads`, as in `steps.rs`. The bits of the first 60 senders follow.
+READS_ME, READS_VALUES, READS_INBOX, READS_P0 = 1, 2, 4, 8
+
+#: After this many choices in one step, the guesses vary, so that rejection sampling ends.
+EQUAL_GUESSES_MAX = 300
+
+#: The class attributes that describe a protocol, and may be lists.
+DECLARATIONS = ("promises", "watch")
+
+
+class Step:
+    """One execution of a handler: what it reads, draws and causes."""
+
+    def __init__(self, driver: Driver, handler: str, me: int, choices: Sequence[int]) -> None:
+        self.driver, self.handler, self.me, self.choices = driver, handler, me, choices
+        self.reads = 0
+        self.draws: list[tuple[int, int, int | None]] = []
+        self.effects: list[tuple[Any, ...]] = []
+        self.lists_of_others: list[list[Process]] = []
+        self.refusal: ProtocolError | None = None
+
+    def refuse(self, message: str, place: Place | None = None) -> NoReturn:
+        """Refuses the protocol, even if the handler catches the exception."""
+        self.refusal = ProtocolError(message, place or caller())
+        raise self.refusal
+
+    def freeze(self, what: str, thing: Any, place: Place | None = None) -> _core.Frozen:
+        try:
+            return self.driver.codec.freeze(thing)
+        except Unfreezable as error:
+            self.refuse(f"This {what} holds {error.what}, which is no data. {error.advice}", place)
+        except _core.TooDeep:
+            self.refuse(f"This {what} contains itself, or is nested without end.", place)
+
+    def message(self, message: Any, place: Place | None = None) -> _core.Frozen:
+        frozen = self.freeze("message", message, place)
+        self.driver.note_sent(frozen)
+        return frozen
+
+    def process(self, process: Any) -> Process:
+        if not isinstance(process, int) or not 0 <= process < self.driver.n:
+            raise ValueError(f"{process!r} is no process: they are p0 to p{self.driver.n - 1}")
+        return self.driver.processes[process]
+
+    def draw(self, options: int, toss: int | None) -> int:
+        """Returns the given result of a random choice, or else a guess."""
+        at = len(self.draws)
+        guess = max(0, at - EQUAL_GUESSES_MAX) % options
+        result = self.choices[at] if at < len(self.choices) else guess
+        self.draws.append((options, result, toss))
+        return result
+
+    def output(self, method: str, output: Any) -> None:
+        subject = self.driver.subject
+        expected = PROBLEMS[subject.problem].output
+        if method != expected:
+            self.refuse(f"The problem is {subject.problem}. Call self.{expected}, or set problem.")
+        effect = ("output", self.freeze("output", output))
+        if not subject.in_rounds:
+            self.effects.append(effect)
+        elif self.handler != "receive":
+            self.refuse(f"A process cannot {method} in {self.handler}. Do that in receive.")
+        elif not self.effects:
+            self.effects.append(effect)
+        elif self.effects != [effect]:
+            raise RuntimeError(
+                f"self.{method} was called twice in one round, with different values"
+            )
+
+
+class Inbox(collections.UserDict[Process, Any]):
+    """The messages of one round: a dictionary from sender to message, in order of sender.
+
+    A sender that has crashed or is silent is missing. The engines note which parts are read, and
+    do not call the handler again for an inbox that differs only elsewhere.
+    """
+
+    def __init__(self, messages: Any = (), step: Step | None = None) -> None:
+        self._messages: dict[Any, Any] = dict(messages)
+        self._step = step
+
+    def _read(self, bits: int) -> dict[Any, Any]:
+        if self._step is not None:
+            self._step.reads |= bits
+        return self._messages
+
+    def _read_from(self, sender: Any) -> dict[Any, Any]:
+        has_bit = isinstance(sender, int) and 0 <= sender < 60
+        return self._read(READS_P0 << sender if has_bit else READS_INBOX)
+
+    @property
+    def data(self) -> dict[Any, Any]:
+        return self._read(READS_INBOX)
+
+    @data.setter
+    def data(self, messages: dict[Any, Any]) -> None:
+        self._read(READS_INBOX)
+        self._messages = messages
+
+    def __len__(self) -> int:
+        return len(self._read(READS_VALUES))
+
+    def __contains__(self, sender: object) -> bool:
+        return sender in self._read_from(sender)
+
+    def __getitem__(self, sender: int) -> Any:
+        return self._read_from(sender)[sender]
+
+    def get(self, sender: Any, default: Any = None) -> Any:
+        return self._read_from(sender).get(sender, default)
+
+    def values(self) -> ValuesView[Any]:
+        return self._read(READS_VALUES).values()
+
+    def items(self) -> Any:
+        return self.data.items()
+
+    def keys(self) -> Any:
+        return self.data.keys()
+
+    def copy(self) -> Any:
+        return dict(self.data)
+
+    def __copy__(self) -> Any:
+        return dict(self.data)
+
+    def __reduce__(self) -> Any:
+        return dict, (self.data,)
+
+
+class Durable:
+    def __init__(self, first: Any) -> None:
+        self.first = first
+
+
+def durable(first: Any) -> Any:
+    """Declares an attribute of a `Protocol` that survives a crash, with its first value.
+
+    Its changes in one step are stored together, before any message of that step leaves.
+    """
+    return Durable(first)
+
+
+class _Given(property):
+    """An attribute that the engine gives."""
+
+    def __set_name__(self, owner: type, name: str) -> None:
+        self.name = name
+
+    def __set__(self, process: Any, value: Any) -> None:
+        process._quorate.refuse(f"self.{self.name} is given by the engine. Take another name.")
+
+
+if TYPE_CHECKING:
+    given = property
+else:
+    given = _Given
+
+
+def _mutable_part(thing: Any) -> Any:
+    """Returns a container within a class attribute that a handler could change."""
+    if isinstance(thing, tuple | frozenset):
+        return next((part for part in map(_mutable_part, thing) if part is not None), None)
+    mutable = (list, set, dict, collections.deque, bytearray)
+    is_record = dataclasses.is_dataclass(thing) and not isinstance(thing, type)
+    is_mutable_record = is_record and not thing.__dataclass_params__.frozen
+    return thing if isinstance(thing, mutable) or is_mutable_record else None
+
+
+def _line_of_attribute(name: str) -> Place | None:
+    """Returns the line that assigns an attribute, in the class statement that is being executed."""
+    import dis
+
+    frame: Any = sys._getframe(2)
+    place = caller()
+    bodies = [code for code in frame.f_code.co_consts if hasattr(code, "co_names")]
+    bodies = [
+        code for code in bodies if name in code.co_names and code.co_firstlineno <= frame.f_lineno
+    ]
+    for code in bodies[-1:]:
+        starts, line = dict(dis.findlinestarts(code)), code.co_firstlineno
+        for instruction in dis.get_instructions(code):
+            line = starts.get(instruction.offset) or line
+            if (instruction.opname, instruction.argval) == ("STORE_NAME", name):
+                place = (code.co_filename, line)
+    return place
+
+
+class Base:
+    """What `Rounds` and `Protocol` share. The attributes of an instance are its state."""
+
+    __slots__ = ("__dict__", "_quorate")
+    _quorate: Step
+
+    #: The problem that is solved. `None` leaves only the invariants.
+    problem: ClassVar[str | None] = "consensus"
+    #: The faults that are tolerated: "none", "crash", "omission", "general-omission", "byzantine".
+    faults: ClassVar[str] = "crash"
+    #: The resilience bound, such as "n > 3f". It selects n or f where a question leaves one out.
+    bound: ClassVar[str] = "n > f"
+    #: The requirements that are checked. The default depends on the problem.
+    promises: ClassVar[Sequence[str] | None] = None
+    #: The attributes that the invariants read. The default is all.
+    watch: ClassVar[Sequence[str] | None] = None
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        for name, thing in vars(cls).items():
+            part = None if name in DECLARATIONS or name.startswith("__") else _mutable_part(thing)
+            if part is not None:
+                written = repr(thing) if len(repr(thing)) < 30 else "..."
+                raise ProtocolError(
+                    f"{cls.__name__}.{name} is one {type(part).__name__} for all processes. Write "
+                    f"self.{name} = {written} in start(), or make it a tuple if it never changes.",
+                    _line_of_attribute(name),
+                )
+
+    @given
+    def me(self) -> Process:
+        """The name of this process."""
+        step = self._quorate
+        step.reads |= READS_ME
+        return step.driver.processes[step.me]
+
+    @given
+    def n(self) -> int:
+        """The number of processes."""
+        return self._quorate.driver.n
+
+    @given
+    def f(self) -> int:
+        """The number of faulty processes to tolerate."""
+        return self._quorate.driver.f
+
+    @given
+    def others(self) -> list[Process]:
+        """All processes but this one, in order."""
+        me, step = self.me, self._quorate
+        step.lists_of_others.append([it for it in step.driver.processes if it != me])
+        return step.lists_of_others[-1]
+
+    def decide(self, value: Any) -> None:
+        """Decides a value: a list for interactive consistency, and a set for lattice agreement."""
+        step = self._quorate
+        step.output("decide", PROBLEMS[step.driver.subject.problem].decision(value, step.driver.n))
+
+    def follow(self, leader: int) -> None:
+        """Names the leader that this process now follows, in leader election."""
+        self._quorate.output("follow", self._quorate.process(leader))
+
+    def sign(self, body: T) -> Signed[T]:
+        """Signs `body`, which begins a chain of signatures."""
+        return Base.countersign(self, signed(body, ()))
+
+    def countersign(self, chain: Signed[T]) -> Signed[T]:
+        """Returns `chain` with this process's signature appended."""
+        step = self._quorate
+        if not step.driver.subject.is_signed:
+            step.refuse("Call self.sign or self.countersign by name, in a method of the class.")
+        return signed(chain.body, (*chain.signers, self.me))
+
+
+class Rounds(Base):
+    """A protocol in synchronous rounds. A subclass defines these methods:
+
+    - `rounds(self)` returns the number of rounds.
+    - `start(self, value)` sets the attributes. `value` is `None` at a lieutenant.
+    - `send(self, round)` returns the message for all processes, or `None` for silence. With the
+      signature `send(self, round, to)` it is called for each receiver. It changes no attribute.
+    - `receive(self, round, inbox)` changes attributes, and may call `self.decide`.
+
+    Rounds count from 1. A traitor sends every value of the return type of `send`, or nothing. An
+    optional `lies(self, round, to)` returns fewer.
+    """
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:
+        rounds: Callable[..., int]
+        start: Callable[..., None]
+        send: Callable[..., Any]
+        receive: Callable[..., None]
+
+    @given
+    def last(self) -> int:
+        """The number of the last round."""
+        return self._quorate.driver.last
+
+
+class Protocol(Base):
+    """A message-passing protocol. A subclass defines these handlers:
+
+    - `start(self)` sets the attributes that are not `durable`, at every boot.
+    - `on_input(self, value)` gets a proposal, or a value to multicast.
+    - `on_message(self, sender, message)` gets a message. A traitor sends every value of the
+      annotated type of `message`. An optional `lies(self, to)` returns fewer.
+    - `on_timer(self, name)` gets a timer that has expired.
+
+    If there is an attribute `round`, the option `rounds` bounds it in a search.
+    """
+
+    __slots__ = ()
+
+    #: The weakest timing that suffices: "asynchronous", "partial" or "synchronous".
+    timing: ClassVar[str] = "asynchronous"
+    #: The weakest links that suffice: "reliable", "strong" or "lossy".
+    links: ClassVar[str] = "reliable"
+    #: Whether each link must deliver in order.
+    fifo: ClassVar[bool] = False
+    #: The time after the last fault within which a random run must meet its liveness requirements.
+    recovery_ms: ClassVar[int] = 1000
+
+    if TYPE_CHECKING:
+        on_input: Callable[..., None]
+        on_message: Callable[..., None]
+        on_timer: Callable[..., None]
+
+    def start(self) -> None:
+        """Sets the attributes that are not durable."""
+
+    def send(self, to: int, message: Any) -> None:
+        """Sends a copy of `message`, as it is now, to one process."""
+        step = self._quorate
+        step.effects.append(("send", step.process(to), step.message(message)))
+
+    def broadcast(self, message: Any) -> None:
+        """Sends a copy of `message` to all processes, this one included."""
+        self._quorate.effects.append(("broadcast", self._quorate.message(message)))
+
+    def set_timer(self, name: Any, ms: float) -> None:
+        """Starts a timer anew. A message takes at most 10 ms where delays are bounded."""
+        if not 0 <= ms <= 86_400_000:
+            raise ValueError(f"a timer runs between 0 ms and a day, not {ms} ms")
+        step = self._quorate
+        step.effects.append(("set_timer", step.freeze("name", name), round(ms * 1000)))
+
+    def cancel_timer(self, name: Any) -> None:
+        """Stops a timer, if it is running."""
+        self._quorate.effects.append(("cancel_timer", self._quorate.freeze("name", name)))
+
+    def choose(self, options: Iterable[T]) -> T:
+        """Returns one of the options at random. A search tries them all."""
+        step, listed = self._quorate, list(options)
+        if isinstance(options, set | frozenset):
+            listed.sort(key=lambda option: step.freeze("option", option))
+        if not listed:
+            raise ValueError("there is no option to choose")
+        return listed[step.draw(len(listed), None)]
+
+    def common_coin(self, toss: int) -> Value:
+        """Returns 0 or 1 at random, the same for all processes that name this `toss`."""
+        if not isinstance(toss, int) or not 0 <= toss < 2**63:
+            raise ValueError(f"a toss is a number from 0 on, not {toss!r}")
+        return Value(self._quorate.draw(2, int(toss)))
+
+    def deliver(self, sender: int, value: int, number: int = 1) -> None:
+        """Delivers a multicast: the `number`-th of `sender`, counted from 1."""
+        step = self._quorate
+        step.output("deliver", (step.process(sender), _count(number, 16), as_value(value)))
+
+    def apply(self, slot: int, command: tuple[int, int, int] | None) -> None:
+        """Applies a slot of a replicated log, counted from 1.
+
+        `command` is `(client, number, value)` for the `number`-th input of the process `client`,
+        or `None` for an empty slot.
+        """
+        step, entry = self._quorate, ()
+        if command is not None:
+            client, number, value = command
+            entry = (step.process(client), _count(number, 32), as_value(value))  # type: ignore[assignment]
+        step.output("apply", (_count(slot, 63), *entry))
+
+    def suspect(self, process: int) -> None:
+        """Suspects a process from now on, in failure detection."""
+        self._quorate.output("suspect", (True, self._quorate.process(process)))
+
+    def trust(self, process: int) -> None:
+        """Trusts a process again, in failure detection."""
+        self._quorate.output("suspect", (False, self._quorate.process(process)))
+
+
+def _count(number: Any, bits: int) -> int:
+    if not isinstance(number, int) or not 0 <= number < 2**bits:
+        raise ValueError(f"{number!r} is not a number between 0 and {2**bits - 1}")
+    return int(number)

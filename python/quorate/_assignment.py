@@ -1,0 +1,157 @@
+"""Reads an assignment: a problem, a model, and tests with points."""
+
+from __future__ import annotations
+
+import dataclasses
+import difflib
+import os
+import sys
+from typing import Any
+
+from ._errors import FileError
+from ._problems import PROBLEMS, default_promises
+
+if sys.version_info >= (3, 11):
+    import tomllib
+else:
+    import tomli as tomllib
+
+#: The keys of an assignment, with their defaults.
+_KEYS: dict[str, Any] = {
+    "title": "",
+    "problem": "consensus",
+    "model": "",
+    "faults": "crash",
+    "timing": "asynchronous",
+    "links": "reliable",
+    "fifo": False,
+    "require": [],
+    "seconds": 60,
+    "megabytes": 2000,
+    "test": [],
+}
+
+MEGABYTES_MIN = 300
+
+#: What a run without faults must satisfy, if all processes are given the same value.
+_BASICS = {
+    "consensus": "validity-all,termination",
+    "generals": "ic2,termination",
+    "interactive-consistency": "vector-integrity,termination",
+    "atomic-commitment": "commit-validity,abort-validity,termination",
+    "coordinated-attack": "validity-retreat,validity-attack,termination",
+    "lattice-agreement": "validity-proposed,termination",
+    "multicast": "validity,integrity,agreement",
+    "replicated-log": "integrity,termination",
+    "failure-detection": "strong-accuracy",
+    "leader-election": "eventual-leadership",
+}
+
+
+@dataclasses.dataclass(frozen=True)
+class Test:
+    """One question of an assignment. It is passed as a whole, or not at all."""
+
+    name: str
+    points: float
+    command: str
+    #: The outcome that passes, if it is not the best one that the command can give.
+    expect: str | None
+    max_rounds: int | None
+    max_messages: int | None
+    options: dict[str, Any]
+
+
+@dataclasses.dataclass(frozen=True)
+class Assignment:
+    title: str
+    in_rounds: bool
+    #: What replaces the declarations of a solution.
+    overrides: dict[str, Any]
+    basics: str
+    seconds: float
+    megabytes: int
+    tests: list[Test]
+
+    def question(self, options: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
+        """Returns the declarations that replace a solution's, and all options of a question.
+
+        The model is among the options, so that a student can repeat the command. The bound keeps a
+        failing run from being shrunk to a group in which no solution works.
+        """
+        keys = ("faults",) if self.in_rounds else ("faults", "timing", "links", "fifo")
+        model = {key: self.overrides[key] for key in keys}
+        options = {**model, "require": self.overrides["promises"], **options}
+        times = min(max((options["n"] - 1) // max(options["f"], 1), 1), 99)
+        return {**self.overrides, "promises": options["require"], "bound": f"n > {times}f"}, options
+
+
+def _is_number(value: Any) -> bool:
+    return type(value) in (int, float) and 0 <= value < 1e9
+
+
+def _read_test(table: Any, where: str) -> Test:
+    items = table.items() if isinstance(table, dict) else ()
+    options = {key.replace("_", "-"): value for key, value in items}
+    name, points = options.pop("name", None), options.pop("points", None)
+    if not isinstance(name, str) or not _is_number(points) or not {"n", "f"} <= options.keys():
+        raise FileError(f"{where} needs a name, points, n and f")
+    if type(options["n"]) is not int or type(options["f"]) is not int:
+        raise FileError(f"{where}: n and f are whole numbers")
+    command, expect = options.pop("command", "check"), options.pop("expect", None)
+    limits = [options.pop(key, None) for key in ("max-rounds", "max-messages")]
+    if command not in ("check", "sweep", "run"):
+        raise FileError(f'{where}: command is "check", "sweep" or "run", not {command!r}')
+    if expect not in (None, "violated", "no-violation"):
+        raise FileError(f'{where}: expect is "violated" or "no-violation", not {expect!r}')
+    if not all(limit is None or _is_number(limit) for limit in limits):
+        raise FileError(f"{where}: max-rounds and max-messages are numbers")
+    return Test(name, points, command, expect, limits[0], limits[1], options)
+
+
+def read_assignment(path: str | os.PathLike[str]) -> Assignment:
+    """Raises `FileError` if the file cannot be read or is no assignment."""
+    try:
+        with open(path, "rb") as file:
+            table = tomllib.load(file)
+    except OSError as error:
+        raise FileError(f"{path} cannot be read: {error.strerror}") from None
+    except ValueError as error:
+        raise FileError(f"{path}: {error}") from None
+    for key, value in table.items():
+        if key not in _KEYS:
+            near = "".join(
+                f"; did you mean {it}?" for it in difflib.get_close_matches(key, _KEYS, 1)
+            )
+            raise FileError(f"{path}: {key} is not a key of an assignment{near}")
+        usual = _KEYS[key]
+        if not (
+            _is_number(value) and value > 0 if type(usual) is int else type(value) is type(usual)
+        ):
+            kind = {int: "a positive number", str: "a text", bool: "true or false", list: "a list"}
+            raise FileError(f"{path}: {key} must be {kind[type(usual)]}")
+    table = {**_KEYS, **table}
+    choices = {
+        "model": ["rounds", "messages"],
+        "problem": list(_BASICS),
+        "faults": ["none", "crash", "omission", "general-omission", "byzantine"],
+        "timing": ["asynchronous", "partial", "synchronous"],
+        "links": ["reliable", "strong", "lossy"],
+    }
+    for key, words in choices.items():
+        if table[key] not in words:
+            raise FileError(f"{path}: {key} must be one of {', '.join(words)}")
+    tests = [_read_test(it, f"{path}: test {at}") for at, it in enumerate(table["test"], 1)]
+    if not tests or len({test.name for test in tests}) < len(tests):
+        raise FileError(f"{path} needs at least one [[test]], and a different name for each")
+    problem, in_rounds = table["problem"], table["model"] == "rounds"
+    if in_rounds and not PROBLEMS[problem].in_rounds:
+        raise FileError(f'{path}: the problem {problem} needs model = "messages"')
+    overrides = {key: table[key] for key in ("problem", "faults", "timing", "links", "fifo")}
+    overrides["promises"] = table["require"] or default_promises(
+        problem, table["faults"], in_rounds
+    )
+    if table["megabytes"] < MEGABYTES_MIN:
+        raise FileError(f"{path}: megabytes must be at least {MEGABYTES_MIN}, for Python itself")
+    limits = (table["seconds"], int(table["megabytes"]))
+    return Assignment(table["title"], in_rounds, overrides, _BASICS[problem], *limits, tests)

@@ -1,0 +1,226 @@
+"""Runs one step of a Python class: thaws the state, calls the handler, and freezes the result.
+
+Each step is run again with its sets and dictionaries in other orders. If the results
+differ, `_diagnosis.py` finds out why.
+"""
+
+from __future__ import annotations
+
+import inspect
+import os
+import re
+import traceback
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from . import _core, _diagnosis
+from ._api import READS_ME, Inbox, Step
+from ._errors import Cancelled, Place, ProtocolError
+from ._lies import MessageType
+from ._objects import Unfreezable, other_orders
+from ._values import Process
+
+if TYPE_CHECKING:
+    from ._subject import Subject
+
+#: The number of steps that are kept, to be run once more after the question.
+AUDITED_MAX = 200
+
+#: The number of distinct messages that are kept, to be compared with their annotated type.
+SENT_MAX = 200_000
+
+
+class Call(NamedTuple):
+    """A handler with its arguments. In `receive` they are the pairs of sender and message."""
+
+    handler: str
+    me: int
+    round: int
+    state: _core.Frozen
+    arguments: _core.Frozen
+    choices: Sequence[int]
+
+
+#: The state afterwards, the effects, the random choices, and the text of an exception.
+Result = tuple[_core.Frozen, _core.Frozen, list[Any], str | None]
+
+
+class Driver:
+    """Runs the handlers of a class in one group."""
+
+    def __init__(self, subject: Subject, n: int, f: int, values: int, last: int | None) -> None:
+        self.subject, self.codec = subject, subject.codec
+        self.n, self.f, self.values = n, f, values
+        self.processes = [Process(number) for number in range(n)]
+        self._last = last
+        self.rounds = self._count_rounds() if subject.in_rounds else 0
+        self._last = last or self.rounds
+        self._message_type: MessageType | None = None
+        self._sent: set[_core.Frozen] = set()
+        self._audited: list[tuple[Call, Result]] = []
+        self._steps = 0
+
+    @property
+    def last(self) -> int:
+        if self._last is None:
+            raise ProtocolError("rounds() cannot use self.last.", self.subject.head("rounds"))
+        return self._last
+
+    def process(self, attributes: dict[str, Any], step: Step) -> Any:
+        """Returns a new instance of the class."""
+        process: Any = object.__new__(self.subject.cls)
+        object.__setattr__(process, "__dict__", attributes)
+        object.__setattr__(process, "_quorate", step)
+        return process
+
+    def _count_rounds(self) -> int:
+        counts = []
+        for me in range(self.n):
+            with self.subject.refusing_exceptions("rounds"):
+                counts.append(self.process({}, Step(self, "rounds", me, ())).rounds())
+        count = counts[0]
+        if type(count) is not int or not 0 < count < 65535 or counts.count(count) < self.n:
+            message = (
+                f"rounds() returned {count!r}. It must return a positive int, the same for all."
+            )
+            raise ProtocolError(message, self.subject.head("rounds"))
+        return count
+
+    def step(self, *arguments: Any) -> tuple[Any, ...]:
+        """Returns the `Result` of a `Call`, and what the handler has read. The engines call it."""
+        call, thaw = Call(*arguments), self.codec.thaw
+        if call.handler == "lies":
+            return self._lies(call)
+        result, reads = self.run(call, thaw(call.state), thaw(call.arguments))
+        self.subject.inspection.check_shared(call.handler)
+        longest = max(call.state.longest_dict(1), call.arguments.longest_dict(0))
+        differing = {}
+        for order in other_orders(longest):
+            other, more = self.run(call, thaw(call.state, order), thaw(call.arguments, order))
+            reads |= more
+            if other != result:
+                differing[order] = other
+        if differing:
+            result = _diagnosis.reconcile(self, call, result, differing)
+        else:
+            self._steps += 1
+            if len(self._audited) < AUDITED_MAX:
+                self._audited.append((call, result))
+            elif self._steps % 64 == 0:
+                self._audited[self._steps // 64 % AUDITED_MAX] = (call, result)
+        return *result, reads
+
+    def invoke(self, call: Call, process: Any, arguments: tuple[Any, ...]) -> None:
+        """Calls a handler. Its effects are recorded in its step."""
+        step = process._quorate
+        # An attribute may have the name of a handler.
+        handler = getattr(type(process), call.handler)
+        if call.handler == "receive":
+            handler(process, call.round, Inbox(arguments, step))
+        elif call.handler != "send":
+            handler(process, *arguments)
+        elif self.subject.sends_to_each:
+            sent = ((to, handler(process, call.round, to)) for to in self.processes)
+            place = self.subject.head("send")
+            sent = ((to, step.message(it, place)) for to, it in sent if it is not None)
+            step.effects.append(("send", dict(sent)))
+        elif (message := handler(process, call.round)) is not None:
+            step.effects.append(("broadcast", step.message(message, self.subject.head("send"))))
+
+    def run(self, call: Call, attributes: dict[str, Any], arguments: Any) -> tuple[Result, int]:
+        step = Step(self, call.handler, call.me, call.choices)
+        process, freeze = self.process(attributes, step), self.codec.freeze
+        try:
+            self.invoke(call, process, arguments)
+        except (ProtocolError, Cancelled):
+            raise
+        except BaseException as error:
+            if step.refusal:
+                raise step.refusal from None
+            return (call.state, freeze(()), step.draws, self._describe(error)), step.reads
+        if step.refusal:
+            raise step.refusal
+        try:
+            state = freeze(process.__dict__, True)
+        except (Unfreezable, _core.Aliased, _core.TooDeep) as error:
+            raise _diagnosis.unfreezable_state(self, call, process.__dict__, error) from None
+        if call.handler == "send" and state != call.state:
+            raise _diagnosis.changed_by_send(self, call, process.__dict__)
+        for others in step.lists_of_others:
+            is_kept = any(others is attribute for attribute in process.__dict__.values())
+            if not is_kept and others != [it for it in self.processes if it != call.me]:
+                raise _diagnosis.changed_others(self, call)
+        for name in self.subject.durable_names:
+            if name not in process.__dict__:
+                place = self.subject.inspection.attributes.get(name, [None])[0]
+                raise ProtocolError(f"self.{name} is durable, so it cannot be deleted.", place)
+        return (state, freeze(tuple(step.effects)), step.draws, None), step.reads
+
+    def _describe(self, error: BaseException) -> str:
+        """Returns an exception in one line, which is the same in every run, and keeps its stack."""
+        extracted = traceback.extract_tb(error.__traceback__)
+        frames = [frame for frame in extracted if self.subject.inspection.is_own(frame.filename)]
+        summary = "".join(traceback.format_exception_only(error)).strip()
+        text = re.sub(r" at 0x[0-9a-fA-F]+", "", " ".join(summary.split()))[:200]
+        if frames:
+            text += f" (in {frames[-1].name}, line {frames[-1].lineno})"
+        if text not in self.subject.tracebacks:
+            stack = "".join(traceback.format_list(frames)).replace(os.getcwd() + os.sep, "")
+            self.subject.tracebacks[text] = f"Traceback (most recent call last):\n{stack}{summary}"
+        return text
+
+    def _lies(self, call: Call) -> tuple[Any, ...]:
+        to, traitors, received = self.codec.thaw(call.arguments)
+        subject, step = self.subject, Step(self, "lies", call.me, ())
+        if subject.has_own_lies:
+            given = {"round": call.round, "to": to, "received": list(received or ())}
+            with subject.refusing_exceptions("lies"):
+                lies = subject.cls.lies
+                names = list(inspect.signature(lies).parameters)[1:]
+                arguments = map(given.get, names if given.keys() >= {*names} else ("round", "to"))
+                messages = list(lies(self.process({}, step), *arguments))
+            step.reads = READS_ME
+        else:
+            with subject.refusing_exceptions("send" if subject.in_rounds else "on_message"):
+                messages = self._type_of_messages().lies(traitors or (), received)
+        subject.has_lied = True
+        messages = [it for it in messages if it is not None or not subject.in_rounds]
+        frozen = {step.freeze("lie", message, subject.head("lies")) for message in messages}
+        return call.state, self.codec.freeze(frozen), [], None, step.reads
+
+    def _type_of_messages(self) -> MessageType:
+        if self._message_type is None:
+            in_rounds = self.subject.in_rounds
+            handler = getattr(self.subject.cls, "send" if in_rounds else "on_message")
+            self._message_type = MessageType(handler, in_rounds, self.n, self.f, self.values)
+        return self._message_type
+
+    def note_sent(self, message: _core.Frozen) -> None:
+        if len(self._sent) < SENT_MAX:
+            self._sent.add(message)
+
+    def audit(self, is_violated: bool) -> None:
+        """Checks what a verdict rests on, after the question.
+
+        Some steps are run again, in reverse order, to find state that is hidden anywhere. The type
+        of the lies must hold all that correct processes send.
+        """
+        for call, result in reversed(self._audited):
+            again, _ = self.run(call, self.codec.thaw(call.state), self.codec.thaw(call.arguments))
+            if again != result:
+                raise _diagnosis.nondeterministic(self, call)
+        if self._message_type and not is_violated:
+            for message in sorted(self._sent):
+                self._message_type.check_sent(self.codec.thaw(message))
+
+    def refuse_growth(self, name: str, what: str, count: int) -> None:
+        raise growth_error(self.subject, name, what, count)
+
+
+def growth_error(subject: Subject, name: str, what: str, count: int) -> ProtocolError:
+    """Returns the error for an attribute that makes the number of states infinite."""
+    places: list[Place] = subject.inspection.attributes.get(name, [])
+    later = [place for place in places if subject.function_at(place) != "start"]
+    options = "rounds=" if name == "round" else "max_timeouts="
+    message = f"self.{name} has {count:,} {what} so far. Bound it, or set {options}."
+    return ProtocolError(message, next(iter(later + places), None))

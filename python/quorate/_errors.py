@@ -1,0 +1,89 @@
+"""The exceptions of the package. A violated requirement is a verdict, and no exception."""
+
+from __future__ import annotations
+
+import linecache
+import os
+import sys
+import sysconfig
+from types import FrameType
+
+Place = tuple[str, int]
+"""A file and a line of it."""
+
+_LIBRARIES = (
+    "<frozen",
+    os.path.dirname(__file__) + os.sep,
+    *(sysconfig.get_path(name) + os.sep for name in ("stdlib", "purelib", "platlib")),
+)
+
+
+def is_library(file: str) -> bool:
+    """Returns true for a file of Python or of an installed package."""
+    return file.startswith(_LIBRARIES)
+
+
+def innermost_place(frame: FrameType | None) -> Place | None:
+    """Returns the innermost line of the user's code on a stack."""
+    while frame is not None and is_library(frame.f_code.co_filename):
+        frame = frame.f_back
+    return frame and (frame.f_code.co_filename, frame.f_lineno or frame.f_code.co_firstlineno)
+
+
+def caller() -> Place | None:
+    """Returns the line of the user's code that has called the package."""
+    return innermost_place(sys._getframe())
+
+
+class Error(Exception):
+    """The base of this package's exceptions. `exit_code` is that of the command `quorate`."""
+
+    exit_code = 70
+
+
+class QuestionError(Error, ValueError):
+    """An option is unknown, or the options do not fit together."""
+
+    exit_code = 2
+
+
+class FileError(Error):
+    """A file cannot be read or written, or its content is invalid."""
+
+    exit_code = 3
+
+
+class InternalError(Error):
+    """Quorate has a defect. Please report it."""
+
+
+class ProtocolError(Error):
+    """A class cannot be checked as it is written, because a verdict on it could be false.
+
+    `filename` and `lineno` name the line to change, if it is known.
+    """
+
+    exit_code = 3
+
+    def __init__(self, message: str, place: Place | None = None) -> None:
+        super().__init__(message, place)
+        self.message = message
+        self.filename: str | None = place[0] if place else None
+        self.lineno: int | None = place[1] if place else None
+
+    def __str__(self) -> str:
+        if self.filename is None or self.lineno is None:
+            return self.message
+        source = linecache.getline(self.filename, self.lineno).strip()
+        text = f"{os.path.basename(self.filename)}:{self.lineno}: {self.message}"
+        return f"{text}\n    {source}" if source else text
+
+
+def from_core(code: int, text: str) -> Error:
+    """Returns the exception for a failure of the engines."""
+    kinds: dict[int, type[Error]] = {2: QuestionError, 3: FileError, 20: FileError}
+    return kinds.get(code, InternalError)(text)
+
+
+class Cancelled(BaseException):
+    """Raised inside a handler that must end now."""

@@ -1,0 +1,231 @@
+"""Takes apart and rebuilds the objects that are not of a built-in type, for `_core.Codec`."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import enum
+import sys
+import types
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any
+
+from . import _core
+from ._values import Process, Value
+
+#: The name of an object's class, its content, and whether the object is mutable. Without a name,
+#: the content stands for the object.
+Reduced = tuple[str | None, Any, bool]
+
+
+_API = f"{__package__}._api"
+
+
+class Unfreezable(Exception):
+    """An object cannot be part of a state or of a message."""
+
+    def __init__(self, thing: Any) -> None:
+        name = type(thing).__name__
+        self.what = f"{'an' if name[0].lower() in 'aeio' else 'a'} {name}"
+        self.advice = "Use int, str, tuple, list, set, dict, an Enum or a dataclass."
+        if isinstance(thing, float):
+            self.advice = "Use int, Fraction or None."
+        elif isinstance(thing, collections.defaultdict):
+            self.what = "a defaultdict whose factory uses outer variables"
+            self.advice = "Use a dict with setdefault."
+        elif name == "Durable":
+            self.what, self.advice = "a q.durable", "Declare that in the class, outside any method."
+        elif isinstance(thing, tuple):
+            self.what, self.advice = "a tuple with attributes", "Use a dataclass."
+        elif callable(thing):
+            self.what, self.advice = "a function", "Use its name, or an Enum."
+        elif isinstance(thing, Iterator | collections.abc.MappingView):
+            self.advice = "Write sorted(...) or set(...) around it."
+
+
+def _reversed_set(base: Any) -> type:
+    """Returns a subclass of `set` or `frozenset` that iterates backwards, as do its results."""
+
+    def keeping_class(name: str) -> Callable[..., Any]:
+        def method(self: Any, *others: Any) -> Any:
+            result = getattr(base, name)(self, *others)
+            return result if result is NotImplemented else type(self)(result)
+
+        return method
+
+    def pop(self: Any) -> Any:
+        last = next(iter(self)) if self else base.pop(self)
+        self.remove(last)
+        return last
+
+    names = ["copy", "union", "intersection", "difference", "symmetric_difference"]
+    names += [f"__{side}{name}__" for name in ("or", "and", "sub", "xor") for side in ("", "r")]
+    members: dict[str, Any] = {name: keeping_class(name) for name in names}
+    members["__iter__"] = lambda self: reversed(list(base.__iter__(self)))
+    members["__slots__"] = ()
+    return type(base.__name__, (base,), {**members, **({"pop": pop} if base is set else {})})
+
+
+REVERSED_SETS = (_reversed_set(set), _reversed_set(frozenset))
+
+
+#: The order in which the sets and dictionaries of a thawed object iterate backwards.
+REVERSED = -1
+
+#: The greatest number of rotations that are tried.
+ROTATIONS_MAX = 4
+
+
+def other_orders(longest_dict: int) -> list[int]:
+    """Returns the orders to try besides the sorted one. Reversal keeps a middle entry in place."""
+    rotations = min(longest_dict - 1, ROTATIONS_MAX) if longest_dict > 2 else 0
+    return [REVERSED, *range(1, rotations + 1)]
+
+
+class _Registry:
+    """The classes that have occurred in one question, each under a name of its own."""
+
+    def __init__(self) -> None:
+        self.names: dict[Any, str] = {}
+        self.reducers: dict[type, Callable[[Any], Reduced]] = {}
+        self.restorers: dict[str, Callable[[Any], Any]] = {}
+
+    def name(self, key: Any, shown: str, restore: Callable[[Any], Any]) -> str:
+        if key not in self.names:
+            name = f"{shown}#{len(self.names)}" if shown in self.restorers else shown
+            self.names[key], self.restorers[name] = name, restore
+        return self.names[key]
+
+    def restore(self, name: str, content: Any) -> Any:
+        return self.restorers[name](content)
+
+    def reduce(self, thing: Any) -> Reduced:
+        cls = type(thing)
+        if cls not in self.reducers:
+            self.reducers[cls] = self.reducer(thing)
+        return self.reducers[cls](thing)
+
+    def constant(self, thing: Any, shown: str) -> Reduced:
+        return self.name(("constant", type(thing), thing), shown, lambda _: thing), None, False
+
+    def reducer(self, example: Any) -> Callable[[Any], Reduced]:
+        cls: Any = type(example)
+        if isinstance(example, enum.Enum):
+            return lambda member: self.constant(member, member.name or str(member.value))
+        if isinstance(example, type):
+            return lambda named: self.constant(named, f"{named.__name__}#class")
+        if isinstance(example, collections.UserDict) and cls.__module__ == _API:
+            return lambda inbox: (None, inbox.data, False)
+        if cls is collections.defaultdict:
+            return self.reduce_defaultdict
+        is_record = isinstance(example, tuple) and hasattr(cls, "_fields")
+        form = (
+            (_fields_of, cls._make, False)
+            if is_record
+            else _standard_form(cls) or _instance_form(example)
+        )
+        content, restore, is_mutable = form
+        name = self.name(cls, cls.__name__, restore)
+        return lambda thing: (name, content(thing), is_mutable)
+
+    def reduce_defaultdict(self, table: collections.defaultdict[Any, Any]) -> Reduced:
+        factory = table.default_factory
+        is_function = isinstance(factory, types.FunctionType) and not factory.__closure__
+        if not (is_function or factory is None or isinstance(factory, type)):
+            raise Unfreezable(table)
+        key = ("defaultdict", getattr(factory, "__code__", factory) if is_function else factory)
+        name = self.name(key, "defaultdict", lambda items: collections.defaultdict(factory, items))
+        return name, dict(table), True
+
+
+Form = tuple[Callable[[Any], Any], Callable[[Any], Any], bool]
+
+
+def _fields_of(record: Any) -> tuple[Any, ...]:
+    if getattr(record, "__dict__", None):
+        raise Unfreezable(record)
+    return tuple(record)
+
+
+def slots_of(cls: type) -> list[str]:
+    members = (member for base in cls.__mro__ for member in vars(base).items())
+    return [name for name, member in members if isinstance(member, types.MemberDescriptorType)]
+
+
+def _standard_form(cls: Any) -> Form | None:
+    """Returns how a class of Python's library is taken apart and rebuilt, and if it is mutable."""
+    forms: dict[str, Form] = {
+        "builtins.int": (lambda number: (hex(number),), lambda it: int(it[0], 16), False),
+        "builtins.str": (lambda it: tuple(map(ord, it)), lambda it: "".join(map(chr, it)), False),
+        "builtins.bytes": (tuple, bytes, False),
+        "builtins.range": (lambda it: (it.start, it.stop, it.step), lambda it: range(*it), False),
+        "collections.Counter": (dict, cls, True),
+        "collections.OrderedDict": (lambda it: list(it.items()), cls, True),
+        "collections.deque": (lambda it: (list(it), it.maxlen), lambda it: cls(*it), True),
+        "fractions.Fraction": (lambda it: it.as_integer_ratio(), lambda it: cls(*it), False),
+        "types.SimpleNamespace": (lambda it: dict(vars(it)), lambda it: cls(**it), True),
+    }
+    return forms.get(f"{cls.__module__}.{cls.__name__}")
+
+
+def _instance_form(example: Any) -> Form:
+    """Returns the same for a class of the user. A dataclass is a tuple of its fields."""
+    cls = type(example)
+    is_standard = cls.__module__.partition(".")[0] in sys.stdlib_module_names
+    try:
+        object.__new__(cls)
+    except TypeError:
+        raise Unfreezable(example) from None
+    is_dataclass = dataclasses.is_dataclass(cls)
+    if is_standard and not is_dataclass or hasattr(cls, "_quorate") or cls.__module__ == _API:
+        raise Unfreezable(example)
+    slots = slots_of(cls)
+    fields = [field.name for field in dataclasses.fields(cls)] if is_dataclass else []
+    field_set = set(fields)
+
+    def content(thing: Any) -> Any:
+        attributes = dict(getattr(thing, "__dict__", ()))
+        for name in slots:
+            if hasattr(thing, name):
+                attributes[name] = getattr(thing, name)
+        return tuple(map(attributes.get, fields)) if attributes.keys() == field_set else attributes
+
+    def restore(content: Any) -> Any:
+        thing = object.__new__(cls)
+        items: Iterable[tuple[str, Any]]
+        items = zip(fields, content, strict=True) if type(content) is tuple else content.items()
+        for name, value in items:
+            object.__setattr__(thing, name, value)
+        return thing
+
+    return content, restore, not (is_dataclass and cls.__dataclass_params__.frozen)
+
+
+def new_codec(shared: Iterable[Any]) -> _core.Codec:
+    """Returns a codec that refuses the `shared` mutable objects in a state."""
+    registry = _Registry()
+    addresses = [id(thing) for thing in shared]
+    return _core.Codec(
+        (Process, Value), REVERSED_SETS, registry.reduce, registry.restore, addresses
+    )
+
+
+def parts(thing: Any) -> Iterable[Any]:
+    """Returns the objects that a container or an instance holds directly."""
+    if isinstance(thing, Mapping):
+        return [*thing.keys(), *thing.values()]
+    if isinstance(thing, tuple | list | set | frozenset | collections.deque):
+        return thing
+    is_data = not callable(thing) and not isinstance(thing, enum.Enum | types.ModuleType)
+    return getattr(thing, "__dict__", {}).values() if is_data else ()
+
+
+def descendants(thing: Any) -> Iterator[Any]:
+    """Yields an object and all that it holds, each once."""
+    seen, stack = set(), [thing]
+    while stack:
+        thing = stack.pop()
+        if id(thing) not in seen:
+            seen.add(id(thing))
+            yield thing
+            stack.extend(parts(thing))

@@ -1,0 +1,138 @@
+"""The result of a question, and how it shows itself in a notebook."""
+
+from __future__ import annotations
+
+import base64
+import html
+import json
+import re
+import shlex
+from typing import Any, NoReturn
+
+
+def _as_call(line: re.Match[str], protocol: str) -> str:
+    """Rewrites a command line in a report as a call of this package."""
+    _, verb, first, *words = shlex.split(line[2])
+    options: dict[str, list[Any]] = {}
+    values: list[Any] = []
+    for word in words:
+        if re.fullmatch(r"--[a-z-]+|-[nf]", word):
+            values = options.setdefault(word.lstrip("-").replace("-", "_"), [])
+        else:
+            values.append(int(word) if word.isdigit() else word)
+    shown = {key: it[0] if len(it) == 1 else it or True for key, it in options.items()}
+    arguments = [protocol, *([repr(first)] if verb == "replay" else [])]
+    arguments += [f"{key}={value!r}" for key, value in shown.items()]
+    return f"{line[1]}q.{verb}({', '.join(arguments)})"
+
+
+def as_python(report: str, protocol: str) -> str:
+    """Rewrites the last lines of a report for the user of the functions."""
+    report = re.sub(r"^change it: .*\n", "", report, flags=re.M)
+    pattern = r"^((?:reproduce|this run): +)(quorate .*)$"
+    return re.sub(pattern, lambda line: _as_call(line, protocol), report, flags=re.M)
+
+
+class Page:
+    """A web page that steps through a run. A notebook shows it; `html` is its text."""
+
+    def __init__(self, text: str) -> None:
+        self.html = text
+
+    def _repr_html_(self) -> str:
+        style = "width: 100%; height: 720px; border: 1px solid #8884; border-radius: 4px"
+        source = html.escape(self.html)
+        frame = f'<iframe sandbox="allow-scripts" style="{style}" srcdoc="{source}"></iframe>'
+        return f"<div>{frame}</div>"
+
+    def __repr__(self) -> str:
+        return "<a page that steps through the run: show it in a notebook, or save .html>"
+
+
+class Verdict:
+    """The answer to a question. It prints as the report, and shows its picture in a notebook.
+
+    It has no truth value, since `assert q.check(...)` would never fail. Use `proved`, `violated`
+    or `outcome`.
+    """
+
+    def __init__(
+        self,
+        text: str,
+        data: dict[str, Any],
+        svg: str | None,
+        page: str | None = None,
+        trace: str | None = None,
+        traceback: str | None = None,
+    ) -> None:
+        self._text, self._page = text, page
+        #: The report, as the object that `--format json` prints.
+        self.json = data
+        #: The space-time diagram of the run that is shown, if there is one.
+        self.svg = svg
+        #: That run in JSON Lines, as `--trace` writes it.
+        self.trace = trace
+        #: The traceback of the exception, if "no-exception" is violated.
+        self.traceback = traceback
+
+    @property
+    def outcome(self) -> str:
+        """One of "proved", "no-violation" (sampled), "holds" (one run), "violated" and
+        "inconclusive"."""
+        return str(self.json["verdict"])
+
+    @property
+    def proved(self) -> bool:
+        """Whether every run within the bounds was searched, and none violates a requirement."""
+        return self.outcome == "proved"
+
+    @property
+    def requirements(self) -> dict[str, str]:
+        """The outcome of each requirement, by name. A proved one "holds"."""
+        return {line["name"]: line["verdict"] for line in self.json["requirements"]}
+
+    @property
+    def violated(self) -> list[str]:
+        """The names of the requirements that some run violates."""
+        return [name for name, outcome in self.requirements.items() if outcome == "violated"]
+
+    @property
+    def states(self) -> int:
+        """The number of distinct states that were searched."""
+        return int(self.json["work"]["states"])
+
+    @property
+    def events(self) -> list[dict[str, Any]]:
+        """The events of the run that is shown, in order."""
+        return [json.loads(line) for line in (self.trace or "").splitlines()[1:-1]]
+
+    def steps(self) -> Page:
+        """Returns a page that steps through the run. Raises `LookupError` if there is no run."""
+        if self._page is None:
+            raise LookupError("this verdict shows no run: ask quorate.run for one")
+        return Page(self._page)
+
+    def __bool__(self) -> NoReturn:
+        raise TypeError("a verdict is neither true nor false: use .proved or .violated")
+
+    def __repr__(self) -> str:
+        return self._text.rstrip()
+
+    def _repr_html_(self) -> str:
+        headline, _, rest = self._text.partition("\n\n")
+        word, separator, details = re.split(r"([: ])", headline, maxsplit=1)
+        colour = {"violated": "#d1242f", "inconclusive": "#9a6700"}.get(self.outcome, "#1a7f37")
+        pre = '<pre style="white-space: pre-wrap">'
+        parts = [
+            f'{pre}<b style="color: {colour}">{word}</b>{separator}{html.escape(details)}</pre>'
+        ]
+        if self.traceback:
+            parts.append(f"{pre}{html.escape(self.traceback)}</pre>")
+        if self.svg and not self.proved:
+            # As an image, its styles cannot leak into the notebook.
+            source = f"data:image/svg+xml;base64,{base64.b64encode(self.svg.encode()).decode()}"
+            parts.append(f'<img alt="The run" style="max-width: 100%" src="{source}">')
+        parts.append(
+            f"<details><summary>Full report</summary><pre>{html.escape(rest)}</pre></details>"
+        )
+        return f"<div>{''.join(parts)}</div>"

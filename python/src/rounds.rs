@@ -1,0 +1,102 @@
+//! Runs a subclass of `quorate.Rounds` on the engines.
+
+use std::sync::Mutex;
+
+use quorate::kernel::{
+    ByzantineView, Domain, Group, Inbox, LieSpace, Outgoing, Problem, Process, Rounds, Value, View,
+};
+
+use crate::problems::{PythonProblem, process};
+use crate::session::lock;
+use crate::state::Attributes;
+use crate::steps::{ByAddress, Call, Handler, StepTable};
+use crate::symmetry::Symmetry;
+use crate::tree::Tree;
+
+/// A Python class in synchronous rounds, configured for one group.
+pub(crate) struct RoundsConfig {
+    pub(crate) table: StepTable,
+    pub(crate) rounds: u16,
+    /// It is `None`, and nothing is claimed, until a search has undertaken to check it.
+    pub(crate) symmetry: Mutex<Option<Symmetry>>,
+}
+
+type Config = ByAddress<RoundsConfig>;
+
+impl<Q: PythonProblem + Problem<Input = Value>> Rounds for Attributes<Q> {
+    type Problem = Q;
+    type Config = Config;
+    type Message = Tree;
+
+    fn rounds(_: Group, config: &Config) -> u16 {
+        config.0.rounds
+    }
+
+    fn domain(config: &Config) -> Domain {
+        config.0.table.domain
+    }
+
+    fn start(input: Option<Value>, view: &View<'_, Config>) -> Self {
+        let input = vec![input.map_or(Tree::None, Tree::Value)];
+        let step = view.config.0.table.step(Call::new(Handler::Start, view.me, &Tree::None, input));
+        step.raise();
+        Self::new(step.state[0].clone())
+    }
+
+    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<Tree> {
+        let call = Call::new(Handler::Send(round), view.me, &self.0, Vec::new());
+        let step = view.config.0.table.step(call);
+        step.raise();
+        match step.effects.children().first().map(Tree::children) {
+            Some([name, message]) if name.text() == "broadcast" => Outgoing::All(message.clone()),
+            Some([_, by_receiver]) => {
+                let all = by_receiver.entries().iter();
+                Outgoing::To(all.map(|[to, message]| (process(to), message.clone())).collect())
+            }
+            _ => Outgoing::Nothing,
+        }
+    }
+
+    fn receive(
+        &mut self,
+        round: u16,
+        inbox: &Inbox<'_, Tree>,
+        view: &View<'_, Config>,
+    ) -> Option<Q::Output> {
+        let mut call = Call::new(Handler::Receive(round), view.me, &self.0, Vec::new());
+        call.inbox = view.group.processes().map(|from| inbox.from(from).cloned()).collect();
+        let step = view.config.0.table.step(call);
+        step.raise();
+        self.0 = step.state[0].clone();
+        step.effects.children().first().map(|effect| Q::output(&effect.children()[1]))
+    }
+
+    fn lies<'a>(liar: ByzantineView<'a, Self>, round: u16, to: Process) -> LieSpace<'a, Tree> {
+        liar.config.0.table.lies((liar.me, to, round), liar.keys, liar.received)
+    }
+
+    fn is_signed(config: &Config) -> bool {
+        config.0.table.declaration.is_signed
+    }
+
+    fn are_symmetric(a: Process, b: Process, _: Group, config: &Config) -> bool {
+        lock(&config.0.symmetry).as_ref().map_or(a == b, |symmetry| symmetry.relates(a, b))
+    }
+
+    fn is_anonymous(config: &Config) -> bool {
+        lock(&config.0.symmetry).as_ref().is_some_and(|symmetry| symmetry.is_anonymous)
+    }
+
+    fn check_symmetry(config: &Config, must_stop: &dyn Fn() -> bool) -> Option<bool> {
+        let RoundsConfig { table, symmetry, .. } = &*config.0;
+        let first = || match Q::HAS_NAMELESS_OUTPUTS {
+            true => Symmetry::full(table.group),
+            false => Symmetry::default(),
+        };
+        let claimed = lock(symmetry).clone().unwrap_or_else(first);
+        let checked = claimed.clone().checked(table, must_stop);
+        let holds = checked == claimed;
+        *lock(symmetry) = Some(checked);
+        Some(holds)
+    }
+}

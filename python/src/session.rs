@@ -1,0 +1,86 @@
+//! The state of one question: the Python side of the protocol, and the first error that it raised.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use pyo3::prelude::*;
+use rustc_hash::FxHashSet;
+
+use crate::tree::Tree;
+
+/// The number of different counts in one attribute at which a search is given up as infinite.
+const COUNTS_MAX: usize = 10_000;
+
+/// The size of one attribute, in nodes, at which a search is given up as infinite.
+const SIZE_MAX: u64 = 5_000;
+
+/// Locks a mutex. A panic under a lock leaves nothing here half changed.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// One question about one Python class. No lock of it is held while Python runs.
+#[derive(Default)]
+pub(crate) struct Session {
+    /// Whether the question was interrupted or has failed. Its verdict is then discarded.
+    is_stopped: AtomicBool,
+    error: Mutex<Option<PyErr>>,
+    /// The latest line of progress.
+    pub(crate) progress: Mutex<String>,
+    /// The number of calls of Python that have begun, and that have ended.
+    pub(crate) calls: [AtomicU64; 2],
+    /// For each attribute, the different values of its greatest number.
+    counts: Mutex<BTreeMap<Arc<str>, FxHashSet<u64>>>,
+}
+
+impl Session {
+    pub(crate) fn stop(&self) {
+        self.is_stopped.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.is_stopped.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn take_error(&self) -> Option<PyErr> {
+        lock(&self.error).take()
+    }
+
+    /// Calls Python. An error stops the session, and a stopped session calls nothing.
+    pub(crate) fn call<T>(&self, work: impl FnOnce(Python<'_>) -> PyResult<T>) -> Option<T> {
+        if self.is_stopped() {
+            return None;
+        }
+        self.calls[0].fetch_add(1, Ordering::Relaxed);
+        let result = Python::attach(work);
+        self.calls[1].fetch_add(1, Ordering::Relaxed);
+        let failed = |error| {
+            lock(&self.error).get_or_insert(error);
+            self.stop();
+        };
+        result.map_err(failed).ok()
+    }
+
+    /// Records the attributes of a new state. Returns one that seems to grow for ever, with what
+    /// it has too many of, and how many.
+    pub(crate) fn note_growth(&self, state: &Tree) -> Option<(Arc<str>, &'static str, u64)> {
+        let mut counts = lock(&self.counts);
+        state.entries().iter().find_map(|[name, value]| {
+            let (Tree::Text(name), summary) = (name, value.summary()) else { return None };
+            if summary.size >= SIZE_MAX {
+                return Some((Arc::clone(name), "parts", summary.size));
+            }
+            let seen = counts.entry(Arc::clone(name)).or_default();
+            seen.insert(summary.magnitude);
+            (seen.len() >= COUNTS_MAX).then(|| (Arc::clone(name), "values", seen.len() as u64))
+        })
+    }
+
+    /// Returns the attribute with the most different counts, and their number.
+    pub(crate) fn largest_counter(&self) -> Option<(String, usize)> {
+        let counts = lock(&self.counts);
+        let all = counts.iter().map(|(name, seen)| (name.to_string(), seen.len()));
+        all.max_by_key(|(_, count)| *count)
+    }
+}

@@ -1,0 +1,311 @@
+//! Frozen Python values: immutable trees that the engines compare, rename and print without Python.
+
+use std::cmp::Ordering;
+use std::fmt::{self, Debug};
+use std::hash::{BuildHasher, Hash, Hasher};
+use std::sync::Arc;
+
+use quorate::kernel::{
+    Bits, Coded, DecodeError, Domain, Message, Process, Reader, Renamed, Renaming, Value, Writer,
+    debug_with_markers, substitute_names,
+};
+use rustc_hash::FxBuildHasher;
+
+/// A frozen Python value. Types are kept exactly, so `1`, `True` and `Value(1)` differ.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+pub(crate) enum Tree {
+    #[default]
+    None,
+    Bool(bool),
+    Int(i64),
+    Process(Process),
+    Value(Value),
+    Text(Arc<str>),
+    Node(Node),
+}
+
+/// The Python type of a tree with children.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(crate) enum Kind {
+    Tuple,
+    List,
+    /// Its children are sorted.
+    Set,
+    /// Its children are sorted.
+    FrozenSet,
+    /// Its children are keys and values in turn, sorted by key.
+    Dict,
+    /// An instance of another class. Its children are the name of the class and its content.
+    Object,
+}
+
+const KINDS: [Kind; 6] =
+    [Kind::Tuple, Kind::List, Kind::Set, Kind::FrozenSet, Kind::Dict, Kind::Object];
+
+/// A shared tree with children.
+#[derive(Clone)]
+pub(crate) struct Node(Arc<NodeData>);
+
+struct NodeData {
+    kind: Kind,
+    children: Box<[Tree]>,
+    hash: u64,
+    summary: Summary,
+}
+
+/// Facts about a whole tree, computed once.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Summary {
+    pub(crate) has_processes: bool,
+    pub(crate) has_values: bool,
+    /// The number of nodes, leaves included.
+    pub(crate) size: u64,
+    /// The greatest magnitude of an `int`.
+    pub(crate) magnitude: u64,
+}
+
+impl PartialEq for Node {
+    fn eq(&self, other: &Self) -> bool {
+        let (a, b) = (&self.0, &other.0);
+        Arc::ptr_eq(a, b) || a.hash == b.hash && a.kind == b.kind && a.children == b.children
+    }
+}
+
+impl Eq for Node {}
+
+impl Ord for Node {
+    fn cmp(&self, other: &Self) -> Ordering {
+        if Arc::ptr_eq(&self.0, &other.0) {
+            return Ordering::Equal;
+        }
+        (self.0.kind, &self.0.children).cmp(&(other.0.kind, &other.0.children))
+    }
+}
+
+impl PartialOrd for Node {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Hash for Node {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write_u64(self.0.hash);
+    }
+}
+
+impl Tree {
+    /// Creates a tree with children, sorting those of a set or a dictionary.
+    pub(crate) fn node(kind: Kind, mut children: Vec<Self>) -> Self {
+        match kind {
+            Kind::Set | Kind::FrozenSet => children.sort_unstable(),
+            Kind::Dict => children.as_chunks_mut::<2>().0.sort_unstable(),
+            Kind::Tuple | Kind::List | Kind::Object => {}
+        }
+        let add = |all: Summary, one: Summary| Summary {
+            has_processes: all.has_processes || one.has_processes,
+            has_values: all.has_values || one.has_values,
+            size: all.size.saturating_add(one.size),
+            magnitude: all.magnitude.max(one.magnitude),
+        };
+        let summary = children.iter().map(Self::summary).fold(Self::None.summary(), add);
+        let hash = FxBuildHasher.hash_one((kind, &children));
+        Self::Node(Node(Arc::new(NodeData { kind, children: children.into(), hash, summary })))
+    }
+
+    pub(crate) fn tuple(children: impl IntoIterator<Item = Self>) -> Self {
+        Self::node(Kind::Tuple, children.into_iter().collect())
+    }
+
+    pub(crate) fn dict(entries: impl IntoIterator<Item = [Self; 2]>) -> Self {
+        Self::node(Kind::Dict, entries.into_iter().flatten().collect())
+    }
+
+    pub(crate) fn kind(&self) -> Option<Kind> {
+        if let Self::Node(node) = self { Some(node.0.kind) } else { None }
+    }
+
+    /// Returns the children; a leaf has none.
+    pub(crate) fn children(&self) -> &[Self] {
+        if let Self::Node(node) = self { &node.0.children } else { &[] }
+    }
+
+    /// Returns the keys and values of a dictionary.
+    pub(crate) fn entries(&self) -> &[[Self; 2]] {
+        self.children().as_chunks().0
+    }
+
+    /// Returns the value of an attribute, if this is a dictionary of attributes.
+    pub(crate) fn attribute(&self, name: &str) -> Option<&Self> {
+        self.entries().iter().find(|[key, _]| key.text() == name).map(|[_, value]| value)
+    }
+
+    /// Returns the content of a `str`; for anything else it is empty.
+    pub(crate) fn text(&self) -> &str {
+        if let Self::Text(text) = self { text } else { "" }
+    }
+
+    /// Returns the number of an `int` or of one of its subclasses.
+    pub(crate) fn number(&self) -> Option<i64> {
+        match *self {
+            Self::Bool(truth) => Some(truth.into()),
+            Self::Int(number) => Some(number),
+            Self::Process(Process(number)) | Self::Value(Value(number)) => Some(number.into()),
+            Self::None | Self::Text(_) | Self::Node(_) => None,
+        }
+    }
+
+    pub(crate) fn summary(&self) -> Summary {
+        let leaf = Summary { size: 1, ..Summary::default() };
+        match self {
+            Self::Node(node) => node.0.summary,
+            Self::Process(_) => Summary { has_processes: true, ..leaf },
+            Self::Value(_) => Summary { has_values: true, ..leaf },
+            Self::Int(number) => Summary { magnitude: number.unsigned_abs(), ..leaf },
+            Self::Text(text) => Summary { size: 1 + text.len() as u64 / 8, ..leaf },
+            Self::None | Self::Bool(_) => leaf,
+        }
+    }
+
+    /// Returns the tree with all subclasses of `int` made plain, as Python's `==` sees it.
+    pub(crate) fn with_plain_ints(&self) -> Self {
+        match (self.kind(), self.number()) {
+            (Some(kind), _) => {
+                Self::node(kind, self.children().iter().map(Self::with_plain_ints).collect())
+            }
+            (None, number) => number.map_or_else(|| self.clone(), Self::Int),
+        }
+    }
+
+    pub(crate) fn renamed(&self, by: &Renaming) -> Self {
+        match self {
+            Self::Process(process) => Self::Process(by.process(*process)),
+            Self::Value(value) => Self::Value(by.value(*value)),
+            Self::Node(Node(node)) if node.summary.has_processes || node.summary.has_values => {
+                let children: Vec<_> = node.children.iter().map(|one| one.renamed(by)).collect();
+                if *children == *node.children {
+                    self.clone()
+                } else {
+                    Self::node(node.kind, children)
+                }
+            }
+            _ => self.clone(),
+        }
+    }
+}
+
+impl Renamed for Tree {
+    fn rename(&mut self, by: &Renaming) {
+        *self = self.renamed(by);
+    }
+}
+
+/// Writes `children` between brackets. The formatter is passed on, since it marks values.
+fn write_list(
+    out: &mut fmt::Formatter<'_>,
+    [open, close]: [&str; 2],
+    children: &[Tree],
+) -> fmt::Result {
+    out.write_str(open)?;
+    for (at, child) in children.iter().enumerate() {
+        out.write_str(if at == 0 { "" } else { ", " })?;
+        child.fmt(out)?;
+    }
+    out.write_str(close)
+}
+
+/// Formats a tree much as `repr` does, but words have no quotes.
+impl Debug for Tree {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let is_word = |text: &str| {
+            let is_plain = |c: char| c.is_alphanumeric() || c == '_' || c == '-';
+            text.starts_with(char::is_alphabetic) && text.chars().all(is_plain)
+        };
+        match (self, self.kind(), self.children()) {
+            (Self::Bool(truth), ..) => out.write_str(if *truth { "True" } else { "False" }),
+            (Self::Int(number), ..) => write!(out, "{number}"),
+            (Self::Process(process), ..) => process.fmt(out),
+            (Self::Value(value), ..) => value.fmt(out),
+            (Self::Text(text), ..) if is_word(text) => out.write_str(text),
+            (Self::Text(text), ..) => write!(out, "{text:?}"),
+            (_, None, _) => out.write_str("None"),
+            (_, Some(Kind::Tuple), all) => write_list(out, ["(", ")"], all),
+            (_, Some(Kind::List), all) => write_list(out, ["[", "]"], all),
+            (_, Some(Kind::Set | Kind::FrozenSet), all) => write_list(out, ["{", "}"], all),
+            (_, Some(Kind::Dict), _) => {
+                out.debug_map().entries(self.entries().iter().map(|[k, v]| (k, v))).finish()
+            }
+            (_, Some(Kind::Object), all) => {
+                let [name, content] = all else { return Err(fmt::Error) };
+                // What follows `#` only tells apart classes of one name.
+                out.write_str(name.text().split('#').next().unwrap_or_default())?;
+                match content.kind() {
+                    None | Some(Kind::Tuple) if content.children().is_empty() => Ok(()),
+                    Some(Kind::Tuple) => content.fmt(out),
+                    _ => write_list(out, ["(", ")"], std::slice::from_ref(content)),
+                }
+            }
+        }
+    }
+}
+
+impl Message for Tree {
+    /// Prints `("vote", 1)` as `vote(1)`, like an instance of a class.
+    fn label(&self, name: &dyn Fn(Value) -> String) -> String {
+        let text = match (self.kind(), self.children()) {
+            (Some(Kind::Tuple), [tag @ Self::Text(_), rest @ ..]) if !rest.is_empty() => {
+                format!("{tag:?}{}", debug_with_markers(&Self::tuple(rest.iter().cloned())))
+            }
+            _ => debug_with_markers(self),
+        };
+        substitute_names(&text, name)
+    }
+
+    /// Counts a value by its domain, a `bool` as one bit, and a number or a process as 16 bits.
+    fn cost_bits(&self, _to: Process, domain: Domain) -> u64 {
+        match self {
+            Self::Value(_) => domain.width().into(),
+            Self::Bool(_) => 1,
+            Self::Int(_) | Self::Process(_) => 16,
+            _ => self.children().iter().map(|child| child.cost_bits(_to, domain)).sum(),
+        }
+    }
+}
+
+/// A Python object has no layout in bits. The package refuses questions about bit flips.
+impl Bits for Tree {
+    fn bits(&self, _: Domain) -> u32 {
+        0
+    }
+
+    fn flip(&mut self, _: u32, _: Domain) {}
+}
+
+impl Coded for Tree {
+    fn encode(&self, to: &mut Writer<'_>) {
+        match self {
+            Self::None => to.number(0),
+            Self::Bool(truth) => (1u8, *truth).encode(to),
+            Self::Int(number) => (2u8, *number).encode(to),
+            Self::Process(process) => (3u8, process.0).encode(to),
+            Self::Value(value) => (4u8, value.0).encode(to),
+            Self::Text(text) => (5u8, text.to_string()).encode(to),
+            Self::Node(node) => {
+                (6 + node.0.kind as u8).encode(to);
+                to.all(node.0.children.iter());
+            }
+        }
+    }
+
+    fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Ok(match u8::decode(from)? {
+            0 => Self::None,
+            1 => Self::Bool(Coded::decode(from)?),
+            2 => Self::Int(Coded::decode(from)?),
+            3 => Self::Process(Process(Coded::decode(from)?)),
+            4 => Self::Value(Value(Coded::decode(from)?)),
+            5 => Self::Text(String::decode(from)?.into()),
+            tag => Self::node(*KINDS.get(usize::from(tag) - 6).ok_or(DecodeError)?, from.all()?),
+        })
+    }
+}

@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# Builds the wheel, installs it in a new virtual environment, and runs the package's checks there.
+# Further arguments go to pytest. QUORATE_LONG=1 compares more generated protocols.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")"
+scratch="$(mktemp -d)"
+trap 'rm -rf "$scratch"' EXIT
+
+cargo fmt --check
+python3 -m venv "$scratch/venv"
+bin="$scratch/venv/bin"
+"$bin/pip" wheel --quiet --no-deps --wheel-dir "$scratch" .
+"$bin/pip" install --quiet "$scratch"/*.whl --requirement tests/requirements.txt
+cargo clippy -- -D warnings
+"$bin/ruff" check .
+"$bin/ruff" format --check .
+"$bin/mypy" --cache-dir "$scratch/mypy"
+
+# The example that prints generated protocols is built with the workspace's tests.
+(cd .. && cargo test --workspace --no-run --quiet)
+QUORATE_EXAMPLES="$(cd .. && cd "${CARGO_TARGET_DIR:-target}/debug/examples" && pwd)"
+export QUORATE_EXAMPLES
+# The tests get no Rust on their PATH.
+PATH="$bin:/usr/bin:/bin" pytest -p no:cacheprovider "$@"

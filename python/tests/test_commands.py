@@ -1,0 +1,153 @@
+"""The command `quorate`, options, errors and interruption."""
+
+import json
+import os
+import shlex
+import signal
+import subprocess
+import sys
+
+import pytest
+from conftest import ASSIGNMENTS, QUORATE, quorate, solution
+
+import quorate as q
+
+WRONG = ASSIGNMENTS / "phase-king" / "wrong" / "one-king.py"
+
+
+def test_the_last_lines_of_a_report_repeat_it():
+    result = quorate("check", WRONG, "-n", "5", "-f", "1", "--require", "agreement")
+    assert result.returncode == 10
+    for line in result.stdout.splitlines()[-2:]:
+        assert quorate(*shlex.split(line.partition(": ")[2])[1:]).returncode == 10, line
+
+
+def test_the_last_lines_of_a_verdict_are_python():
+    cls = solution("phase-king/wrong/one-king")
+    for line in str(q.check(cls, n=5, f=1)).splitlines()[-2:]:
+        assert "agreement" in eval(line.partition(": ")[2], {"q": q, "PhaseKing": cls}).violated
+
+
+@pytest.mark.parametrize("file", ["run.json", "run.toml"])
+def test_a_saved_run_is_repeated_under_another_hash_seed(file, tmp_path, monkeypatch):
+    wrong = ASSIGNMENTS / "paxos" / "wrong" / "ignores-reports.py"
+    monkeypatch.setenv("PYTHONHASHSEED", "1")
+    assert quorate("sweep", wrong, "--trace", file, cwd=tmp_path).returncode == 10
+    monkeypatch.setenv("PYTHONHASHSEED", "2")
+    repeated = quorate("replay" if file == "run.json" else "run", file, cwd=tmp_path)
+    assert "violated: agreement" in repeated.stdout, repeated.stderr
+
+
+def test_a_changed_protocol_does_not_replay():
+    verdict = q.check(solution("phase-king/wrong/one-king"), n=5, f=1)
+    with pytest.raises(q.FileError, match="does not fit"):
+        q.replay(solution("phase-king/right/sorted-votes"), verdict)
+
+
+def test_what_a_protocol_prints_is_not_in_the_json(write):
+    source = WRONG.read_text().replace(
+        "self.value, self.sure =", "print(1); self.value, self.sure ="
+    )
+    result = quorate("run", write(source + "print(2)"), "--format", "json")
+    assert json.loads(result.stdout)["verdict"] == "holds"
+
+
+@pytest.mark.parametrize(
+    ("source", "code", "text"),
+    [
+        ("def f(:", 3, "protocol.py:2: SyntaxError"),
+        ("raise SystemExit(0)", 3, "cannot be loaded"),
+        ("", 3, "defines no subclass"),
+        ("class A(q.Rounds): pass", 3, "Write def rounds(self)"),
+        ("class A(q.Rounds): pass\nclass B(q.Rounds): pass", 2, "protocol.py:A or"),
+    ],
+)
+def test_a_bad_file_gets_a_sentence(source, code, text, write):
+    result = quorate("check", write(source))
+    assert (result.returncode, result.stdout) == (code, "")
+    assert text in result.stderr and "Traceback" not in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("options", "text"),
+    [
+        ({"max_crashs": 1}, "max_crashes"),
+        ({"n": 3, "f": 3}, "f must be below n"),
+        ({"require": "agreemnt"}, "agreement"),
+        ({"max_flips": 1}, "no layout in bits"),
+    ],
+)
+def test_a_bad_option_is_a_value_error(options, text):
+    with pytest.raises(ValueError, match=text):
+        q.check(solution("flood-set/right/sets"), **options)
+
+
+def test_a_verdict_has_no_truth_value():
+    with pytest.raises(TypeError, match="use .proved"):
+        assert q.check("om", n=3, f=1)
+
+
+def test_the_wheel_has_the_catalogue_the_lab_and_judge(tmp_path):
+    assert quorate("check", "om", "-n", "3", "-f", "1").returncode == 11
+    assert "byzantine" in quorate("explain", WRONG).stdout.lower()
+    assert quorate("lab", "--out", tmp_path / "site").returncode == 0
+    assert (tmp_path / "site" / "index.html").exists()
+    history = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read nil\n"
+    (tmp_path / "history.log").write_text(history)
+    assert quorate("judge", tmp_path / "history.log").returncode == 10
+
+
+def test_judge_names_the_event_that_is_wrong():
+    with pytest.raises(q.QuestionError, match="event 2"):
+        q.judge([(0, "invoke", "read", None), (0, "ok")])
+
+
+@pytest.mark.skipif(os.name != "posix", reason="needs signals")
+@pytest.mark.parametrize(
+    ("line", "waiting"), [("check -n 13 -f 3", "0"), ("run", "sum(range(10**12))")]
+)
+def test_ctrl_c_ends_the_command(line, waiting, write):
+    source = (ASSIGNMENTS / "phase-king" / "right" / "sorted-votes.py").read_text()
+    begun = f"print('begun', flush=True)\n        {waiting}\n        self.value, self.sure ="
+    verb, *options = line.split()
+    command = [QUORATE, verb, write(source.replace("self.value, self.sure =", begun)), *options]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+        assert process.stderr.readline() == b"begun\n"
+        process.send_signal(signal.SIGINT)
+        assert process.communicate()[0] == b"" and process.returncode == -signal.SIGINT
+
+
+INTERRUPTED = """
+import sys
+from quorate._loading import load
+
+class Loud(load(sys.argv[1], None)):
+    def on_input(self, value):
+        print("begun", flush=True)
+        {waiting}
+        super().on_input(value)
+
+try:
+    q.{call}
+except KeyboardInterrupt:
+    print(q.check("om", n=3, f=1).outcome)
+"""
+
+
+@pytest.mark.skipif(os.name != "posix", reason="needs signals")
+@pytest.mark.parametrize(
+    ("call", "waiting"),
+    [
+        ("check(Loud, n=6, f=2, max_timeouts=3, max_crashes=2)", "pass"),
+        ("sweep(Loud, runs=4_000_000_000)", "pass"),
+        ("run(Loud)", "while True: pass"),
+    ],
+)
+def test_ctrl_c_raises_in_a_function_and_the_next_question_is_answered(call, waiting, write):
+    script = write(INTERRUPTED.format(call=call, waiting=waiting))
+    command = [sys.executable, script, ASSIGNMENTS / "paxos" / "right" / "tuples.py"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+        assert process.stdout.readline() == b"begun\n"
+        process.send_signal(signal.SIGINT)
+        out, error = process.stdout.read(), process.stderr.read()
+        assert out.endswith(b"violated\n") and error == b""

@@ -1,0 +1,51 @@
+"""Runs the programs of the guide, the docstrings and the notebooks."""
+
+import doctest
+import re
+import shlex
+
+import nbclient
+import nbformat
+import pytest
+from conftest import ROOT, python_blocks, quorate
+
+import quorate as q
+
+GUIDE = ROOT / "docs" / "python.md"
+
+
+@pytest.mark.parametrize("page", [GUIDE, ROOT / "python" / "README.md"], ids=lambda it: it.name)
+def test_the_programs_of_a_page_run(page):
+    blocks = python_blocks(page)
+    assert blocks
+    exec(compile("\n".join(blocks), page.name, "exec"), {"__name__": "page"})
+
+
+def test_the_commands_of_the_guide_print_what_it_shows(tmp_path):
+    (tmp_path / "flood.py").write_text(python_blocks(GUIDE)[0])
+    steps = re.findall(r"^\$ quorate (.*)\n(.*)", GUIDE.read_text(encoding="utf-8"), re.M)
+    assert steps
+    for command, expected in steps:
+        assert quorate(*shlex.split(command), cwd=tmp_path).stdout.splitlines()[0] == expected
+
+
+def test_the_assignment_of_the_guide_is_graded(tmp_path):
+    assignment = re.search(r"```toml\n(.*?)```", GUIDE.read_text(encoding="utf-8"), re.S)[1]
+    (tmp_path / "assignment.toml").write_text(assignment)
+    (tmp_path / "flood.py").write_text(python_blocks(GUIDE)[0])
+    assert q.grade(tmp_path / "assignment.toml", tmp_path / "flood.py").points == 4
+
+
+@pytest.mark.parametrize("module", [q, q._values, q._questions], ids=lambda it: it.__name__)
+def test_docstrings(module):
+    failed, attempted = doctest.testmod(module)
+    assert attempted and not failed
+
+
+@pytest.mark.parametrize("name", ["flood-set", "phase-king", "paxos"])
+def test_a_notebook_runs_and_shows_a_picture_and_its_steps(name, tmp_path):
+    notebook = nbformat.read(ROOT / "examples" / "notebooks" / f"{name}.ipynb", as_version=4)
+    nbclient.execute(notebook, cwd=str(tmp_path))
+    outputs = [output for cell in notebook.cells for output in cell.get("outputs", [])]
+    pages = "".join(output.get("data", {}).get("text/html", "") for output in outputs)
+    assert "proved" in pages and "data:image/svg+xml" in pages and "<iframe" in pages

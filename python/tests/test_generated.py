@@ -1,0 +1,280 @@
+"""The generated protocols of the differential tests get the same verdicts in Python as in Rust.
+
+The example `generated_verdicts` prints each rule table, with the verdict on the interpreter in
+Rust without symmetry reduction. The interpreters here follow those of the crate `reference`.
+"""
+
+import collections
+import json
+import os
+import re
+import subprocess
+
+import pytest
+
+import quorate as q
+
+PROMISES = ["agreement", "irrevocability", "integrity", "termination"]
+BOTTOM = 65535
+
+
+def parse(text):
+    """Reads the `Debug` text of a rule table. A variant becomes a tuple, with its name first."""
+    tokens = collections.deque(re.findall(r"\w+|[^\s,:]", text))
+
+    def until(close):
+        items = []
+        while tokens[0] != close:
+            items.append(item())
+        tokens.popleft()
+        return tuple(items)
+
+    def item():
+        token = tokens.popleft()
+        if token == "[":
+            return until("]")
+        if token in ("true", "false") or re.fullmatch(r"p?\d+", token):
+            return token == "true" if token.isalpha() else int(token.lstrip("p"))
+        if tokens and tokens[0] == "{" and tokens.popleft():
+            fields = until("}")
+            names = [name for (name,) in fields[::2]]
+            return collections.namedtuple(token, names)(*fields[1::2])
+        if tokens and tokens[0] == "(" and tokens.popleft():
+            return (token, *until(")"))
+        return (token,)
+
+    return item()
+
+
+def in_rounds(table):
+    class Generated(q.Rounds):
+        promises = PROMISES
+
+        def rounds(self):
+            return len(table.rules)
+
+        def start(self, value):
+            self.value, self.changed, self.decided = value, True, False
+            self.heard, self.count = self.n, 0
+
+        def send(self, round, to):
+            match table.rules[round - 1].send:
+                case ("All",):
+                    sends = True
+                case ("IfChanged",):
+                    sends = self.changed
+                case ("IfUndecided",):
+                    sends = not self.decided
+                case "From", p:
+                    sends = self.me == p
+                case ("Others",):
+                    sends = to != self.me
+                case "To", p:
+                    sends = to == p
+                case ("Next",):
+                    sends = to == (self.me + 1) % self.n
+            return self.value if sends else None
+
+        def lies(self, round, to):
+            return map(q.Value, range(table.lies))
+
+        def receive(self, round, inbox):
+            rule, received = table.rules[round - 1], list(inbox.values())
+            is_unanimous = len(set(received)) < 2
+            match rule.update:
+                case ("Keep",):
+                    value = self.value
+                case ("Least",):
+                    value = min([*received, self.value])
+                case ("Greatest",):
+                    value = max(received, default=self.value)
+                case ("Majority",):
+                    value = max(
+                        received, key=lambda it: (received.count(it), it), default=self.value
+                    )
+                case ("Unanimous",) if not is_unanimous:
+                    value = q.Value(0)
+                case ("Unanimous" | "First",):
+                    value = [*received, self.value][0]
+                case "Follow", p:
+                    value = inbox.get(p, self.value)
+            self.value, self.changed = value, value != self.value
+            self.count += len(received) if rule.decide[0] == "IfCounted" else 0
+            match rule.decide:
+                case ("Never",):
+                    is_due = False
+                case ("IfUndecided" | "Again",):
+                    is_due = True
+                case ("IfUnanimous",):
+                    is_due = is_unanimous
+                case "IfHeard", least:
+                    is_due = len(received) >= least
+                case ("IfNoNewFailure",):
+                    is_due = len(received) == self.heard
+                case "IfCounted", least:
+                    is_due = self.count >= least
+            self.heard = len(received)
+            if is_due and (not self.decided or rule.decide == ("Again",)):
+                self.decided = True
+                self.decide(self.value)
+
+    return Generated
+
+
+def on_a_network(table, restarts):
+    class Generated(q.Protocol):
+        promises = PROMISES
+        stored, marked = (q.durable(None), q.durable(False)) if restarts else (None, False)
+
+        def start(self):
+            self.phase, self.value, self.count = 0, BOTTOM, 0
+            self.heard, self.fired, self.ignored = set(), set(), set()
+            self.react(("Boot",), self.me, BOTTOM, 0)
+
+        def on_input(self, value):
+            self.react(("Input",), self.me, value, 0)
+
+        def on_message(self, sender, message):
+            if message[0] not in self.ignored:
+                self.react(("Message", message[0]), sender, *message[1:])
+
+        def on_timer(self, name):
+            self.react(("Timer", name), self.me, self.value, 0)
+
+        def lies(self, to):
+            return [(kind, q.Value(it), 0) for kind in table.lies for it in range(table.values)]
+
+        def react(self, trigger, *event):
+            for at, rule in enumerate(table.rules):
+                is_enabled = rule.trigger == trigger and at not in self.fired
+                if is_enabled and all(self.holds(guard, *event[:2]) for guard in rule.guards):
+                    self.fired |= {at} if rule.once else set()
+                    for action in rule.actions:
+                        self.act(action, *event)
+                    if ("Stop",) in rule.actions:
+                        return
+
+        def holds(self, guard, sender, value):
+            match guard:
+                case "Me", p:
+                    return self.me == p
+                case "NotMe", p:
+                    return self.me != p
+                case "Phase", phase:
+                    return self.phase == phase
+                case ("HasValue",):
+                    return self.value != BOTTOM
+                case ("NoValue",):
+                    return self.value == BOTTOM
+                case ("Same",):
+                    return value == self.value
+                case ("Differs",):
+                    return value != self.value
+                case ("Smaller",):
+                    return value < self.value
+                case "ValueIs", other:
+                    return self.value == other
+                case "Heard", least:
+                    return len(self.heard) >= least
+                case ("FromOther",):
+                    return sender != self.me
+                case "CountAtLeast", least:
+                    return self.count >= least
+                case "CountBelow", bound:
+                    return self.count < bound
+                case "CountIs", count:
+                    return self.count == count
+                case ("Stored",):
+                    return self.stored is not None
+                case ("Marked",):
+                    return self.marked
+                case "Choice", options:
+                    return self.choose(range(options)) == 0
+                case "Coin", toss:
+                    return self.common_coin(toss)
+            raise ValueError(guard)
+
+        def act(self, action, sender, value, count):
+            match action:
+                case ("Announce",):
+                    self.decide(None if self.value == BOTTOM else self.value)
+                case "Phase", phase:
+                    self.phase = phase
+                case ("Adopt",):
+                    self.value = value
+                case "Set", other:
+                    self.value = q.Value(other)
+                case ("ChooseValue",):
+                    self.value = q.Value(self.choose(range(table.values)))
+                case ("RecordSender",):
+                    self.heard.add(sender)
+                case "Count", limit:
+                    self.count = min(max(self.count, count) + 1, limit)
+                case ("Store",):
+                    self.stored = self.value
+                case ("Mark",):
+                    self.marked = True
+                case ("Load",):
+                    self.value = self.value if self.stored is None else self.stored
+                case "Send", target, kind:
+                    for to in self.receivers(target, sender):
+                        self.send(to, (kind, self.value, self.count))
+                case "SetTimer", timer:
+                    self.set_timer(timer, 3 + 2 * timer)
+                case "CancelTimer", timer:
+                    self.cancel_timer(timer)
+                case "Ignore", kind:
+                    self.ignored.add(kind)
+                case _:
+                    assert action[0] in ("Stop", "RequestLock", "Enter", "Leave")
+
+        def receivers(self, target, sender):
+            match target:
+                case ("All",):
+                    return range(self.n)
+                case ("Others",):
+                    return self.others
+                case ("Me",):
+                    return [self.me]
+                case ("Sender",):
+                    return [sender]
+                case ("Next",):
+                    return [(self.me + 1) % self.n]
+                case ("Random",):
+                    return [self.choose(self.others)] if self.n > 1 else []
+                case "Process", to:
+                    return [to]
+
+    return Generated
+
+
+@pytest.mark.skipif("QUORATE_EXAMPLES" not in os.environ, reason="needs the examples: run test.sh")
+def test_generated_protocols_get_the_verdicts_that_they_get_in_rust():
+    count = 5000 if os.environ.get("QUORATE_LONG") else 200
+    program = os.path.join(os.environ["QUORATE_EXAMPLES"], "generated_verdicts")
+    lines = subprocess.check_output([program, "0", str(count)], text=True).splitlines()
+    compared = collections.Counter()
+    for case in map(json.loads, lines):
+        if case["verdict"] is None:
+            continue
+        table = parse(case["table"])
+        restarts = re.search("--max-restarts [1-9]", case["options"])
+        is_in_rounds = type(table).__name__ == "RoundRuleTable"
+        cls = in_rounds(table) if is_in_rounds else on_a_network(table, restarts)
+        words = (option.split() for option in re.split(r"(?:^| )--?(?=[a-z])", case["options"])[1:])
+        options = {key: value[0].strip("'") if value else True for key, *value in words}
+        try:
+            ours = q.check(cls, **options).requirements
+        except q.ProtocolError as error:
+            assert "so far" in error.message, case
+            continue
+        # A Python class promises no earlier deadline than its last round.
+        for line in case["verdict"]["requirements"][:-1]:
+            if line["name"] == "deadline":
+                continue
+            pair = {line["verdict"], ours[line["name"]]}
+            assert pair != {"holds", "violated"}, (line["name"], case["seed"], case["options"])
+            compared[pair.pop() if len(pair) == 1 else "undecided"] += 1
+    assert min(compared["holds"], compared["violated"]) > count / 2 > compared["undecided"], (
+        compared
+    )
