@@ -146,6 +146,8 @@ class Driver:
             raise _diagnosis.unfreezable_state(self, call, process.__dict__, error) from None
         if call.handler == "send" and state != call.state:
             raise _diagnosis.changed_by_send(self, call, process.__dict__)
+        if call.handler == "start" and self._last and not self.subject.in_rounds:
+            self._check_first_round(process.__dict__.get("round"))
         for others in step.lists_of_others:
             is_kept = any(others is attribute for attribute in process.__dict__.values())
             if not is_kept and others != [it for it in self.processes if it != call.me]:
@@ -155,6 +157,14 @@ class Driver:
                 place = self.subject.inspection.attributes.get(name, [None])[0]
                 raise ProtocolError(f"self.{name} is durable, so it cannot be deleted.", place)
         return (state, freeze(tuple(step.effects)), step.draws, None), step.reads
+
+    def _check_first_round(self, round: Any) -> None:
+        is_first = "round" not in self.subject.durable_names
+        if is_first and isinstance(round, int) and round > self.last:
+            message = (
+                f"self.round starts at {round}, so rounds={self.last} leaves no run to search."
+            )
+            raise ProtocolError(f"{message} Count from 0 or 1.", self.subject.head("start"))
 
     def _describe(self, error: BaseException) -> str:
         """Returns an exception in one line, which is the same in every run, and keeps its stack."""

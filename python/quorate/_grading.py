@@ -27,6 +27,8 @@ from ._subject import Subject
 
 StrPath = str | os.PathLike[str]
 
+_FASTER = "A process should stop sending when it is done, and forget what it will not read again."
+
 #: A solution that sleeps is ended after this multiple of its CPU time.
 WALL_CLOCK_FACTOR = 3
 
@@ -129,7 +131,7 @@ def _run_worker(path: StrPath, assignment: Assignment, solution: Path) -> tuple[
             for line in results.read_text(encoding="utf-8").splitlines():
                 lines.append(dict(json.loads(line)))
     if code in (-9, -24):
-        return lines, f"out of time: the solution has used its {assignment.seconds:g} s"
+        return lines, f"out of time: the solution has used its {assignment.seconds:g} s\n{_FASTER}"
     if code == -6:
         return lines, f"out of memory, or aborted: the solution has {assignment.megabytes} MB"
     return lines, f"the solution has ended the process, with exit code {code}"

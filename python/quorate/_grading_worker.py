@@ -97,6 +97,8 @@ class Grader:
         passing = (
             ["violated"] if test.expect == "violated" else [_PASSING[test.command], test.expect]
         )
+        if test.expect == "no-violation" and "budget" in test.options:
+            passing.append("inconclusive")
         self.ask(test.command, test.options, [outcome for outcome in passing if outcome])
 
 

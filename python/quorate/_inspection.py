@@ -21,7 +21,7 @@ from typing import Any, NamedTuple
 
 from ._api import DECLARATIONS, Durable
 from ._errors import Place, ProtocolError, is_library
-from ._objects import parts, slots_of
+from ._objects import has_equality, parts, slots_of
 
 _CHOOSE = "Write self.choose([0, 1]) in a Protocol: both are then searched."
 _CLOCK = "A process has no clock. Write self.set_timer(name, ms=100) in a Protocol."
@@ -44,6 +44,9 @@ _BUILTINS = {
 
 _CONTAINERS = (list, dict, set, collections.deque, bytearray)
 _DESCRIPTORS = (property, classmethod, functools.cached_property, functools.partialmethod)
+#: The types whose objects keep their identity when a state is copied.
+_UNIQUE_TYPES = (type(None), bool, type, enum.Enum)
+_UNKNOWN = object()
 _KEEP = "Keep it in an attribute of self."
 
 
@@ -154,7 +157,7 @@ class Inspection:
                 self._slots.append((thing, slot, getattr(thing, slot, None), use))
                 self._visit(getattr(thing, slot, None), use)
             is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
-            if not (is_frozen or isinstance(thing, enum.Enum)):
+            if not (is_frozen and has_equality(cls) or isinstance(thing, enum.Enum)):
                 self.shared[id(thing)] = (thing, use)
         elif hasattr(thing, "cache_info"):
             code = getattr(inspect.unwrap(thing), "__code__", None)
@@ -212,12 +215,19 @@ class Inspection:
             self._visit(default, Use(name, f"a default argument of {name}", head))
         cells = closure(function)
         module: Any = None
+        # The object that the last instruction has loaded, if it is known.
+        loaded: Any = _UNKNOWN
         for instruction, place in _instructions(code):
             operation, target = instruction.opname, instruction.argval
             is_outer = "DEREF" in operation and target in code.co_freevars
             if operation.startswith(("STORE", "DELETE")) and (is_outer or "GLOBAL" in operation):
                 kind = "outer variable" if is_outer else "global"
                 raise ProtocolError(f"{name} changes the {kind} {target}. {_KEEP}", place)
+            if operation == "IS_OP" and not (
+                isinstance(loaded, _UNIQUE_TYPES) or name.startswith("__")
+            ):
+                message = "A state is copied between steps, so `is` cannot tell its parts apart."
+                raise ProtocolError(f"{message} Write == or !=.", place)
             thing, shown = None, f"the global {target}"
             if operation == "LOAD_GLOBAL":
                 thing = function.__globals__.get(target, getattr(builtins, target, None))
@@ -231,6 +241,12 @@ class Inspection:
             if thing is not None:
                 self._visit_use(thing, Use(name, shown, place), module)
             module = thing if isinstance(thing, types.ModuleType) else None
+            if operation == "LOAD_ATTR" and isinstance(loaded, type):
+                loaded = getattr(loaded, target, _UNKNOWN)
+            elif operation == "LOAD_CONST":
+                loaded = target
+            elif operation != "EXTENDED_ARG":
+                loaded = _UNKNOWN if thing is None else thing
 
     def _visit_import(self, name: str, use: Use) -> None:
         """Visits all of a module that a function imports for itself."""

@@ -147,6 +147,11 @@ def _fields_of(record: Any) -> tuple[Any, ...]:
     return tuple(record)
 
 
+def has_equality(cls: Any) -> bool:
+    """Returns false if `==` compares the instances of a class by identity."""
+    return cls.__eq__ is not object.__eq__
+
+
 def slots_of(cls: type) -> list[str]:
     members = (member for base in cls.__mro__ for member in vars(base).items())
     return [name for name, member in members if isinstance(member, types.MemberDescriptorType)]
@@ -198,7 +203,8 @@ def _instance_form(example: Any) -> Form:
             object.__setattr__(thing, name, value)
         return thing
 
-    return content, restore, not (is_dataclass and cls.__dataclass_params__.frozen)
+    is_value = is_dataclass and cls.__dataclass_params__.frozen and has_equality(cls)
+    return content, restore, not is_value
 
 
 def new_codec(shared: Iterable[Any]) -> _core.Codec:

@@ -55,7 +55,7 @@ class Subject:
         self.has_own_lies = callable(getattr(cls, "lies", None))
         self.sends_to_each = self.in_rounds and _takes(cls.send, 3)
         self._read_durable()
-        names = [name for name in dir(cls) if re.fullmatch(r"invariant(_\w+)?", name)]
+        names = [name for name in dir(cls) if re.fullmatch(r"invariants?(_\w+)?", name)]
         self.invariants = [] if overrides else [Invariant(self, name) for name in names]
         #: Whether links are FIFO, and whether this is a search. The question's options set them.
         self.is_fifo, self.must_be_finite = self.fifo, False

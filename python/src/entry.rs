@@ -45,7 +45,7 @@ fn configure<C: Send + Sync + 'static>(
             Ok((driver.getattr("rounds")?.extract()?, driver.unbind()))
         });
         let (rounds, driver) = made.ok_or("the question was stopped")?;
-        let table = StepTable::new(subject.clone(), (setup.group, setup.domain), driver);
+        let table = StepTable::new(subject.clone(), setup, driver);
         let config = ByAddress(Arc::new(finish(table, rounds)));
         lock(&known).push((key, config.clone()));
         Ok(config)

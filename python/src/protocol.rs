@@ -6,19 +6,41 @@ use quorate::kernel::{
 
 use crate::problems::{PythonProblem, process};
 use crate::state::{Attributes, Disk};
-use crate::steps::{ByAddress, Call, Handler, StepTable};
+use crate::steps::{ByAddress, Call, Handler, Step, StepTable};
 use crate::tree::Tree;
 
 type Config = ByAddress<StepTable>;
 
-/// Runs a handler and applies its effects. Returns the volatile attributes afterwards.
+/// Returns the attribute `round`, if it is a number.
+fn round_of(state: &[Tree; 2]) -> u32 {
+    let round = state.iter().find_map(|part| part.attribute("round")).and_then(Tree::number);
+    round.map_or(0, |round| round.clamp(0, u32::MAX.into()) as u32)
+}
+
+/// Returns the round to report after a handler, given the one `reported` before it.
+///
+/// A search drops a step that reports a round beyond its bound. A handler often decides and enters
+/// the next round at once, and that decision must be judged. So only a step that has begun beyond
+/// the bound reports that. The messages of a process to itself belong to the step that sent them.
+fn reported_round(reported: u32, call: &Call, step: &Step, bound: Option<u16>) -> u32 {
+    let (before, after) = (round_of(&call.state), round_of(&step.state));
+    let is_own = call.handler == Handler::Message && call.arguments[0] == Tree::Process(call.me);
+    match bound.map(u32::from) {
+        Some(bound) if reported > bound => reported,
+        Some(bound) if before > bound && !is_own && call.handler != Handler::Start => before,
+        Some(bound) => after.min(bound),
+        None => after,
+    }
+}
+
+/// Runs a handler and applies its effects. Returns the state afterwards.
 fn handle<Q: PythonProblem>(
     (handler, arguments): (Handler, Vec<Tree>),
-    state: &Tree,
+    previous: &Attributes<Q>,
     cx: &mut Context<'_, Attributes<Q>>,
-) -> Tree {
+) -> Attributes<Q> {
     let table = &cx.config.0;
-    let mut call = Call::new(handler, cx.me, state, arguments);
+    let mut call = Call::new(handler, cx.me, &previous.0, arguments);
     call.state[1] = cx.stable().0.clone();
     let mut step = table.step(call.clone());
     // The handler has guessed each result that it was not given. A wrong guess is run again.
@@ -51,7 +73,9 @@ fn handle<Q: PythonProblem>(
             _ => unreachable!("the package has no other effects"),
         }
     }
-    step.state[0].clone()
+    let mut state = Attributes::new(step.state[0].clone());
+    state.1 = reported_round(previous.1, &call, &step, table.rounds_bound);
+    state
 }
 
 impl<Q: PythonProblem> Protocol for Attributes<Q> {
@@ -62,19 +86,19 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
     type Stable = Disk;
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
-        Self::new(handle((Handler::Start, Vec::new()), &Tree::None, cx))
+        handle((Handler::Start, Vec::new()), &Self::default(), cx)
     }
 
     fn on_input(&mut self, input: Q::Input, cx: &mut Context<'_, Self>) {
-        self.0 = handle((Handler::Input, vec![Tree::Value(Q::value(&input))]), &self.0, cx);
+        *self = handle((Handler::Input, vec![Tree::Value(Q::value(&input))]), self, cx);
     }
 
     fn on_message(&mut self, from: Process, message: Tree, cx: &mut Context<'_, Self>) {
-        self.0 = handle((Handler::Message, vec![Tree::Process(from), message]), &self.0, cx);
+        *self = handle((Handler::Message, vec![Tree::Process(from), message]), self, cx);
     }
 
     fn on_timer(&mut self, timer: Tree, cx: &mut Context<'_, Self>) {
-        self.0 = handle((Handler::Timer, vec![timer]), &self.0, cx);
+        *self = handle((Handler::Timer, vec![timer]), self, cx);
     }
 
     fn domain(config: &Config) -> Domain {
@@ -106,10 +130,8 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
         liar.config.0.lies((liar.me, to, 0), liar.keys, liar.received)
     }
 
-    /// Returns the attribute `round`, if it is a number.
     fn round(&self) -> u32 {
-        let round = self.0.attribute("round").and_then(Tree::number);
-        round.map_or(0, |round| round.clamp(0, u32::MAX.into()) as u32)
+        self.1
     }
 
     fn recovery_ticks(_: Group, config: &Config) -> u64 {

@@ -19,14 +19,15 @@ pub(crate) fn leak(text: &str) -> &'static str {
     leaked
 }
 
-/// A dictionary of attributes of a process that solves the problem `Q`.
+/// A dictionary of attributes of a process that solves the problem `Q`, and the round that
+/// the process reports to the engines.
 #[derive(Clone, Data)]
 #[data(except(Debug, Fields))]
-pub(crate) struct Attributes<Q>(pub(crate) Tree, PhantomData<Q>);
+pub(crate) struct Attributes<Q>(pub(crate) Tree, pub(crate) u32, PhantomData<Q>);
 
 impl<Q> Attributes<Q> {
     pub(crate) fn new(tree: Tree) -> Self {
-        Self(tree, PhantomData)
+        Self(tree, 0, PhantomData)
     }
 }
 

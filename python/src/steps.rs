@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use pyo3::intern;
 use pyo3::prelude::*;
 use quorate::Exception;
-use quorate::kernel::{Domain, Group, LieSpace, Process, SigningKey, Value};
+use quorate::kernel::{Domain, Group, LieSpace, Process, Setup, SigningKey, Value};
 use rustc_hash::FxHashMap;
 
 use crate::codec::Frozen;
@@ -145,6 +145,8 @@ pub(crate) struct StepTable {
     pub(crate) declaration: Arc<Declaration>,
     pub(crate) group: Group,
     pub(crate) domain: Domain,
+    /// The option `rounds`.
+    pub(crate) rounds_bound: Option<u16>,
     /// The `Driver` of `_driver.py` that runs the handlers.
     driver: Py<PyAny>,
     index: Mutex<StepIndex>,
@@ -153,10 +155,11 @@ pub(crate) struct StepTable {
 impl StepTable {
     pub(crate) fn new(
         (session, declaration): (Arc<Session>, Arc<Declaration>),
-        (group, domain): (Group, Domain),
+        setup: &Setup,
         driver: Py<PyAny>,
     ) -> Self {
-        Self { session, declaration, group, domain, driver, index: Mutex::default() }
+        let (group, domain, rounds_bound) = (setup.group, setup.domain, setup.rounds);
+        Self { session, declaration, group, domain, rounds_bound, driver, index: Mutex::default() }
     }
 
     /// Returns the step of a call, or `None` if the session has stopped.

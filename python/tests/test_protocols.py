@@ -199,6 +199,26 @@ def test_every_random_choice_is_searched(toss):
     assert "validity-proposed" in q.check(Unlucky, n=1, f=0).violated
 
 
+@pytest.mark.parametrize("is_durable", [False, True])
+def test_a_decision_is_judged_in_the_step_that_passes_the_bound_on_rounds(is_durable):
+    class Endless(q.Protocol):
+        round = q.durable(0) if is_durable else 0
+
+        def on_input(self, value):
+            self.value, self.round = value, 1
+            self.send(1 - self.me, "next")
+
+        def on_message(self, sender, message):
+            if self.round and sender != self.me:
+                self.decide(1 - self.value if self.round == 2 else self.value)
+                self.round += 1
+                self.broadcast("next")
+
+    options = dict(n=2, f=0, inputs="0,0", max_crashes=0, max_restarts=0)
+    assert q.check(Endless, rounds=1, **options).proved
+    assert q.check(Endless, rounds=2, **options).violated == ["irrevocability"]
+
+
 def test_timers_with_equal_names_are_one():
     class Cancelling(q.Protocol):
         def on_input(self, value):

@@ -124,6 +124,17 @@ CASES = {
         in_rounds(top="import functools", members="@functools.cache  # here\ndef best(self): pass"),
         "The cache of best",
     ),
+    "identity": (
+        in_rounds(receive="self.same = self.seen is inbox.get(0)  # here"),
+        "Write == or !=",
+    ),
+    "equality by identity": (
+        in_rounds(
+            top="import dataclasses\n@dataclasses.dataclass(frozen=True, eq=False)\nclass T: pass",
+            start="self.a = self.b = T()  # here",
+        ),
+        "are the same T",
+    ),
     "slots": (
         in_rounds(top="class Box: __slots__ = ('x',)\nBOX = Box()", receive="BOX.x = 1  # here"),
         "changed the global BOX",

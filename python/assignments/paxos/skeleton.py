@@ -2,7 +2,8 @@
 
 Every process is an acceptor, and one that gets an input proposes. No two may decide differently,
 whatever the delays. Once messages take at most 10 ms, every process that is up must decide. Only
-attributes that are declared with q.durable survive a crash; start is called at every boot.
+attributes that are declared with q.durable survive a crash; start is called at every boot. A
+process must stop trying when it has decided.
 """
 
 import quorate as q
