@@ -118,8 +118,11 @@ def test_ctrl_c_ends_the_command(line, waiting, write):
 
 
 INTERRUPTED = """
-import sys
+import signal, sys
 from quorate._loading import load
+
+# A job in the background inherits a SIGINT that is ignored.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 
 class Loud(load(sys.argv[1], None)):
     def on_input(self, value):
