@@ -79,10 +79,13 @@ def main():
 
     def row(case):
         words, is_published = case
-        answers = [
-            check(args.program, [*words, "--seed", str(seed), *budget], None if budget else 10)
-            for seed in range(1, args.seeds + 1)
-        ]
+        answers = []
+        for seed in range(1, args.seeds + 1):
+            limit = None if budget else 10
+            answers.append(check(args.program, [*words, "--seed", str(seed), *budget], limit))
+            # One seed that misses the error settles the row.
+            if answers[-1][0] != "violated" and not args.correct:
+                break
         cells = [f"{verdict} {seconds:.1f}" for verdict, seconds in answers]
         print(*words[::2], *cells, sep="\t", flush=True)
         return all(verdict == "violated" for verdict, _ in answers), is_published
