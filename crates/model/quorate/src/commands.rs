@@ -1,5 +1,6 @@
 //! Entry points of `run`, `check` and `sweep`: each turns its arguments into a report.
 
+use std::io::Write;
 use std::path::Path;
 use std::time::Instant;
 
@@ -29,6 +30,9 @@ use quorate_cli::units::read_bytes;
 const UNOPTIMISED: &str = "The engines were built without optimisation, and are about ten times \
     slower. Put `opt-level = 3` below `[profile.dev.package.\"*\"]` in your Cargo.toml.";
 
+/// The note that replaces a scenario file which cannot be written.
+const NO_SCENARIO: &str = "A scenario cannot express this run. Save it with --trace run.json.";
+
 /// A command's report, with its output options and its exit code.
 #[derive(Debug)]
 pub(crate) struct ReportWithOutputOptions {
@@ -56,8 +60,7 @@ impl ReportWithOutputOptions {
         if wants_scenario && report.is_timed && report.scenario.is_none() && report.trace.is_some()
         {
             output.trace = None;
-            let note = "A scenario cannot express this run. Save it with --trace run.json.";
-            report.notes.push(note.into());
+            report.notes.push(NO_SCENARIO.into());
         }
         if let Some(mutant) = &experiment.mutant {
             let note =
@@ -74,6 +77,9 @@ impl ReportWithOutputOptions {
     /// Writes the output files, prints the report and returns the exit code.
     pub(crate) fn finish(&self) -> Result<u8, CommandError> {
         present(&self.report, &self.output)?;
+        if self.output.quiet && self.report.notes.iter().any(|note| note == NO_SCENARIO) {
+            let _ = writeln!(std::io::stderr(), "{NO_SCENARIO}");
+        }
         Ok(self.exit_code)
     }
 }

@@ -405,6 +405,7 @@ fn claims() -> Vec<Claim> {
             .with_restarts()
     };
     let decided = Claim::new("termination", Faults::Crash, Bound::NO_FAULT)
+        .unless(&[("patience", "")])
         .timed(Timing::Partial)
         .over(Links::Lossy)
         .with_restarts()

@@ -56,8 +56,8 @@ mutants! {
         value", "";
     LATE_PROMISE = "late-promise" breaks ACCEPT: "lets a promise that comes late change the value: \
         it asks again, in the same ballot, for another one", "";
-    ACCEPT_KEEPS_PROMISE = "accept-raises-nothing" breaks ACCEPTED: "accepting a ballot does not \
-        raise the promise, as the text reads literally", "Lamport 2001, 2.2, read literally";
+    ACCEPT_KEEPS_PROMISE = "accept-raises-nothing" breaks ACCEPTED: "accepts a ballot without \
+        raising its promise, as the text reads literally", "Lamport 2001, 2.2, read literally";
     MIXED_BALLOTS = "mixed-ballots" breaks CHOSEN: "counts acceptances of one value in different \
         ballots together", "";
     ONE_BALLOT = "one-ballot" breaks PROMISE, ACCEPTED: "stores one ballot for the promise and the \
@@ -503,7 +503,9 @@ fn claims() -> Vec<Claim> {
             .with_restarts()
     };
     let chosen = safe("uniform-agreement").breaks_under(&[(WeakerAssumption::LossyDisks, (3, 1))]);
+    // Proposers that retry before a round trip is over interrupt each other for ever.
     let decided = Claim::new("termination", Faults::Crash, Bound::HALF)
+        .unless(&[("patience", "")])
         .timed(Timing::Partial)
         .over(Links::Lossy)
         .with_restarts()

@@ -130,13 +130,15 @@ fn answer(
         if !matches!(report.verdict, Verdict::Violated | Verdict::Proved) {
             let (question, threads) = (&args.question, search_args.threads);
             let until = experiment.budget.map(|budget| search_args.started + budget);
-            let portfolio =
-                Portfolio { question, experiment, read, is_proved: false, threads, until };
+            let (is_proved, untested) = (false, Vec::new());
+            let portfolio = Portfolio { question, experiment, read, is_proved, untested, threads, until };
             let covered = match portfolio.run()? {
                 Ok(covered) => covered,
                 Err(violated) => return Ok(*violated),
             };
-            if report.verdict == Verdict::Inconclusive && search_args.states_max.is_none() {
+            let is_limited = !report.is_complete() || until.is_some() && !covered.is_stopped;
+            let may_repeat = is_limited && search_args.states_max.is_none();
+            if report.verdict == Verdict::Inconclusive && may_repeat {
                 report = check_liveness(args, experiment, &runner, search_args)?;
             }
             report.notes.extend(covered.notes(0));
@@ -161,8 +163,10 @@ fn search_and_sample(
     search_args: &SearchArgs<'_>,
 ) -> Result<VerificationReport, CommandError> {
     let experiment = runner.experiment;
-    if experiment.descriptor.search.enabled {
-        runner.validate_options(search_args)?;
+    match (experiment.descriptor.search.enabled, experiment.group.n <= SEARCHED_MAX) {
+        (true, true) => runner.validate_options(search_args)?,
+        (true, false) => runner.reject_unsupported()?,
+        (false, _) => {}
     }
     let until = experiment.budget.map(|budget| search_args.started + budget);
     // If a random run already finds a violation, search only for a shorter counterexample.
@@ -195,8 +199,10 @@ fn search_and_sample(
     if let Some(violated) = sampled.as_ref().filter(|it| it.verdict == Verdict::Violated) {
         return Ok(violated.clone());
     }
-    let portfolio =
-        Portfolio { question: &args.question, experiment, read, is_proved, threads, until };
+    let lines = sampled.iter().flat_map(|report| &report.requirements);
+    let untested = lines.filter(|it| it.verdict == Verdict::NotTested).map(|it| it.name).collect();
+    let question = &args.question;
+    let portfolio = Portfolio { question, experiment, read, is_proved, untested, threads, until };
     let covered = match portfolio.run()? {
         Ok(covered) => covered,
         Err(violated) => return Ok(*violated),
@@ -493,8 +499,10 @@ impl NetworkRunner<'_> {
                 let is_sampled = sampled
                     .as_ref()
                     .and_then(of)
-                    .is_some_and(|it| it.verdict == Verdict::NoViolation);
-                merge_judgments(line, found, is_sampled, (whole, stopped))
+                    .is_some_and(|it| it.verdict == Verdict::NoViolation)
+                    || covered.has_tested(line.name);
+                let line = merge_judgments(line, found, is_sampled, (whole, stopped));
+                self.without_fair_coins(line)
             })
             .collect();
         let mut report = match searched {
@@ -517,6 +525,17 @@ impl NetworkRunner<'_> {
         report.notes.extend(left_out_note(&self.protocol.left_out));
         report.notes.extend(sampled.and_then(|sample| self.decided_by_round(&sample)));
         report
+    }
+
+    /// Withdraws a verdict on liveness that rests on random runs, if the adversary is to choose the
+    /// coins.
+    fn without_fair_coins(&self, line: RequirementResult) -> RequirementResult {
+        let is_sampled = line.class.is_liveness() && line.verdict == Verdict::NoViolation;
+        if !is_sampled || !self.experiment.question.search.adversarial_coins {
+            return line;
+        }
+        let remark = format!("random runs toss fair coins: take --require {}", line.name);
+        RequirementResult { verdict: Verdict::Inconclusive, remark, ..line }
     }
 
     /// Returns a note with the share of runs decided by each round, for a randomised protocol.

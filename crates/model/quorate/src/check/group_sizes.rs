@@ -96,10 +96,18 @@ pub(crate) fn check_neighbours(
             line.remark = format!("with {}", format_groups(&[group]));
         }
     }
-    if report.verdict != Verdict::Violated && !groups.is_empty() {
-        report.notes.push(format!("Also searched: {}.", format_groups(&groups)));
-        if all.iter().any(|other| other.verdict == Verdict::Inconclusive) {
+    if report.verdict != Verdict::Violated {
+        let is_cut_short = |group: &Group| {
+            all.iter().any(|it| it.group == *group && it.verdict == Verdict::Inconclusive)
+        };
+        let (unfinished, searched): (Vec<Group>, _) = groups.into_iter().partition(is_cut_short);
+        if !searched.is_empty() {
+            report.notes.push(format!("Also searched: {}.", format_groups(&searched)));
+        }
+        if !unfinished.is_empty() {
             report.verdict = Verdict::Inconclusive;
+            let groups = format_groups(&unfinished);
+            report.notes.push(format!("Not finished within --budget or --memory: {groups}."));
         }
     }
     Ok(report)

@@ -371,7 +371,7 @@ impl NetworkRunner<'_> {
     }
 
     /// Rejects models that the checker does not support, and options that script individual faults.
-    fn reject_unsupported(&self) -> Result<(), CommandError> {
+    pub(super) fn reject_unsupported(&self) -> Result<(), CommandError> {
         let (experiment, timed) = (self.experiment, self.timed);
         if experiment.group.n > SEARCHED_MAX {
             let n = experiment.group.n;
@@ -426,7 +426,8 @@ fn budget(experiment: &ExperimentConfig, args: &SearchArgs<'_>) -> SearchBudget 
         }
         _ if args.has_default_bounds => Some(Duration::ZERO),
         None => Some(LIVENESS_BUDGET),
-        Some(_) => None,
+        // A first attempt leaves time for the other searches.
+        Some(all) => args.states_max.map(|_| all / 2),
     };
     SearchBudget {
         deadline: Some(end),

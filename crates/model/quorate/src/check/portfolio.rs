@@ -89,6 +89,8 @@ pub(crate) struct Portfolio<'a> {
     pub(crate) read: ResolveQuestionFn<'a>,
     /// Whether an exhaustive search has covered every run of the question itself.
     pub(crate) is_proved: bool,
+    /// The requirements that no run of the question itself could have violated.
+    pub(crate) untested: Vec<&'static str>,
     pub(crate) threads: usize,
     pub(crate) until: Option<Instant>,
 }
@@ -102,6 +104,8 @@ pub(crate) struct PortfolioCoverage {
     pub(crate) cited: u64,
     questions: BTreeSet<String>,
     groups: Vec<Group>,
+    /// The requirements that a random run of a variation could have violated.
+    tested: BTreeSet<&'static str>,
     /// The parameters that were varied.
     keys: BTreeSet<String>,
     /// Whether the time was up, or the user stopped the search.
@@ -114,6 +118,8 @@ struct FinishedJob {
     question: Question,
     experiment: ExperimentConfig,
     result: JobResult,
+    /// The requirements that the job's first random run could have violated.
+    tested: Vec<&'static str>,
 }
 
 impl Portfolio<'_> {
@@ -236,7 +242,14 @@ impl Portfolio<'_> {
                 is_stopped,
             };
             let result = job.run(batch.method);
-            Some(FinishedJob { index, question, experiment: experiment.clone(), result })
+            let all = runner.requirements.iter().enumerate();
+            let untested = all.clone().filter(|(_, one)| self.untested.contains(&one.name));
+            let tested = match untested.map(|(at, _)| 1 << at).sum::<u64>() & job.judged {
+                wanted if wanted == 0 || batch.method != Method::RandomRuns => 0,
+                wanted => job.runner.tested(&job.runner.plan(job.seed), wanted),
+            };
+            let tested = all.filter(|(at, _)| tested >> at & 1 == 1).map(|(_, it)| it.name).collect();
+            Some(FinishedJob { index, question, experiment: experiment.clone(), result, tested })
         })
     }
 
@@ -291,6 +304,7 @@ impl PortfolioCoverage {
         self.runs += job.result.runs;
         self.views += job.result.views;
         self.cited |= job.result.cited;
+        self.tested.extend(&job.tested);
         self.questions.extend((job.question != *given).then(|| job.question.to_string()));
         if !self.groups.contains(&job.experiment.group) {
             self.groups.push(job.experiment.group);
@@ -306,7 +320,13 @@ impl PortfolioCoverage {
         self.questions.extend(other.questions);
         self.groups.extend(other.groups);
         self.keys.extend(other.keys);
+        self.tested.extend(other.tested);
         self
+    }
+
+    /// Returns true if a variation tested this requirement, which the question itself did not.
+    pub(crate) fn has_tested(&self, name: &str) -> bool {
+        self.tested.contains(name)
     }
 
     /// Says what was tried, given that `more_runs` random runs were made before.

@@ -92,7 +92,8 @@ const NOTES: &str = "This is the Raft of the paper with its later extensions: Pr
     Batching: window=MESSAGES limits the messages with entries in flight, and chunk=COMMANDS the \
     commands in one message. The leader waits for batch=COMMANDS commands before it appends, but \
     at most linger=TICKS.\n\n\
-    Timing: beat=TICKS sets the heartbeat interval of a busy leader. patience=BEATS sets the \
+    Timing: beat=TICKS sets the heartbeat interval of a busy leader; if the election timeout is \
+    then shorter than a round trip, no leader lasts. patience=BEATS sets the \
     minimum election timeout and spread=BEATS the range of its random addition, both in heartbeat \
     intervals.\n\n\
     Clients: each=TIMES sets how often each process proposes its input. With sessions=yes, a \
