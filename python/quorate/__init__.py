@@ -17,9 +17,11 @@ True
 """
 
 from ._api import Inbox, Protocol, Rounds, durable
+from ._counts import Count, Votes
 from ._errors import Error, FileError, InternalError, ProtocolError, QuestionError
 from ._grading import Grade, TestResult, grade, homework_tests
 from ._questions import check, judge, replay, run, sweep
+from ._threshold import ThresholdRounds
 from ._values import ABORT, ATTACK, COMMIT, RETREAT, Message, Process, Signed, Value
 from ._verdict import Verdict
 
@@ -28,6 +30,7 @@ __all__ = [
     "ATTACK",
     "COMMIT",
     "RETREAT",
+    "Count",
     "Error",
     "FileError",
     "Grade",
@@ -41,8 +44,10 @@ __all__ = [
     "Rounds",
     "Signed",
     "TestResult",
+    "ThresholdRounds",
     "Value",
     "Verdict",
+    "Votes",
     "check",
     "durable",
     "grade",

@@ -13,8 +13,9 @@ import traceback
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from . import _core, _diagnosis
+from . import _core, _diagnosis, _threshold
 from ._api import READS_ME, Inbox, Step
+from ._counts import Oracle
 from ._errors import Cancelled, Place, ProtocolError
 from ._lies import MessageType
 from ._objects import Unfreezable, other_orders
@@ -48,12 +49,22 @@ Result = tuple[_core.Frozen, _core.Frozen, list[Any], str | None]
 class Driver:
     """Runs the handlers of a class in one group."""
 
-    def __init__(self, subject: Subject, n: int, f: int, values: int, last: int | None) -> None:
+    def __init__(
+        self,
+        subject: Subject,
+        n: int,
+        f: int,
+        values: int,
+        last: int | None,
+        oracle: Oracle | None = None,
+    ) -> None:
+        #: If there is one, the counts of a `ThresholdRounds` are unknowns.
+        self.oracle = oracle
         self.subject, self.codec = subject, subject.codec
         self.n, self.f, self.values = n, f, values
         self.processes = [Process(number) for number in range(n)]
         self._last = last
-        self.rounds = self._count_rounds() if subject.in_rounds else 0
+        self.rounds = self._count_rounds() if subject.in_rounds and not oracle else 0
         self._last = last or self.rounds
         self._message_type: MessageType | None = None
         self._sent: set[_core.Frozen] = set()
@@ -115,7 +126,12 @@ class Driver:
         step = process._quorate
         # An attribute may have the name of a handler.
         handler = getattr(type(process), call.handler)
-        if call.handler == "receive":
+        if self.subject.only_counts and call.handler == "receive":
+            _threshold.receive(process, call.round, Inbox(arguments, step))
+        elif self.subject.only_counts and call.handler == "send":
+            if (message := _threshold.send(process, call.round)) is not None:
+                step.effects.append(("broadcast", step.message(message, self.subject.head("send"))))
+        elif call.handler == "receive":
             handler(process, call.round, Inbox(arguments, step))
         elif call.handler != "send":
             handler(process, *arguments)

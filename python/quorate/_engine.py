@@ -46,7 +46,7 @@ def _cancel_handlers(subject: Subject | None) -> Place | None:
     return place
 
 
-_CALLERS = (f"{__package__}._driver", f"{__package__}._subject")
+_CALLERS = tuple(f"{__package__}.{name}" for name in ("_automaton", "_driver", "_subject"))
 
 
 class _ProgressLine:
@@ -160,7 +160,9 @@ def _conclude(subject: Subject, question: _core.Question, answer: _core.Answer) 
         if any(re.search(rf"Protocol::{rust}\b", note) for note in report["notes"]):
             answer.add_note(f"In Python, Protocol::{rust} is {python}.")
     if subject.has_lied and not is_violated:
-        if subject.has_own_lies:
+        if subject.only_counts:
+            answer.add_note("Traitors sent only what messages() returns.")
+        elif subject.has_own_lies:
             answer.add_note("Traitors sent only what lies() returns.")
         elif subject.is_signed:
             answer.add_note("Traitors made chains of up to f + 1 signatures.")

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 from . import _core
+from ._counts import Count, Votes
 from ._values import Process, Value
 
 #: The name of an object's class, its content, and whether the object is mutable. Without a name,
@@ -33,6 +34,8 @@ class Unfreezable(Exception):
         elif isinstance(thing, collections.defaultdict):
             self.what = "a defaultdict whose factory uses outer variables"
             self.advice = "Use a dict with setdefault."
+        elif isinstance(thing, Count | Votes):
+            self.advice = "Keep the result of a comparison instead."
         elif name == "Durable":
             self.what, self.advice = "a q.durable", "Declare that in the class, outside any method."
         elif isinstance(thing, tuple):
@@ -110,6 +113,8 @@ class _Registry:
 
     def reducer(self, example: Any) -> Callable[[Any], Reduced]:
         cls: Any = type(example)
+        if isinstance(example, Count | Votes):
+            raise Unfreezable(example)
         if isinstance(example, enum.Enum):
             return lambda member: self.constant(member, member.name or str(member.value))
         if isinstance(example, type):

@@ -83,7 +83,8 @@ def check(
 
     The keyword arguments are the options of `quorate check`, such as `values=3`, `rounds=2`,
     `inputs="0,1,-"`, `require=["termination"]`, `max_crashes=1`, `max_restarts=1`,
-    `max_timeouts=2`, `links="lossy"`, `budget="30s"` and `svg="run.svg"`.
+    `max_timeouts=2`, `links="lossy"`, `budget="30s"` and `svg="run.svg"`. For a
+    `ThresholdRounds`, `all_sizes=True` asks for a proof for every n and f.
 
     Raises `QuestionError` for an invalid option, and `ProtocolError` for a class that cannot be
     checked as it is written.

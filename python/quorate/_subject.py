@@ -13,11 +13,13 @@ from typing import Any
 
 from . import _core
 from ._api import Base, Durable, Protocol, Rounds, Step
+from ._automaton import automaton
 from ._driver import Driver
 from ._errors import Cancelled, Error, Place, ProtocolError, QuestionError
 from ._inspection import Inspection, returns_value
 from ._objects import Unfreezable, new_codec, other_orders
 from ._problems import ALIASES, PROBLEMS, default_promises
+from ._threshold import ThresholdRounds, check_class
 
 _FAULTS = ("none", "crash", "omission", "general-omission", "byzantine")
 
@@ -49,6 +51,11 @@ class Subject:
         self.in_rounds, self.is_graded = issubclass(cls, Rounds), bool(overrides)
         self._read_declarations()
         self._check_handlers()
+        self.only_counts = issubclass(cls, ThresholdRounds)
+        if self.only_counts:
+            check_class(cls, self.problem)
+        #: Maps the names of the values to the automaton. `automaton.rs` calls it.
+        self.automaton = functools.partial(automaton, self) if self.only_counts else None
         self.inspection = Inspection(cls)
         self.codec = new_codec(thing for thing, _ in self.inspection.shared.values())
         self.is_signed = not self.inspection.attributes.keys().isdisjoint(("sign", "countersign"))

@@ -13,6 +13,7 @@ use quorate::problems::{
     Unspecified,
 };
 
+use crate::automaton::symbolic_code;
 use crate::declaration::{Declaration, EACH};
 use crate::invariants::Invariant;
 use crate::problems::PythonProblem;
@@ -105,6 +106,7 @@ pub(crate) fn entry(
     subject: &Bound<'_, PyAny>,
 ) -> PyResult<CatalogueEntry> {
     let invariants = subject.getattr("invariants")?.extract()?;
+    let extract: Option<Py<PyAny>> = subject.getattr("automaton")?.extract()?;
     let subject: Subject = (Arc::clone(session), Arc::new(subject.extract()?));
     let make = match subject.1.problem.as_str() {
         Consensus::NAME => in_either_model::<Consensus>,
@@ -124,5 +126,6 @@ pub(crate) fn entry(
     entry.descriptor.signed = subject.1.is_signed;
     entry.code.no_panic = Requirement::no_exception;
     entry.code.handler_cost = HANDLER_COST;
+    entry.code.symbolic = extract.map(|extract| symbolic_code(Arc::clone(session), extract));
     Ok(entry)
 }

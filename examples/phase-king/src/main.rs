@@ -1,15 +1,16 @@
 //! Phase King with an adjustable threshold: how many votes does a process need to keep its value?
 //!
-//! `cargo run -- check my-king` searches every run of the smallest group that the bound admits.
+//! `cargo run -- check my-king --all-sizes` proves it for every n > 4f, or finds the smallest group
+//! in which it breaks.
 
 use std::process::ExitCode;
 
 use quorate::prelude::*;
 
-/// Returns the number of votes with which a process keeps its value and ignores the king. Berman
-/// and Garay (1989) require more than n/2 + f.
-fn enough(n: usize, f: usize) -> usize {
-    n / 2 + f + 1
+/// Returns true if a process with this many votes keeps its value and ignores the king. Berman and
+/// Garay (1989) require more than n/2 + f. Try `10 * votes > 7 * n`.
+fn is_enough<'a>(votes: Count<'a>, n: Count<'a>, f: Count<'a>) -> bool {
+    2 * votes > n + 2 * f
 }
 
 #[derive(Clone, Data)]
@@ -18,45 +19,33 @@ struct MyKing {
     keeps: bool,
 }
 
-impl Rounds for MyKing {
-    type Problem = Consensus;
-    type Config = Domain;
+impl ThresholdRounds for MyKing {
     type Message = Value;
 
-    /// Two rounds for each of f + 1 kings.
-    fn rounds(group: Group, _: &Domain) -> u16 {
-        2 * (group.f + 1)
+    /// In each of f + 1 phases all vote, and then a king speaks.
+    const SCHEDULE: Schedule = Schedule::phases_of(2).with_king();
+
+    /// A traitor may send each process any value, or nothing.
+    fn messages(_: u16, domain: Domain) -> LieSpace<'static, Value> {
+        LieSpace::one_of(domain.values().collect())
     }
 
-    fn start(input: Option<Value>, _: &View<'_, Domain>) -> Self {
+    fn start(input: Option<Value>) -> Self {
         Self { value: input.unwrap_or(Value(0)), keeps: false }
     }
 
-    fn send(&self, round: u16, view: &View<'_, Domain>) -> Outgoing<Value> {
-        let votes = round % 2 == 1;
-        if votes || view.me == king(round) { Outgoing::All(self.value) } else { Outgoing::Nothing }
+    fn send(&self, _: u16, _: &Scope<'_>) -> Option<Value> {
+        Some(self.value)
     }
 
-    fn receive(
-        &mut self,
-        round: u16,
-        inbox: &Inbox<'_, Value>,
-        view: &View<'_, Domain>,
-    ) -> Option<Value> {
-        if round % 2 == 1 {
-            let count = |value| inbox.iter().filter(|(_, vote)| **vote == value).count();
-            let (zeros, ones) = (count(Value(0)), count(Value(1)));
-            self.value = Value(u16::from(ones > zeros));
-            self.keeps = zeros.max(ones) >= enough(view.group.size(), view.group.f.into());
-        } else if !self.keeps {
-            self.value = inbox.from(king(round)).copied().unwrap_or(Value(0));
+    fn receive(&mut self, step: u16, view: &RoundView<'_, Value>) -> Option<Value> {
+        let votes = view.tally(|vote| Some(*vote));
+        let (value, count) = votes.most_frequent().unwrap_or((Value(0), 0.into()));
+        if step == 0 || !self.keeps {
+            self.value = value;
         }
-        (round == view.last).then_some(self.value)
-    }
-
-    /// A traitor may send each process any value, or nothing.
-    fn lies<'a>(liar: ByzantineView<'a, Self>, _: u16, _: Process) -> LieSpace<'a, Value> {
-        LieSpace::one_of(liar.config.values().collect())
+        self.keeps = step == 0 && is_enough(count, view.n, view.f);
+        (view.round >= view.last).then_some(self.value)
     }
 
     fn describe() -> Description {
@@ -70,12 +59,8 @@ impl Rounds for MyKing {
     }
 }
 
-fn king(round: u16) -> Process {
-    Process((round - 1) / 2)
-}
-
 fn main() -> ExitCode {
-    Program::new().rounds::<MyKing>().run()
+    Program::new().with(rounds::<Synchronous<MyKing>>().with_automaton()).run()
 }
 
 #[cfg(test)]
@@ -83,14 +68,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn five_agree_in_spite_of_one_traitor() -> quorate::Result<()> {
-        rounds::<MyKing>().check(&Question::new(5, 1))?.assert_proved();
+    fn all_agree_if_less_than_a_quarter_lie() -> quorate::Result<()> {
+        let king = rounds::<Synchronous<MyKing>>().with_automaton();
+        king.check(&Question::default().all_sizes())?.assert_proved();
         Ok(())
     }
 
     #[test]
-    fn four_do_not() -> quorate::Result<()> {
-        rounds::<MyKing>().check(&Question::new(4, 1))?.assert_violated("agreement");
+    fn four_do_not_tolerate_a_traitor() -> quorate::Result<()> {
+        rounds::<Synchronous<MyKing>>().check(&Question::new(4, 1))?.assert_violated("agreement");
         Ok(())
     }
 }

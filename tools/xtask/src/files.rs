@@ -7,8 +7,17 @@ use crate::finding::{LintFinding, LintFindingsByLine};
 use crate::{source, text_lints};
 
 /// The `no_std` crates, which may use no clock, thread, file, socket or other OS service.
-const NO_STD_CRATES: &[&str] =
-    &["kernel", "problems", "protocols", "semantics", "diagram", "trace", "ecc", "validator"];
+const NO_STD_CRATES: &[&str] = &[
+    "kernel",
+    "problems",
+    "threshold",
+    "protocols",
+    "semantics",
+    "diagram",
+    "trace",
+    "ecc",
+    "validator",
+];
 
 /// Returns the path and content of every hand-written Rust, Markdown and TOML file and of
 /// `.ci/run`, sorted by path.

@@ -8,12 +8,13 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The documentation pages whose example commands are run and checked, in order.
-const PAGES: [&str; 9] = [
+const PAGES: [&str; 10] = [
     "README.md",
     "docs/introduction.md",
     "docs/commands.md",
     "docs/students.md",
     "docs/designers.md",
+    "docs/all-sizes.md",
     "docs/operators.md",
     "docs/testers.md",
     "docs/implementers.md",

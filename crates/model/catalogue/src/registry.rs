@@ -9,9 +9,11 @@ use quorate_protocols::consensus::mmr::MmrConsensus;
 use quorate_protocols::consensus::paxos::Paxos;
 use quorate_protocols::log::raft::Raft;
 use quorate_protocols::{
-    CataloguedRoundProtocol, ProtocolDescriptor, ProtocolMapper, map_protocols,
+    CataloguedRoundProtocol, ProtocolDescriptor, ProtocolMapper, map_protocols, symbolic_code,
 };
 use quorate_simulator::{SimulationRunner, TypeErasedInstance};
+
+use quorate_threshold::SymbolicCode;
 
 use crate::configured_protocol::{self, ConfiguredProtocol};
 use crate::rounds::{self, ConfiguredRounds};
@@ -42,6 +44,8 @@ pub struct ProtocolFactories {
     /// The time that a handler takes, as a multiple of that of one in Rust. Searches that do a
     /// fixed amount of work do that much less of it.
     pub handler_cost: u64,
+    /// The code that reads an automaton off the handlers, if they only count messages.
+    pub symbolic: Option<SymbolicCode>,
 }
 
 impl Debug for ProtocolFactories {
@@ -84,6 +88,7 @@ impl CatalogueEntry {
             runner: |it| it.runner(),
             no_panic: Requirement::no_panic,
             handler_cost: 1,
+            symbolic: None,
         };
         Self::new(ProtocolDescriptor::hosted::<P>(description), code)
     }
@@ -102,6 +107,7 @@ impl CatalogueEntry {
             runner: |it| it.runner(),
             no_panic: Requirement::no_panic,
             handler_cost: 1,
+            symbolic: None,
         };
         Self::new(ProtocolDescriptor::in_rounds::<R>(description), code)
     }
@@ -181,6 +187,7 @@ static BUILT_IN: LazyLock<Catalogue> = LazyLock::new(|| {
         let specialised = MONOMORPHISED.iter().find(|(names, _)| names.contains(&descriptor.name));
         (code.runner, *is_user_defined) =
             (specialised.map_or(code.runner, |(_, runner)| *runner), false);
+        code.symbolic = symbolic_code(descriptor.name);
     }
     Catalogue { entries }
 });

@@ -3,6 +3,7 @@
 use core::fmt;
 
 use quorate_kernel::{Data, Group, Process, Round};
+use quorate_threshold::{QuorumSize, quorum_size};
 
 /// A Paxos ballot number: a round paired with its proposer, so that no two proposers use the same
 /// ballot. The default is smaller than every ballot in use.
@@ -30,7 +31,11 @@ impl fmt::Display for Ballot {
     }
 }
 
-/// Returns the size of a majority quorum, floor(n/2) + 1.
+/// The size of a majority quorum.
+pub(crate) const MAJORITY: QuorumSize = |n, _| n / 2 + 1;
+
+/// Returns the size of a majority quorum in one group.
+#[inline]
 pub(crate) fn majority(group: Group) -> usize {
-    group.size() / 2 + 1
+    quorum_size(MAJORITY, group)
 }

@@ -97,7 +97,10 @@ const IDEAS: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/ideas.rs"));
 
 /// Returns the correctness sketch of the innermost module that encloses the type and has one.
 fn idea(type_name: &str) -> &'static str {
-    let path = type_name.split('<').next().unwrap_or_default();
+    // An adapter has no sketch of its own.
+    let is_adapter =
+        |path: &&str| path.starts_with("quorate_threshold::") || path.ends_with("::PerMulticast");
+    let path = type_name.split('<').find(|path| !is_adapter(path)).unwrap_or_default();
     let enclosing = IDEAS.iter().filter(|(module, _)| path.starts_with(&format!("{module}::")));
     enclosing.max_by_key(|(module, _)| module.len()).map_or("", |(_, idea)| idea)
 }

@@ -8,6 +8,7 @@ use quorate_catalogue::Catalogue;
 use quorate_kernel::Faults;
 use quorate_kernel::any::{NO_SUCH_PROCESS, is_no_panic};
 
+use crate::all_sizes::{self, Engines};
 use crate::check::rounds::SynchronousRoundsCheck;
 use crate::check::search_args::SearchArgs;
 use crate::check::{byzantine_adversary, checkpoint, default_bounds, group_sizes};
@@ -193,7 +194,11 @@ pub(crate) fn check(
     args: &CheckArgs,
 ) -> Result<ReportWithOutputOptions, CommandError> {
     let subject = Path::new(args.question.subject());
-    let files: Vec<&Path> = args.files.files().chain([subject]).collect();
+    let mut files: Vec<&Path> = args.files.files().chain([subject]).collect();
+    for (_, path) in all_sizes::files(&args.files) {
+        trace_files::check_output(path, &files)?;
+        files.push(path);
+    }
     trace_files::check_outputs(&args.output, &files)?;
     if let Some(path) = &args.files.checkpoint {
         trace_files::check_output(path, &[subject])?;
@@ -208,6 +213,45 @@ pub(crate) fn check(
     let question = args.question.overlay(&search);
     let bounds = resolve_scenario(catalogue, &question)?.1.search;
     let args = &CheckArgs { question, bounds, ..args.clone() };
+    if args.bounds.all_sizes || args.bounds.weakest_bound {
+        return check_all_sizes(catalogue, args);
+    }
+    if let Some((option, _)) = all_sizes::files(&args.files).next() {
+        return Err(CommandError::usage(format!("{option} is about a proof: add --all-sizes")));
+    }
+    let (mut report, experiment) = check_one_size(catalogue, args)?;
+    if matches!(report.verdict, Verdict::Proved | Verdict::NoViolation) {
+        report.notes.extend(all_sizes::remark(&experiment));
+    }
+    ReportWithOutputOptions::new(catalogue, report, &args.output, &experiment)
+}
+
+/// Proves a protocol for all sizes, or checks the smallest size at which that fails.
+fn check_all_sizes(
+    catalogue: &Catalogue,
+    args: &CheckArgs,
+) -> Result<ReportWithOutputOptions, CommandError> {
+    let check = &|question: Question| {
+        let (threads, memory) = (args.threads, args.memory.clone());
+        Ok(check_one_size(catalogue, &CheckArgs { threads, memory, ..CheckArgs::of(&question) })?.0)
+    };
+    let sweep = &|question: Question| {
+        let (runs, threads) =
+            (Some(all_sizes::SWEEP_RUNS), engine::rounds_runner::threads(args.threads));
+        let options = SweepOptions { runs, threads, minimise: true, ..SweepOptions::default() };
+        crate::sweep::sweep(&read(catalogue, &question)?, &options)
+    };
+    let run = &|question: Question| run_experiment(&read(catalogue, &question)?);
+    let experiment = read(catalogue, &args.question)?;
+    let report = all_sizes::check(&experiment, &args.files, Engines { check, sweep, run })?;
+    ReportWithOutputOptions::new(catalogue, report, &args.output, &experiment)
+}
+
+/// Model-checks the runs of one group, or of the groups that a question without a size stands for.
+fn check_one_size(
+    catalogue: &Catalogue,
+    args: &CheckArgs,
+) -> Result<(VerificationReport, ExperimentConfig), CommandError> {
     let read = |options: &Question| {
         let mut experiment = read(catalogue, options)?;
         if experiment.extra_requirements == UnclaimedRequirementPolicy::AllClaimed {
@@ -252,7 +296,7 @@ pub(crate) fn check(
     };
     let report =
         report.map_err(|failure| attribute_to_scenario(catalogue, &args.question, failure))?;
-    ReportWithOutputOptions::new(catalogue, report, &args.output, &experiment)
+    Ok((report, experiment))
 }
 
 /// Model-checks a protocol in synchronous rounds, also for neighbouring group sizes.

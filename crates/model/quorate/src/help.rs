@@ -9,8 +9,24 @@ use crate::input::question::SCRIPT;
 
 /// The options that `-h` shows for commands with too many to list.
 const SHORT_HELP_OPTIONS: &[&str] = &[
-    "protocol", "n", "f", "inputs", "mutant", "set", "require", "faults", "crash", "traitor",
-    "timing", "runs", "budget", "format", "svg", "html", "trace",
+    "protocol",
+    "n",
+    "f",
+    "inputs",
+    "mutant",
+    "set",
+    "require",
+    "faults",
+    "crash",
+    "traitor",
+    "timing",
+    "all_sizes",
+    "runs",
+    "budget",
+    "format",
+    "svg",
+    "html",
+    "trace",
 ];
 
 /// The additional options that `harden -h` shows.

@@ -49,6 +49,7 @@
 // Some engine code is used only by the commands behind these features.
 #![cfg_attr(not(all(feature = "lab", feature = "sockets")), allow(dead_code))]
 
+mod all_sizes;
 mod catch_panics;
 mod check;
 mod command_line;
@@ -91,6 +92,12 @@ pub mod prelude {
         Multicast, ReplicatedLog, Unspecified,
     };
 
+    pub use quorate_threshold::automaton::{Recipients, Schedule};
+    pub use quorate_threshold::{
+        Asynchronous, AsynchronousRounds, Count, EventContext, OneShot, OneShotHandlers, RoundView,
+        Scope, Synchronous, ThresholdHandlers, ThresholdRounds,
+    };
+
     pub use crate::{Outcome, Program, Question, Verdict, protocol, rounds};
 }
 
@@ -105,6 +112,7 @@ pub use quorate_catalogue::{Catalogue, CatalogueEntry};
 pub use quorate_kernel as kernel;
 pub use quorate_problems as problems;
 pub use quorate_protocols as protocols;
+pub use quorate_threshold as threshold;
 pub use quorate_trace as trace;
 pub use subject::{Subject, check, protocol, protocol_as, rounds, rounds_as, run, sweep};
 pub use verdict::{Error, Outcome, Result, Verdict};

@@ -1,5 +1,6 @@
 //! The result of the `run`, `check` or `sweep` command, and its rendering as text and JSON.
 
+pub(crate) mod all_sizes;
 pub(crate) mod coverage;
 mod headline;
 pub(crate) mod json;
@@ -160,6 +161,8 @@ pub(crate) struct VerificationReport {
     pub(crate) scenario: Option<Question>,
     /// Which rules of the protocol were executed in the examined runs, and which faults occurred.
     pub(crate) coverage: RuleAndFaultCoverage,
+    /// What is known of all group sizes, if that was asked.
+    pub(crate) all_sizes: Option<self::all_sizes::AllSizesSummary>,
     /// The wall-clock time that simulating the run took, in seconds.
     pub(crate) seconds: f64,
 }
@@ -211,6 +214,7 @@ impl VerificationReport {
             probabilities: None,
             scenario: None,
             coverage: RuleAndFaultCoverage::default(),
+            all_sizes: None,
             seconds: 0.0,
         }
     }
@@ -255,12 +259,9 @@ impl VerificationReport {
         }
     }
 
-    /// Renders the report (verdicts, statistics and costs) as the JSON object that `--format json`
-    /// prints.
-    pub(crate) fn json(&self) -> Json {
-        let requirements: Vec<Json> = self.requirements.iter().map(judgment_json).collect();
-        let processes: Vec<Json> = self.processes.iter().map(process_json).collect();
-        let (runs, states, transitions, depth, seconds) = match &self.work {
+    /// Returns the runs, states, transitions, depth and seconds of the work behind the report.
+    fn effort(&self) -> (Json, u64, u64, u16, f64) {
+        match &self.work {
             Some(SearchSummary { work, seconds, .. }) => {
                 let runs = work.runs.max(self.sampled.into());
                 (runs_json(runs), work.states, work.transitions, work.depth, *seconds)
@@ -278,8 +279,19 @@ impl VerificationReport {
                 )
             }
             None if self.sampled > 0 => (json!(self.sampled), 0, 0, self.rounds, self.seconds),
+            None if self.all_sizes.is_some() && self.trace.is_none() => {
+                (json!(0), 0, 0, 0, self.seconds)
+            }
             None => (json!(1), 0, 0, self.rounds, self.seconds),
-        };
+        }
+    }
+
+    /// Renders the report (verdicts, statistics and costs) as the JSON object that `--format json`
+    /// prints.
+    pub(crate) fn json(&self) -> Json {
+        let requirements: Vec<Json> = self.requirements.iter().map(judgment_json).collect();
+        let processes: Vec<Json> = self.processes.iter().map(process_json).collect();
+        let (runs, states, transitions, depth, seconds) = self.effort();
         let cost = self.cost.unwrap_or_default();
         let mut verdict = json!({
             "schema": "quorate/verdict",
@@ -324,6 +336,9 @@ impl VerificationReport {
         if let Some(PointOfNoReturn { event, text }) = &self.point_of_no_return {
             verdict["point_of_no_return"] = json!({"event": event, "text": text});
         }
+        if let Some(all_sizes) = &self.all_sizes {
+            verdict["all_sizes"] = all_sizes.json();
+        }
         if let Some(probabilities) = &self.probabilities {
             verdict["probabilities"] = probabilities_json(probabilities);
         }
@@ -351,6 +366,7 @@ impl VerificationReport {
                 let _ = write!(out, "\n{}", sweep_summary.bars(&diagram_options(colour)));
             }
         }
+        out.extend(self.all_sizes.iter().map(|summary| summary.text(output.verbose)));
         self.write_effort(&mut out);
         for (failures, round, promised) in &self.slowest {
             let failing = plural(u128::from(*failures), "failure");

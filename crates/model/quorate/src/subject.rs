@@ -8,6 +8,7 @@ use quorate_catalogue::{Catalogue, CatalogueEntry};
 use quorate_kernel::any::{State, StateProperty};
 use quorate_kernel::{Description, Monitor, Problem, Protocol, Requirement};
 use quorate_protocols::CataloguedRoundProtocol;
+use quorate_threshold::{Extract, SymbolicCode};
 
 use crate::input::question::Question;
 use crate::input::scenario_file::ScenarioFile;
@@ -81,6 +82,17 @@ impl<P: 'static, Q: Problem> Subject<P, Q> {
     /// Returns the protocol's name on the command line.
     pub fn name(&self) -> &'static str {
         self.entry.descriptor.name
+    }
+
+    /// Lets `--all-sizes` prove the protocol for every n and f. Its handlers must only count
+    /// messages: see [`threshold`](crate::threshold).
+    #[must_use]
+    pub fn with_automaton(mut self) -> Self
+    where
+        P: Extract,
+    {
+        self.entry.code.symbolic = Some(SymbolicCode::of::<P>());
+        self
     }
 
     /// Requires that a predicate holds in every global state: initially and after each step or

@@ -4,8 +4,8 @@ use quorate_checker::SearchProgress;
 use quorate_checker::network::{
     InitialConfig, NetworkQuestion, SearchFindings, SearchScope, SymmetryClasses, explore,
 };
-use quorate_kernel::{Domain, Group, Links, Process, ProcessSet, Protocol, Value};
-use quorate_protocols::multicast::{self, bracha};
+use quorate_kernel::{Domain, Group, Links, Process, ProcessSet, Protocol, Setup, Value};
+use quorate_protocols::multicast::bracha;
 
 use crate::models::abd::Abd;
 use crate::models::paxos_register::Paxos;
@@ -115,9 +115,9 @@ fn symmetry_reduction_preserves_all_verdicts() {
 /// Model checks Bracha's broadcast among four with sender p0, from one initial configuration per
 /// traitor set. Returns the numbers of states and of orbits.
 fn broadcast(traitors: &[&[u16]]) -> (u64, u64) {
-    let common =
-        multicast::Config { domain: Domain::BINARY, delay_ticks: 1_000, multicasts_per_process: 1 };
-    let config = bracha::Config { common, capped: false, about: Some(Process(0)) };
+    let mut setup = Setup::of(Group { n: 4, f: 1 }, Domain::BINARY);
+    setup.settings.push(("about".into(), "0".into()));
+    let config = bracha::BrachaBroadcast::configure(&setup).expect("the setup is valid");
     let begin = |set: &&[u16]| InitialConfig {
         traitors: set.iter().map(|p| Process(*p)).collect::<ProcessSet>(),
         crash_stop: ProcessSet::new(),

@@ -26,20 +26,25 @@ pub struct Config {
 impl Config {
     fn from_setup(setup: &Setup) -> Result<Self, String> {
         setup.check_known(&[])?;
-        if setup.domain != Domain::BINARY {
-            return Err(format!("a vote is no or yes: 2 values, not {}", setup.domain.size));
-        }
+        check_votes(setup.domain)?;
         Ok(Self {
             domain: setup.domain,
             coordinator: setup.special,
             delay_ticks: setup.delay_ticks,
         })
     }
+}
 
-    /// Returns the timeout for a reply: one round trip plus one tick.
-    fn reply_timeout_ticks(&self) -> u64 {
-        2 * self.delay_ticks + 1
+fn check_votes(domain: Domain) -> Result<(), String> {
+    match domain.size {
+        2 => Ok(()),
+        size => Err(format!("a vote is no or yes: 2 values, not {size}")),
     }
+}
+
+/// Returns the timeout for a reply: one round trip plus one tick.
+fn reply_timeout_ticks(delay_ticks: u64) -> u64 {
+    2 * delay_ticks + 1
 }
 
 fn send_to_others<P: Protocol>(message: &P::Message, cx: &mut Context<'_, P>) {

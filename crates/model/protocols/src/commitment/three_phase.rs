@@ -19,7 +19,7 @@ use quorate_kernel::{
 };
 use quorate_problems::AtomicCommitment;
 
-use super::{ABORT, COMMIT, Config, cost, send_to_others};
+use super::{ABORT, COMMIT, Config, cost, reply_timeout_ticks, send_to_others};
 
 rules! {
     PREPARE = "1": "the coordinator asks all others for their votes";
@@ -53,7 +53,7 @@ mutants! {
 /// Returns the maximum duration of a coordinator's turn: two round trips and the delivery of the
 /// decision.
 fn turn_ticks(config: &Config) -> u64 {
-    2 * config.reply_timeout_ticks() + config.delay_ticks + 1
+    2 * reply_timeout_ticks(config.delay_ticks) + config.delay_ticks + 1
 }
 
 /// The phase of a process in three-phase commit.
@@ -172,7 +172,7 @@ impl ThreePhaseCommit {
     fn request(&mut self, message: Message, awaited: AwaitedReplies, cx: &mut Cx<'_>) {
         (self.awaited, self.answered) = (awaited, ProcessSet::new());
         send_to_others(&message, cx);
-        cx.set_timer(Timer::Answered, cx.config.reply_timeout_ticks());
+        cx.set_timer(Timer::Answered, reply_timeout_ticks(cx.config.delay_ticks));
         if cx.group.n == 1 {
             self.all_answered(false, cx);
         }

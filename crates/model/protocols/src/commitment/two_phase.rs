@@ -18,12 +18,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
-    Process, ProcessSet, Protocol, Setup, Stable, Timing, Value, WeakerAssumption, mutants, rules,
+    Bound, Claim, Cost, Data, DefaultSearch, Description, Domain, Faults, Group, Links, Stable,
+    Timing, Value, WeakerAssumption, mutants, rules,
 };
 use quorate_problems::AtomicCommitment;
+use quorate_threshold::automaton::Recipients;
+use quorate_threshold::{Config, EventContext, OneShot, OneShotHandlers, ThresholdHandlers};
 
-use super::{ABORT, COMMIT, Config, cost, send_to_others};
+use super::{ABORT, COMMIT, check_votes, cost, reply_timeout_ticks};
 
 rules! {
     PREPARE = "1": "the coordinator stores its yes and asks all others for their votes";
@@ -110,27 +112,20 @@ impl quorate_kernel::Message for Message {
     }
 }
 
-/// The timeout for the next expected message: a vote request, a vote or the decision.
-#[derive(Clone, Copy, Data)]
-pub struct Timeout;
+/// Two-phase commit, as the engines run it. Its timer waits for the next expected message: a vote
+/// request, a vote or the decision.
+pub type TwoPhaseCommit = OneShot<TwoPhaseCommitProcess>;
 
 /// The state of one process of two-phase commit.
 #[derive(Clone, Default, Data)]
-pub struct TwoPhaseCommit {
+pub struct TwoPhaseCommitProcess {
     /// The vote of this process, once it has arrived as input.
     vote: Option<Value>,
     /// True once the coordinator's vote request has arrived.
     vote_requested: bool,
-    /// At the coordinator, the processes that are known to have voted yes, including the
-    /// coordinator itself.
-    yes: ProcessSet,
 }
 
-type Cx<'a> = Context<'a, TwoPhaseCommit>;
-
-fn is_coordinator(cx: &Cx<'_>) -> bool {
-    cx.me == cx.config.coordinator
-}
+type Cx<'a> = EventContext<'a, TwoPhaseCommitProcess>;
 
 /// Persists and outputs the decision, unless the process has already decided. The coordinator also
 /// announces it.
@@ -143,9 +138,9 @@ fn decide(value: Value, cx: &mut Cx<'_>) {
         cx.persist(Record::Decided(value));
     }
     cx.output(value);
-    cx.cancel_timer(Timeout);
-    if is_coordinator(cx) {
-        send_to_others(&Message::Decision(value), cx);
+    cx.cancel_timer();
+    if cx.is_leader() {
+        cx.send(Recipients::Others, Message::Decision(value));
     }
 }
 
@@ -155,7 +150,7 @@ fn persist_yes(cx: &mut Cx<'_>) {
     }
 }
 
-impl TwoPhaseCommit {
+impl TwoPhaseCommitProcess {
     /// Casts the vote once both the vote request and the local input have arrived.
     fn vote(&mut self, cx: &mut Cx<'_>) {
         let Some(vote) =
@@ -163,14 +158,14 @@ impl TwoPhaseCommit {
         else {
             return;
         };
-        let coordinator = cx.config.coordinator;
+
         if vote == COMMIT || cx.has_mutation(ALWAYS_VOTES_YES) {
             cx.cite(YES);
             persist_yes(cx);
-            cx.send(coordinator, Message::Yes);
+            cx.send(Recipients::Leader, Message::Yes);
         } else {
             cx.cite(NO);
-            cx.send(coordinator, Message::No);
+            cx.send(Recipients::Leader, Message::No);
             decide(ABORT, cx);
         }
     }
@@ -183,40 +178,44 @@ impl TwoPhaseCommit {
     }
 }
 
-impl Protocol for TwoPhaseCommit {
-    type Problem = AtomicCommitment;
-    type Config = Config;
+impl ThresholdHandlers for TwoPhaseCommitProcess {
     type Message = Message;
-    type Timer = Timeout;
     type Stable = Durable;
 
-    fn domain(config: &Config) -> Domain {
-        config.domain
+    const THRESHOLDS: &'static [&'static str] = &["commit"];
+
+    fn messages(_: Domain) -> Vec<Message> {
+        let decisions = [ABORT, COMMIT].map(Message::Decision);
+        let others = [Message::Prepare, Message::Yes, Message::No, Message::DecisionRequest];
+        others.into_iter().chain(decisions).collect()
     }
 
-    fn start(cx: &mut Cx<'_>) -> Self {
+    fn counts(&self, message: &Message) -> bool {
+        *message == Message::Yes
+    }
+
+    fn on_start(&mut self, cx: &mut Cx<'_>) {
         let Durable { yes, decision } = *cx.stable();
         match decision {
             Some(value) => {
                 cx.cite(RECOVER);
                 cx.output(value);
-                if is_coordinator(cx) {
-                    send_to_others(&Message::Decision(value), cx);
+                if cx.is_leader() {
+                    cx.send(Recipients::Others, Message::Decision(value));
                 }
             }
-            None if yes && is_coordinator(cx) => {
+            None if yes && cx.is_leader() => {
                 cx.cite(RECOVER);
                 decide(ABORT, cx);
             }
             None if yes => {
                 cx.cite(RECOVER);
-                send_to_others(&Message::DecisionRequest, cx);
-                cx.set_timer(Timeout, cx.config.reply_timeout_ticks());
+                cx.send(Recipients::Others, Message::DecisionRequest);
+                cx.set_timer(reply_timeout_ticks(cx.config.delay_ticks));
             }
             // A failure-free run ends within three message delays.
-            None => cx.set_timer(Timeout, 3 * cx.config.delay_ticks + 1),
+            None => cx.set_timer(3 * cx.config.delay_ticks + 1),
         }
-        Self::default()
     }
 
     fn on_input(&mut self, vote: Value, cx: &mut Cx<'_>) {
@@ -224,14 +223,13 @@ impl Protocol for TwoPhaseCommit {
             return;
         }
         self.vote = Some(vote);
-        if !is_coordinator(cx) {
+        if !cx.is_leader() {
             self.vote(cx);
         } else if vote == COMMIT {
             cx.cite(PREPARE);
             cx.persist(Record::Yes);
-            self.yes.insert(cx.me);
-            send_to_others(&Message::Prepare, cx);
-            cx.set_timer(Timeout, cx.config.reply_timeout_ticks());
+            cx.send(Recipients::Others, Message::Prepare);
+            cx.set_timer(reply_timeout_ticks(cx.config.delay_ticks));
             self.commit_if_enough_votes(cx);
         } else {
             cx.cite(NO);
@@ -239,17 +237,16 @@ impl Protocol for TwoPhaseCommit {
         }
     }
 
-    fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
+    fn on_message(&mut self, message: Message, cx: &mut Cx<'_>) {
         match message {
             Message::Prepare if !self.vote_requested => {
                 self.vote_requested = true;
                 self.vote(cx);
             }
-            Message::Yes if is_coordinator(cx) => {
-                self.yes.insert(from);
+            Message::Yes if cx.is_leader() => {
                 self.commit_if_enough_votes(cx);
             }
-            Message::No if is_coordinator(cx) && cx.stable().decision.is_none() => {
+            Message::No if cx.is_leader() && cx.stable().decision.is_none() => {
                 cx.cite(ABORTS);
                 decide(ABORT, cx);
             }
@@ -258,23 +255,23 @@ impl Protocol for TwoPhaseCommit {
                 decide(value, cx);
             }
             Message::DecisionRequest => {
-                if self.can_abort_unilaterally(cx) && !is_coordinator(cx) {
+                if self.can_abort_unilaterally(cx) && !cx.is_leader() {
                     decide(ABORT, cx);
                 }
                 if let Some(value) = cx.stable().decision {
                     cx.cite(ANSWER);
-                    cx.send(from, Message::Decision(value));
+                    cx.send(Recipients::Sender, Message::Decision(value));
                 }
             }
             _ => {}
         }
     }
 
-    fn on_timer(&mut self, Timeout: Timeout, cx: &mut Cx<'_>) {
+    fn on_timer(&mut self, cx: &mut Cx<'_>) {
         if cx.stable().decision.is_some() {
             return;
         }
-        if is_coordinator(cx) {
+        if cx.is_leader() {
             cx.cite(ABORTS);
             decide(ABORT, cx);
         } else if self.can_abort_unilaterally(cx) {
@@ -284,8 +281,8 @@ impl Protocol for TwoPhaseCommit {
             decide(ABORT, cx);
         } else {
             cx.cite(UNSURE);
-            send_to_others(&Message::DecisionRequest, cx);
-            cx.set_timer(Timeout, cx.config.reply_timeout_ticks());
+            cx.send(Recipients::Others, Message::DecisionRequest);
+            cx.set_timer(reply_timeout_ticks(cx.config.delay_ticks));
         }
     }
 
@@ -324,31 +321,31 @@ impl Protocol for TwoPhaseCommit {
         }
     }
 
-    fn configure(setup: &Setup) -> Result<Config, String> {
-        Config::from_setup(setup)
-    }
-
-    fn recovery_ticks(_: Group, config: &Config) -> u64 {
-        12 * config.delay_ticks
-    }
-
-    fn cost(group: Group, _: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        cost(group, inputs, 3)
-    }
-
-    /// Requires all inputs at the start of the run, because a late vote counts as a no.
-    fn needs_simultaneous_start(_: &Config) -> bool {
-        true
+    fn check_domain(domain: Domain) -> Result<(), String> {
+        check_votes(domain)
     }
 }
 
-impl TwoPhaseCommit {
+impl OneShotHandlers for TwoPhaseCommitProcess {
+    type Problem = AtomicCommitment;
+
+    /// A late vote counts as a no.
+    const NEEDS_SIMULTANEOUS_START: bool = true;
+
+    fn recovery_ticks(config: &Config) -> u64 {
+        12 * config.delay_ticks
+    }
+
+    fn cost(group: Group, inputs: &[Option<Value>]) -> Option<Cost> {
+        cost(group, inputs, 3)
+    }
+}
+
+impl TwoPhaseCommitProcess {
     fn commit_if_enough_votes(&self, cx: &mut Cx<'_>) {
-        let enough = match cx.has_mutation(MAJORITY) {
-            true => cx.group.size() / 2 + 1,
-            false => cx.group.size(),
-        };
-        if self.yes.iter().count() >= enough && cx.stable().decision.is_none() {
+        let yes = cx.count(&Message::Yes) + u32::from(self.vote == Some(COMMIT));
+        let all = if cx.has_mutation(MAJORITY) { cx.n / 2 + 1 } else { cx.n };
+        if cx.stable().decision.is_none() && yes >= cx.threshold("commit", all) {
             cx.cite(COMMITS);
             decide(COMMIT, cx);
         }

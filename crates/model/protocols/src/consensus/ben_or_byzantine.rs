@@ -15,15 +15,13 @@
 
 use alloc::vec::Vec;
 
-use quorate_kernel::{
-    Bound, ByzantineContext, Claim, DefaultSearch, Description, Faults, LieSpace, Links, Process,
-    Protocol, Round, Timing,
-};
+use quorate_kernel::{Bound, Claim, Data, DefaultSearch, Description, Faults, Links, Timing};
+use quorate_threshold::Asynchronous;
 
-use crate::consensus::ben_or::{self, BenOrFaultModel, BenOrProcess, Message};
+use crate::consensus::ben_or::{self, BenOrFaultModel, BenOrProcess};
 
 /// Selects the Byzantine-tolerant variant of Ben-Or's protocol.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Data)]
 pub struct ByzantineFaults;
 
 impl BenOrFaultModel for ByzantineFaults {
@@ -59,34 +57,10 @@ impl BenOrFaultModel for ByzantineFaults {
             ..Description::new("ben-or-byzantine")
         }
     }
-
-    /// Returns the messages that a Byzantine process may send: in place of an honest message, any
-    /// message of the same round; unsolicited, only those that the receiver would count.
-    fn lies<'a>(
-        traitor: ByzantineContext<'a, BenOrByzantine>,
-        _: Process,
-        honest: Option<&Message>,
-    ) -> LieSpace<'a, Message> {
-        let round = match honest {
-            Some(Message::Report(round, _) | Message::Proposal(round, _)) => *round,
-            Some(Message::Decided(_)) => Round(traitor.state.round().max(1)),
-            None => {
-                return LieSpace::one_of(traitor.state.relevant_messages(traitor.config.domain));
-            }
-        };
-        let mut messages: Vec<Message> =
-            traitor.config.domain.values().map(Message::Decided).collect();
-        for value in traitor.config.domain.values() {
-            messages.push(Message::Report(round, value));
-            messages.push(Message::Proposal(round, Some(value)));
-        }
-        messages.push(Message::Proposal(round, None));
-        LieSpace::one_of(messages)
-    }
 }
 
 /// Ben-Or's protocol for Byzantine faults.
-pub type BenOrByzantine = BenOrProcess<ByzantineFaults>;
+pub type BenOrByzantine = Asynchronous<BenOrProcess<ByzantineFaults>>;
 
 const BOUND: Bound =
     Bound { text: "n > 5f", admits: &|group| u32::from(group.n) > 5 * u32::from(group.f) };

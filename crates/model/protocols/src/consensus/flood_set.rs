@@ -15,11 +15,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox,
-    LieSpace, Message, Outgoing, Parameter, Process, Renamed, Renaming, Rounds, Setup, Value, View,
-    mutants, rules,
+    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Group, LieSpace, Message,
+    Parameter, Process, Renamed, Renaming, Value, mutants, rules,
 };
-use quorate_problems::Consensus;
+use quorate_threshold::automaton::Schedule;
+use quorate_threshold::{Config, RoundView, Scope, Synchronous, ThresholdRounds};
 
 rules! {
     FLOOD = "1": "in every round send the values not sent before to all";
@@ -36,19 +36,12 @@ mutants! {
         new, as if nobody could know more", "";
 }
 
-/// The immutable configuration of FloodSet.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Config {
-    /// The values that may be proposed.
-    pub domain: Domain,
-    /// True if a process sends its whole set of known values in every round, as in the textbook,
-    /// instead of only the new ones.
-    pub send_all: bool,
-}
+/// FloodSet, as the engines run it.
+pub type FloodSet = Synchronous<FloodSetProcess>;
 
 /// The state of one process of FloodSet.
 #[derive(Clone, Data)]
-pub struct FloodSet {
+pub struct FloodSetProcess {
     /// The set of all proposed values that this process has seen: W in Lynch's notation.
     seen: BTreeSet<Value>,
     /// The known values that this process has already broadcast.
@@ -96,80 +89,51 @@ impl Message for ValueSetMessage {
     }
 }
 
-impl Rounds for FloodSet {
-    type Problem = Consensus;
-    type Config = Config;
+impl ThresholdRounds for FloodSetProcess {
     type Message = ValueSetMessage;
 
-    const ANONYMOUS: bool = true;
+    const SCHEDULE: Schedule = Schedule::phases_of(1);
 
-    fn rounds(group: Group, _: &Config) -> u16 {
-        group.f + 1
-    }
-
-    fn domain(config: &Config) -> Domain {
-        config.domain
-    }
-
-    fn start(input: Option<Value>, _: &View<'_, Config>) -> Self {
-        Self { seen: input.into_iter().collect(), sent: BTreeSet::new() }
-    }
-
-    fn send(&self, _: u16, view: &View<'_, Config>) -> Outgoing<ValueSetMessage> {
-        let new: BTreeSet<Value> = if view.config.send_all {
-            self.seen.clone()
-        } else {
-            self.seen.difference(&self.sent).copied().collect()
-        };
-        let suppressed = view.has_mutation(OWN_ONLY) && !self.sent.is_empty();
-        if new.is_empty() || suppressed {
-            return Outgoing::Nothing;
-        }
-        view.cite(FLOOD);
-        Outgoing::All(ValueSetMessage(new))
-    }
-
-    fn receive(
-        &mut self,
-        round: u16,
-        inbox: &Inbox<'_, ValueSetMessage>,
-        view: &View<'_, Config>,
-    ) -> Option<Value> {
-        let before = self.seen.len();
-        self.sent = self.seen.clone();
-        for (_, values) in inbox.iter() {
-            let valid = values.0.iter().filter(|value| view.config.domain.contains(**value));
-            for value in valid {
-                if self.seen.insert(*value) {
-                    view.cite(LEARN);
-                }
-            }
-        }
-        let quiet = view.has_mutation(QUIET_ROUND) && self.seen.len() == before;
-        let early = view.has_mutation(EARLY) && round + 1 == view.last;
-        if round < view.last && !quiet && !early {
-            return None;
-        }
-        view.cite(DECIDE);
-        Some(self.seen.first().copied().unwrap_or(Value::DEFAULT))
-    }
-
-    fn are_symmetric(_: Process, _: Process, _: Group, _: &Config) -> bool {
-        true
-    }
-
-    fn lies<'a>(
-        traitor: ByzantineView<'a, Self>,
-        _: u16,
-        _: Process,
-    ) -> LieSpace<'a, ValueSetMessage> {
-        let domain = traitor.config.domain;
+    fn messages(_: u16, domain: Domain) -> LieSpace<'static, ValueSetMessage> {
         let digits = domain.values().map(|_| 2).collect();
         LieSpace::mixed_radix(digits, move |lie_index| {
             let chosen = domain.values().zip(lie_index).filter(|(_, in_set)| **in_set == 1);
             ValueSetMessage(chosen.map(|(value, _)| value).collect())
         })
         .with_silence()
+    }
+
+    fn start(input: Option<Value>) -> Self {
+        Self { seen: input.into_iter().collect(), sent: BTreeSet::new() }
+    }
+
+    fn send(&self, _: u16, scope: &Scope<'_>) -> Option<ValueSetMessage> {
+        let new: BTreeSet<Value> = match sends_all(scope.config) {
+            true => self.seen.clone(),
+            false => self.seen.difference(&self.sent).copied().collect(),
+        };
+        let suppressed = scope.has_mutation(OWN_ONLY) && !self.sent.is_empty();
+        if new.is_empty() || suppressed {
+            return None;
+        }
+        scope.cite(FLOOD);
+        Some(ValueSetMessage(new))
+    }
+
+    fn receive(&mut self, _: u16, view: &RoundView<'_, ValueSetMessage>) -> Option<Value> {
+        self.sent = self.seen.clone();
+        let is_new = |value: &Value| view.domain.contains(*value) && !self.sent.contains(value);
+        for value in view.tally(|values| values.0.iter().copied().filter(is_new)).keys() {
+            view.cite(LEARN);
+            self.seen.insert(*value);
+        }
+        let quiet = view.has_mutation(QUIET_ROUND) && self.seen == self.sent;
+        let early = view.has_mutation(EARLY) && view.round + 1 == view.last;
+        if view.round < view.last && !quiet && !early {
+            return None;
+        }
+        view.cite(DECIDE);
+        Some(self.seen.first().copied().unwrap_or(Value::DEFAULT))
     }
 
     fn describe() -> Description {
@@ -197,17 +161,12 @@ impl Rounds for FloodSet {
         }
     }
 
-    fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.check_known(&[SEND])?;
-        Ok(Config { domain: setup.domain, send_all: setup.choice(&SEND)? == "all" })
-    }
-
     fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
         let exchange = u64::from(group.n) * u64::from(group.n - 1);
         let rounds = u64::from(group.f) + 1;
         let distinct: BTreeSet<Value> = inputs.iter().flatten().copied().collect();
         let messages = match distinct.len() {
-            _ if config.send_all => rounds * exchange,
+            _ if sends_all(config) => rounds * exchange,
             1 => exchange,
             // With distinct inputs, every process learns a new value in round 1 and relays it in
             // round 2.
@@ -215,6 +174,11 @@ impl Rounds for FloodSet {
         };
         Some(Cost { rounds, messages })
     }
+}
+
+/// Returns true if a process sends all known values in every round, and not only the new ones.
+fn sends_all(config: &Config) -> bool {
+    config.parameter(SEND.key) == "all"
 }
 
 const SEND: Parameter = Parameter {

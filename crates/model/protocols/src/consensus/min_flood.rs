@@ -11,14 +11,13 @@
 //! if it saw two. Deciding the minimum of those two instead is wrong; following the minimum from
 //! the start, as here, is right and keeps every decision a proposed value.
 
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, LieSpace,
-    Outgoing, Process, Rounds, Setup, Value, View, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, LieSpace, Value, mutants, rules,
 };
-use quorate_problems::Consensus;
+use quorate_threshold::automaton::Schedule;
+use quorate_threshold::{Config, RoundView, Scope, Synchronous, ThresholdRounds};
 
 rules! {
     FLOOD = "1": "send the smallest value known to all, if it has not been sent yet";
@@ -34,16 +33,12 @@ mutants! {
         nothing smaller", "";
 }
 
-/// The immutable configuration of MinFlood.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Config {
-    /// The values that may be proposed.
-    pub domain: Domain,
-}
+/// MinFlood, as the engines run it.
+pub type MinFlood = Synchronous<MinFloodProcess>;
 
 /// The state of one process of MinFlood.
 #[derive(Clone, Data)]
-pub struct MinFlood {
+pub struct MinFloodProcess {
     /// The smallest proposal that this process knows, or ⊥ (larger than every value) if it knows
     /// none.
     smallest: Value,
@@ -51,64 +46,43 @@ pub struct MinFlood {
     unsent: bool,
 }
 
-impl Rounds for MinFlood {
-    type Problem = Consensus;
-    type Config = Config;
+impl ThresholdRounds for MinFloodProcess {
     type Message = Value;
 
-    const ANONYMOUS: bool = true;
+    const SCHEDULE: Schedule = Schedule::phases_of(1);
 
-    fn rounds(group: Group, _: &Config) -> u16 {
-        group.f.saturating_add(1)
+    fn messages(_: u16, domain: Domain) -> LieSpace<'static, Value> {
+        LieSpace::one_of(domain.values().collect())
     }
 
-    fn domain(config: &Config) -> Domain {
-        config.domain
-    }
-
-    fn start(input: Option<Value>, _: &View<'_, Config>) -> Self {
+    fn start(input: Option<Value>) -> Self {
         Self { smallest: input.unwrap_or(Value::BOTTOM), unsent: input.is_some() }
     }
 
-    fn send(&self, _: u16, view: &View<'_, Config>) -> Outgoing<Value> {
+    fn send(&self, _: u16, scope: &Scope<'_>) -> Option<Value> {
         if !self.unsent {
-            return Outgoing::Nothing;
+            return None;
         }
-        view.cite(FLOOD);
-        Outgoing::All(self.smallest)
+        scope.cite(FLOOD);
+        Some(self.smallest)
     }
 
-    fn receive(
-        &mut self,
-        round: u16,
-        inbox: &Inbox<'_, Value>,
-        view: &View<'_, Config>,
-    ) -> Option<Value> {
-        let received = inbox.iter().map(|(_, value)| *value);
-        let heard = received.filter(|value| view.config.domain.contains(*value)).min();
-        let stopped_learning = view.has_mutation(QUIET_ROUND) && round > 1 && !self.unsent;
-        self.unsent = heard.is_some_and(|value| value < self.smallest) && !stopped_learning;
-        if let Some(value) = heard.filter(|_| self.unsent) {
+    fn receive(&mut self, _: u16, view: &RoundView<'_, Value>) -> Option<Value> {
+        let is_smaller = |value: &Value| view.domain.contains(*value) && *value < self.smallest;
+        let smaller = view.tally(|value| Some(*value).filter(is_smaller));
+        let stopped_learning = view.has_mutation(QUIET_ROUND) && !self.unsent && view.round > 1;
+        let learnt = smaller.keys().next().filter(|_| !stopped_learning);
+        if let Some(value) = learnt {
             view.cite(LEARN);
-            self.smallest = value;
+            self.smallest = *value;
         }
-        if view.has_mutation(OWN_ONLY) {
-            self.unsent = false;
-        }
-        let early = view.has_mutation(EARLY) && round + 1 == view.last;
-        if round < view.last && !early {
+        self.unsent = learnt.is_some() && !view.has_mutation(OWN_ONLY);
+        let early = view.has_mutation(EARLY) && view.round + 1 == view.last;
+        if view.round < view.last && !early {
             return None;
         }
         view.cite(DECIDE);
         Some(if self.smallest.is_bottom() { Value::DEFAULT } else { self.smallest })
-    }
-
-    fn are_symmetric(_: Process, _: Process, _: Group, _: &Config) -> bool {
-        true
-    }
-
-    fn lies<'a>(traitor: ByzantineView<'a, Self>, _: u16, _: Process) -> LieSpace<'a, Value> {
-        LieSpace::one_of(traitor.config.domain.values().collect())
     }
 
     fn describe() -> Description {
@@ -132,11 +106,6 @@ impl Rounds for MinFlood {
             claims: claims(),
             ..Description::new("min-flood")
         }
-    }
-
-    fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.check_known(&[])?;
-        Ok(Config { domain: setup.domain })
     }
 
     fn cost(group: Group, _: &Config, inputs: &[Option<Value>]) -> Option<Cost> {

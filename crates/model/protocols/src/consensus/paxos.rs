@@ -20,10 +20,11 @@ use alloc::string::String;
 
 use quorate_kernel::{
     Bound, Claim, Context, Cost, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
-    Parameter, Process, ProcessSet, Protocol, Round, Setup, Stable, Timing, Value,
+    Mutation, Parameter, Process, ProcessSet, Protocol, Round, Setup, Stable, Timing, Value,
     WeakerAssumption, mutants, rules,
 };
 use quorate_problems::Consensus;
+use quorate_threshold::{QuorumSize, quorum_size};
 
 use crate::ballot::{Ballot, majority};
 use alloc::vec::Vec;
@@ -211,8 +212,12 @@ type Cx<'a> = Context<'a, Paxos>;
 
 /// Returns the quorum size: a majority, so that any two quorums intersect.
 fn quorum(cx: &Cx<'_>) -> usize {
-    if cx.has_mutation(HALF_QUORUM) { (cx.group.size() / 2).max(1) } else { majority(cx.group) }
+    let (mutation, size) = MUTANT_QUORUM;
+    if cx.has_mutation(mutation) { quorum_size(size, cx.group) } else { majority(cx.group) }
 }
+
+/// The mutant that changes the size of a quorum, with that size.
+pub(crate) const MUTANT_QUORUM: (Mutation, QuorumSize) = (HALF_QUORUM, |n, _| (n / 2).max(1));
 
 impl Paxos {
     fn prepare(&mut self, cx: &mut Cx<'_>) {

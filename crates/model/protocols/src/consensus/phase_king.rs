@@ -12,16 +12,14 @@
 //! is the majority; the proofs still hold. A run with more rounds than needed cycles through the
 //! same f+1 kings.
 
-use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, LieSpace,
-    Outgoing, Process, Rounds, Setup, Value, View, debug_with_markers, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, LieSpace, Value,
+    debug_with_markers, mutants, rules,
 };
-use quorate_problems::Consensus;
-
-use crate::tally::most_frequent;
+use quorate_threshold::automaton::Schedule;
+use quorate_threshold::{Config, Count, RoundView, Scope, Synchronous, ThresholdRounds};
 
 rules! {
     VOTE = "1": "in the first round of a phase send x to all";
@@ -46,36 +44,12 @@ mutants! {
     NEVER_OBEYS = "never-obeys" breaks OBEY: "keeps its maj, whatever the king says", "";
 }
 
-/// The immutable configuration of Phase King.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Config {
-    /// The values that may be proposed.
-    pub domain: Domain,
-    /// The king of the first phase. Later kings follow in process order.
-    pub first_king: Process,
-}
-
-/// Returns the king of a phase. Phases are numbered from 0.
-///
-/// Only f+1 processes are ever king. More would be harmless but useless, and symmetry reduction
-/// needs a fixed set of kings.
-pub(crate) fn king(phase: u16, first: Process, group: Group) -> Process {
-    let turn = u32::from(phase) % (u32::from(group.f) + 1);
-    Process(((u32::from(first.0) + turn) % u32::from(group.n.max(1))) as u16)
-}
-
-fn king_of_round(round: u16, view: &View<'_, Config>) -> Process {
-    let phase = if view.has_mutation(ONE_KING) { 0 } else { (round - 1) / 2 };
-    king(phase, view.config.first_king, view.group)
-}
-
-pub(crate) fn is_ever_king(p: Process, first: Process, group: Group) -> bool {
-    (0..=group.f.min(group.n)).any(|phase| king(phase, first, group) == p)
-}
+/// Phase King, as the engines run it.
+pub type PhaseKing = Synchronous<PhaseKingProcess>;
 
 /// The state of one process of Phase King.
 #[derive(Clone, Data)]
-pub struct PhaseKing {
+pub struct PhaseKingProcess {
     /// The preferred value: the paper's x between phases, and its maj between the two rounds of a
     /// phase.
     x: Value,
@@ -84,109 +58,68 @@ pub struct PhaseKing {
     sure: bool,
 }
 
-/// Returns true if a value with `mult` votes is kept regardless of the king's value.
-fn overrides_king(mult: u32, view: &View<'_, Config>) -> bool {
-    let (n, f) = (u32::from(view.group.n), u32::from(view.group.f));
-    match () {
-        () if view.has_mutation(BARE_MAJORITY) => 2 * mult > n,
-        () if view.has_mutation(AT_LEAST) => 2 * mult >= n + 2 * f,
-        () if view.has_mutation(ROUNDED) => mult >= n / 2 + f,
-        () if view.has_mutation(TWO_F_PLUS_ONE) => mult > 2 * f,
-        () if view.has_mutation(ABOVE) => mult + f > n,
-        () => 2 * mult > n + 2 * f,
-    }
+/// Returns the least number of votes with which a value is kept regardless of the king's.
+fn enough_to_keep<'a>(scope: &Scope<'a>) -> Count<'a> {
+    let Scope { n, f, .. } = *scope;
+    let enough = match () {
+        () if scope.has_mutation(BARE_MAJORITY) => n / 2 + 1,
+        () if scope.has_mutation(AT_LEAST) => (n + 1) / 2 + f,
+        () if scope.has_mutation(ROUNDED) => n / 2 + f,
+        () if scope.has_mutation(TWO_F_PLUS_ONE) => 2 * f + 1,
+        () if scope.has_mutation(ABOVE) => n - f + 1,
+        () => n / 2 + f + 1,
+    };
+    scope.threshold("keep", enough)
 }
 
-impl PhaseKing {
-    fn count(&mut self, inbox: &Inbox<'_, Value>, view: &View<'_, Config>) {
-        view.cite(COUNT);
-        let votes = inbox.iter().map(|(_, vote)| *vote);
-        let (maj, mult) = most_frequent(votes, view.config.domain).unwrap_or((Value::DEFAULT, 0));
-        view.computed("maj", || debug_with_markers(&maj));
-        view.computed("mult", || mult.to_string());
-        self.x = maj;
-        self.sure = overrides_king(mult, view);
-    }
-
-    fn apply_king_value(
-        &mut self,
-        king: Process,
-        inbox: &Inbox<'_, Value>,
-        view: &View<'_, Config>,
-    ) {
-        if self.sure || view.me == king {
-            view.cite(KEEP);
-        } else if !view.has_mutation(NEVER_OBEYS) {
-            view.cite(OBEY);
-            let king_value = inbox.from(king).copied();
-            let valid = king_value.filter(|value| view.config.domain.contains(*value));
-            self.x = valid.unwrap_or(Value::DEFAULT);
-        }
-        self.sure = false;
-    }
-}
-
-impl Rounds for PhaseKing {
-    type Problem = Consensus;
-    type Config = Config;
+impl ThresholdRounds for PhaseKingProcess {
     type Message = Value;
 
-    fn rounds(group: Group, _: &Config) -> u16 {
-        group.f.saturating_add(1).saturating_mul(2)
+    const SCHEDULE: Schedule = Schedule::phases_of(2).with_king();
+    const THRESHOLDS: &'static [&'static str] = &["keep"];
+
+    fn messages(step: u16, domain: Domain) -> LieSpace<'static, Value> {
+        let values = LieSpace::one_of(domain.values().collect());
+        // The silence of a king counts as the default value.
+        if step == 0 { values } else { values.with_silence() }
     }
 
-    fn domain(config: &Config) -> Domain {
-        config.domain
-    }
-
-    fn start(input: Option<Value>, _: &View<'_, Config>) -> Self {
+    fn start(input: Option<Value>) -> Self {
         Self { x: input.unwrap_or(Value::DEFAULT), sure: false }
     }
 
-    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<Value> {
-        if round % 2 == 1 {
-            view.cite(VOTE);
-            return Outgoing::All(self.x);
-        }
-        if view.me != king_of_round(round, view) {
-            return Outgoing::Nothing;
-        }
-        view.cite(KING_SENDS);
-        Outgoing::All(self.x)
+    fn send(&self, step: u16, scope: &Scope<'_>) -> Option<Value> {
+        scope.cite(if step == 0 { VOTE } else { KING_SENDS });
+        Some(self.x)
     }
 
-    fn receive(
-        &mut self,
-        round: u16,
-        inbox: &Inbox<'_, Value>,
-        view: &View<'_, Config>,
-    ) -> Option<Value> {
-        if round % 2 == 1 {
-            self.count(inbox, view);
+    fn receive(&mut self, step: u16, view: &RoundView<'_, Value>) -> Option<Value> {
+        let votes = view.tally(|vote| view.domain.contains(*vote).then_some(*vote));
+        if step == 0 {
+            view.cite(COUNT);
+            let (maj, mult) = votes.most_frequent().unwrap_or((Value::DEFAULT, 0.into()));
+            view.computed("maj", || debug_with_markers(&maj));
+            view.counted("mult", &[mult]);
+            *self = Self { x: maj, sure: mult >= enough_to_keep(view) };
         } else {
-            self.apply_king_value(king_of_round(round, view), inbox, view);
+            if self.sure || view.is_king() {
+                view.cite(KEEP);
+            } else if !view.has_mutation(NEVER_OBEYS) {
+                view.cite(OBEY);
+                self.x = votes.keys().next().copied().unwrap_or(Value::DEFAULT);
+            }
+            self.sure = false;
         }
-        let early = view.has_mutation(EARLY) && round + 2 == view.last;
-        if round < view.last && !early {
+        let early = view.has_mutation(EARLY) && view.round + 2 == view.last;
+        if view.round < view.last && !early {
             return None;
         }
         view.cite(DECIDE);
         Some(self.x)
     }
 
-    fn are_symmetric(a: Process, b: Process, group: Group, config: &Config) -> bool {
-        let never_king = |p| !is_ever_king(p, config.first_king, group);
-        a == b || never_king(a) && never_king(b)
-    }
-
-    fn lies<'a>(traitor: ByzantineView<'a, Self>, round: u16, to: Process) -> LieSpace<'a, Value> {
-        let values = || LieSpace::one_of(traitor.config.domain.values().collect());
-        if round % 2 == 1 {
-            return values();
-        }
-        let king = king((round - 1) / 2, traitor.config.first_king, traitor.group);
-        // Only the king's message is read, and silence counts as the default value.
-        if traitor.me == king && to != king { values().with_silence() } else { LieSpace::none() }
+    fn rotates_king(scope: &Scope<'_>) -> bool {
+        !scope.has_mutation(ONE_KING)
     }
 
     fn describe() -> Description {
@@ -198,7 +131,8 @@ impl Rounds for PhaseKing {
                 4f. Berman, Garay and Perry call it phase queen. Their phase king takes three \
                 rounds and needs n > 3f: it is phase-king-3f here.\n\n\
                 The test is mult > n/2 + f. With >= it still works for odd n, but breaks at n = 6, \
-                f = 1 and at n = 10, f = 2. The test mult >= n-f is also correct.\n\n\
+                f = 1 and at n = 10, f = 2. The test mult >= n-f is also correct: try --set \
+                keep=n-f.\n\n\
                 Each message is a single value, so the only limit on n is the n(n-1) messages of a \
                 phase.",
             faults: Faults::Byzantine,
@@ -211,11 +145,6 @@ impl Rounds for PhaseKing {
             claims: claims(),
             ..Description::new("phase-king")
         }
-    }
-
-    fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.check_known(&[])?;
-        Ok(Config { domain: setup.domain, first_king: setup.special })
     }
 
     fn cost(group: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {

@@ -16,16 +16,14 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::fmt;
 
 use quorate_kernel::{
-    Bits, Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox,
-    LieSpace, Message, Mutation, Outgoing, Process, Renamed, Renaming, Rounds, Setup, Value, View,
-    mutants, rules,
+    Bits, Bound, Claim, Cost, Data, Description, Domain, Faults, Group, LieSpace, Message,
+    Mutation, Renamed, Renaming, Value, mutants, rules,
 };
-use quorate_problems::Consensus;
-
-pub use super::phase_king::Config;
-use super::phase_king::{is_ever_king, king};
+use quorate_threshold::automaton::Schedule;
+use quorate_threshold::{Config, Count, RoundView, Scope, Synchronous, Tally, ThresholdRounds};
 
 rules! {
     VOTE = "1": "in the first round of a phase send V to all";
@@ -55,8 +53,14 @@ mutants! {
 
 /// A process's preference V in three-round Phase King: 0, 1, or 2 for undecided.
 #[derive(Clone, Copy, Default, Data)]
-#[data(except(Bits, Renamed))]
+#[data(except(Bits, Debug, Renamed))]
 pub struct TernaryValue(u8);
+
+impl fmt::Debug for TernaryValue {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}", self.0)
+    }
+}
 
 const UNDECIDED: TernaryValue = TernaryValue(2);
 
@@ -129,76 +133,68 @@ impl Message for PhaseKingMessage {
     }
 }
 
+/// Three-round Phase King, as the engines run it.
+pub type PhaseKing3f = Synchronous<PhaseKing3fProcess>;
+
 /// The state of one process of three-round Phase King.
 #[derive(Clone, Data)]
-pub struct PhaseKing3f {
+pub struct PhaseKing3fProcess {
     v: TernaryValue,
     /// Between the second and third round of a phase, true if this process's preference had enough
     /// votes for it to ignore the king's value.
     sure: bool,
 }
 
-/// Counts the received votes for 0, 1 and 2 (undecided). Other values are ignored.
-fn tally(inbox: &Inbox<'_, PhaseKingMessage>, view: &View<'_, Config>) -> [u32; 3] {
-    let mut counts = [0; 3];
-    for (_, vote) in inbox.iter() {
-        let at = match vote {
-            PhaseKingMessage::Binary(value) => usize::from(value.0),
-            PhaseKingMessage::Ternary(value) => usize::from(value.0),
-        };
-        if let Some(count) = counts.get_mut(at) {
-            *count += 1;
-        }
-    }
-    view.computed("counts", || format!("{counts:?}"));
-    counts
+type View<'a> = RoundView<'a, PhaseKingMessage>;
+
+/// Counts the received votes for 0, 1 and 2 (undecided).
+fn tally<'a>(view: &View<'a>) -> Tally<'a, u16> {
+    let votes = view.tally(|vote| match vote {
+        PhaseKingMessage::Binary(value) => Some(value.0),
+        PhaseKingMessage::Ternary(value) => Some(value.0.into()),
+    });
+    view.counted("counts", &[0, 1, 2].map(|k| votes.count(k)));
+    votes
 }
 
-impl PhaseKing3f {
-    fn propose(&mut self, inbox: &Inbox<'_, PhaseKingMessage>, view: &View<'_, Config>) {
-        let counts = tally(inbox, view);
-        let quorum = u32::from(view.group.n.saturating_sub(view.group.f));
+impl PhaseKing3fProcess {
+    fn propose(&mut self, view: &View<'_>) {
+        let votes = tally(view);
         view.cite(PROPOSE);
-        let quorum = off_by_one(quorum, PROPOSE_EASILY, PROPOSE_HARDLY, view);
+        let quorum = off_by_one(view.n - view.f, PROPOSE_EASILY, PROPOSE_HARDLY, view);
         self.v = UNDECIDED;
         for k in [0, 1] {
-            if counts[k] >= quorum {
+            if votes.count(k) >= view.threshold("propose", quorum) {
                 self.v = TernaryValue(k as u8);
             }
         }
     }
 
-    fn adopt(&mut self, inbox: &Inbox<'_, PhaseKingMessage>, view: &View<'_, Config>) {
-        let counts = tally(inbox, view);
-        let quorum = u32::from(view.group.n.saturating_sub(view.group.f));
-        let tolerated = off_by_one(view.group.f.into(), ADOPT_EASILY, ADOPT_HARDLY, view);
-        let quorum = off_by_one(quorum, KEEP_EASILY, KEEP_HARDLY, view);
-        if let Some(k) = (0..3).find(|k| counts[*k] > tolerated) {
+    fn adopt(&mut self, view: &View<'_>) {
+        let votes = tally(view);
+        let tolerated = off_by_one(view.f, ADOPT_EASILY, ADOPT_HARDLY, view);
+        let enough = view.threshold("adopt", tolerated + 1);
+        if let Some(k) = (0..3).find(|k| votes.count(*k) >= enough) {
             view.cite(ADOPT);
             self.v = TernaryValue(k as u8);
         }
-        let support = counts.get(usize::from(self.v.0)).copied().unwrap_or(0);
-        self.sure = self.v < UNDECIDED && support >= quorum;
+        let quorum = off_by_one(view.n - view.f, KEEP_EASILY, KEEP_HARDLY, view);
+        let support = votes.count(self.v.0.into());
+        self.sure = self.v < UNDECIDED && support >= view.threshold("keep", quorum);
     }
 
-    fn apply_king_value(
-        &mut self,
-        king: Process,
-        inbox: &Inbox<'_, PhaseKingMessage>,
-        view: &View<'_, Config>,
-    ) {
+    fn apply_king_value(&mut self, view: &View<'_>) {
         if self.sure {
             view.cite(KEEP);
-        } else if view.me == king {
+        } else if view.is_king() {
             self.v = TernaryValue::from_value(self.v.bit());
         } else if !view.has_mutation(NEVER_OBEYS) {
             view.cite(OBEY);
-            self.v = match inbox.from(king) {
-                Some(PhaseKingMessage::Binary(value)) if view.config.domain.contains(*value) => {
-                    TernaryValue::from_value(*value)
-                }
-                _ => TernaryValue(0),
-            };
+            let king = view.tally(|message| match message {
+                PhaseKingMessage::Binary(value) if view.domain.contains(*value) => Some(*value),
+                _ => None,
+            });
+            self.v = TernaryValue::from_value(king.keys().next().copied().unwrap_or(Value(0)));
         }
         self.sure = false;
     }
@@ -206,106 +202,66 @@ impl PhaseKing3f {
 
 /// Returns the threshold, lowered by one if the mutation `less` is active or raised by one if
 /// `more` is.
-fn off_by_one(threshold: u32, less: Mutation, more: Mutation, view: &View<'_, Config>) -> u32 {
+fn off_by_one<'a>(
+    threshold: Count<'a>,
+    less: Mutation,
+    more: Mutation,
+    view: &View<'a>,
+) -> Count<'a> {
     match (view.has_mutation(less), view.has_mutation(more)) {
-        (true, _) => threshold.saturating_sub(1),
+        (true, _) => (threshold - 1).max(0),
         (_, true) => threshold + 1,
         _ => threshold,
     }
 }
 
-fn king_of_phase(phase: u16, view: &View<'_, Config>) -> Process {
-    let phase = if view.has_mutation(ONE_KING) { 0 } else { phase };
-    king(phase, view.config.first_king, view.group)
-}
-
-/// Splits a round number into its phase and its position in that phase, both from 0.
-fn phase_and_step(round: u16) -> (u16, u16) {
-    let before = round.saturating_sub(1);
-    (before / 3, before % 3)
-}
-
-impl Rounds for PhaseKing3f {
-    type Problem = Consensus;
-    type Config = Config;
+impl ThresholdRounds for PhaseKing3fProcess {
     type Message = PhaseKingMessage;
 
-    fn rounds(group: Group, _: &Config) -> u16 {
-        group.f.saturating_add(1).saturating_mul(3)
+    const SCHEDULE: Schedule = Schedule::phases_of(3).with_king();
+    const THRESHOLDS: &'static [&'static str] = &["propose", "adopt", "keep"];
+
+    fn messages(step: u16, _: Domain) -> LieSpace<'static, PhaseKingMessage> {
+        let bits = || [0, 1].map(|bit| PhaseKingMessage::Binary(Value(bit))).into();
+        let ternary = |value| PhaseKingMessage::Ternary(TernaryValue(value));
+        match step {
+            0 => LieSpace::one_of(bits()),
+            1 => LieSpace::one_of([0, 1, 2].map(ternary).into()),
+            // The silence of a king counts as 0.
+            _ => LieSpace::one_of(bits()).with_silence(),
+        }
     }
 
-    fn domain(config: &Config) -> Domain {
-        config.domain
-    }
-
-    fn start(input: Option<Value>, _: &View<'_, Config>) -> Self {
+    fn start(input: Option<Value>) -> Self {
         Self { v: TernaryValue::from_value(input.unwrap_or(Value::DEFAULT)), sure: false }
     }
 
-    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<PhaseKingMessage> {
-        match phase_and_step(round) {
-            (_, 0) => {
-                view.cite(VOTE);
-                Outgoing::All(PhaseKingMessage::Binary(self.v.bit()))
-            }
-            (_, 1) => {
-                view.cite(TELL);
-                Outgoing::All(PhaseKingMessage::Ternary(self.v))
-            }
-            (phase, _) if view.me == king_of_phase(phase, view) => {
-                view.cite(KING_SENDS);
-                Outgoing::All(PhaseKingMessage::Binary(self.v.bit()))
-            }
-            _ => Outgoing::Nothing,
-        }
+    fn send(&self, step: u16, scope: &Scope<'_>) -> Option<PhaseKingMessage> {
+        let (rule, message) = match step {
+            0 => (VOTE, PhaseKingMessage::Binary(self.v.bit())),
+            1 => (TELL, PhaseKingMessage::Ternary(self.v)),
+            _ => (KING_SENDS, PhaseKingMessage::Binary(self.v.bit())),
+        };
+        scope.cite(rule);
+        Some(message)
     }
 
-    fn receive(
-        &mut self,
-        round: u16,
-        inbox: &Inbox<'_, PhaseKingMessage>,
-        view: &View<'_, Config>,
-    ) -> Option<Value> {
-        match phase_and_step(round) {
-            (_, 0) => self.propose(inbox, view),
-            (_, 1) => self.adopt(inbox, view),
-            (phase, _) => self.apply_king_value(king_of_phase(phase, view), inbox, view),
+    fn receive(&mut self, step: u16, view: &View<'_>) -> Option<Value> {
+        match step {
+            0 => self.propose(view),
+            1 => self.adopt(view),
+            _ => self.apply_king_value(view),
         }
-        let early = view.has_mutation(EARLY) && round + 3 == view.last;
-        if round < view.last && !early {
+        let early = view.has_mutation(EARLY) && view.round + 3 == view.last;
+        if view.round < view.last && !early {
             return None;
         }
         view.cite(DECIDE);
         Some(self.v.bit())
     }
 
-    fn are_symmetric(a: Process, b: Process, group: Group, config: &Config) -> bool {
-        let never_king = |p| !is_ever_king(p, config.first_king, group);
-        a == b || never_king(a) && never_king(b)
-    }
-
-    fn lies<'a>(
-        traitor: ByzantineView<'a, Self>,
-        round: u16,
-        to: Process,
-    ) -> LieSpace<'a, PhaseKingMessage> {
-        let bits =
-            || LieSpace::one_of([0, 1].map(|bit| PhaseKingMessage::Binary(Value(bit))).into());
-        match phase_and_step(round) {
-            (_, 0) => bits(),
-            (_, 1) => LieSpace::one_of(
-                [0, 1, 2].map(|value| PhaseKingMessage::Ternary(TernaryValue(value))).into(),
-            ),
-            (phase, _) => {
-                let king = king(phase, traitor.config.first_king, traitor.group);
-                // Only the king's message is read, and silence counts as 0.
-                if traitor.me == king && to != king {
-                    bits().with_silence()
-                } else {
-                    LieSpace::none()
-                }
-            }
-        }
+    fn rotates_king(scope: &Scope<'_>) -> bool {
+        !scope.has_mutation(ONE_KING)
     }
 
     fn describe() -> Description {
@@ -330,16 +286,14 @@ impl Rounds for PhaseKing3f {
         }
     }
 
-    fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.check_known(&[])?;
-        if setup.domain != Domain::BINARY {
-            return Err(format!(
-                "phase-king-3f agrees on one of two values, not of {}; turpin-coan runs it for \
-                 any number of values",
-                setup.domain.size
-            ));
+    fn check_domain(domain: Domain) -> Result<(), String> {
+        match domain.size {
+            2 => Ok(()),
+            size => Err(format!(
+                "phase-king-3f agrees on one of two values, not of {size}; turpin-coan runs it for \
+                 any number of values"
+            )),
         }
-        Ok(Config { domain: setup.domain, first_king: setup.special })
     }
 
     fn cost(group: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {

@@ -11,18 +11,18 @@
 //! What differs: the binary consensus is phase-king-3f, so the whole protocol is polynomial. In
 //! round 2, a process without a value sends ⊥, which is not counted.
 
-use alloc::string::String;
 use alloc::vec::Vec;
+use core::fmt::Debug;
 
 use quorate_kernel::{
-    Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, LieSpace,
-    Outgoing, Process, Rounds, Setup, Value, View, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Fields, Group, LieSpace, Value, mutants,
+    rules,
 };
-use quorate_problems::Consensus;
+use quorate_threshold::automaton::Schedule;
+use quorate_threshold::{Config, Count, RoundView, Scope, Synchronous, ThresholdRounds};
 
-use super::phase_king_3f::PhaseKing3f;
-use crate::composition::{SubprotocolView, TwoStageMessage, lift_lies, project_inbox};
-use crate::tally::most_frequent;
+use super::phase_king_3f::PhaseKing3fProcess;
+use crate::composition::TwoStageMessage;
 
 rules! {
     TELL = "T1": "in round 1 send the proposal to all";
@@ -41,18 +41,10 @@ mutants! {
         too, not x", "";
 }
 
-/// The immutable configuration of Turpin-Coan.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Config<C> {
-    /// The values that may be proposed.
-    pub domain: Domain,
-    /// The configuration of the inner binary consensus.
-    pub binary: C,
-}
-
 /// The state of one process of the Turpin-Coan reduction to the binary consensus `C`.
 #[derive(Clone, Data)]
-pub struct MultivaluedConsensus<C: Rounds> {
+#[data(except(Fields))]
+pub struct MultivaluedConsensus<C: ThresholdRounds> {
     /// This process's proposal; after round 1, the value that n-f processes sent, or ⊥ (the paper's
     /// x); after round 2, the most frequent value received (z).
     value: Value,
@@ -63,19 +55,26 @@ pub struct MultivaluedConsensus<C: Rounds> {
 /// The number of rounds of the Turpin-Coan reduction that precede the inner binary consensus.
 const PRELIMINARY_ROUNDS: u16 = 2;
 
-impl<C: Rounds<Problem = Consensus>> MultivaluedConsensus<C> {
-    /// Returns the most frequent value received in `round` (1 or 2), or ⊥ if none came, and whether
+impl<C: ThresholdRounds> Fields for MultivaluedConsensus<C> {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Debug)) {
+        each("value", &self.value);
+        self.inner.fields(each);
+    }
+}
+
+/// Returns the scope of the binary consensus.
+fn inner_scope<'a>(scope: &Scope<'a>) -> Scope<'a> {
+    scope.part(RULES.len(), Domain::BINARY)
+}
+
+impl<C: ThresholdRounds> MultivaluedConsensus<C> {
+    /// Returns the most frequent value received in `step` (0 or 1), or ⊥ if none came, and whether
     /// at least n-f processes sent it.
-    fn count(
-        round: u16,
-        inbox: &Inbox<'_, TwoStageMessage<C::Message>>,
-        view: &View<'_, Config<C::Config>>,
-    ) -> (Value, bool) {
-        let values = inbox.iter().filter_map(|(_, message)| message.initial());
-        let best = most_frequent(values, view.config.domain);
-        let lowered =
-            view.has_mutation(if round < PRELIMINARY_ROUNDS { KEEP_EASILY } else { COUNT_EASILY });
-        let quorum = u32::from(view.group.n.saturating_sub(view.group.f + u16::from(lowered)));
+    fn count(step: u16, view: &RoundView<'_, TwoStageMessage<C::Message>>) -> (Value, bool) {
+        let values = view.tally(|it| it.initial().filter(|value| view.domain.contains(*value)));
+        let lowered = view.has_mutation(if step == 0 { KEEP_EASILY } else { COUNT_EASILY });
+        let quorum = view.n - view.f - u32::from(lowered);
+        let best = values.most_frequent();
         best.map_or((Value::BOTTOM, false), |(value, count)| (value, count >= quorum))
     }
 
@@ -86,108 +85,65 @@ impl<C: Rounds<Problem = Consensus>> MultivaluedConsensus<C> {
     }
 }
 
-impl<C: Rounds<Problem = Consensus>> Rounds for MultivaluedConsensus<C> {
-    type Problem = Consensus;
-    type Config = Config<C::Config>;
+impl<C: ThresholdRounds> ThresholdRounds for MultivaluedConsensus<C> {
     type Message = TwoStageMessage<C::Message>;
 
-    const SIGNED: bool = C::SIGNED;
+    const SCHEDULE: Schedule = C::SCHEDULE.after(PRELIMINARY_ROUNDS);
+    const THRESHOLDS: &'static [&'static str] = C::THRESHOLDS;
 
-    fn rounds(group: Group, config: &Self::Config) -> u16 {
-        C::rounds(group, &config.binary).saturating_add(PRELIMINARY_ROUNDS)
+    fn phases<'a>(n: Count<'a>, f: Count<'a>) -> Count<'a> {
+        C::phases(n, f)
     }
 
-    fn domain(config: &Self::Config) -> Domain {
-        config.domain
-    }
-
-    fn start(input: Option<Value>, view: &View<'_, Self::Config>) -> Self {
-        let inner = view.part(
-            &view.config.binary,
-            RULES.len(),
-            view.last.saturating_sub(PRELIMINARY_ROUNDS),
-        );
-        let value = input.unwrap_or(Value::DEFAULT);
-        Self { value, inner: C::start(Some(Value(0)), &inner) }
-    }
-
-    fn send(&self, round: u16, view: &View<'_, Self::Config>) -> Outgoing<Self::Message> {
-        if round > PRELIMINARY_ROUNDS {
-            let last = view.last.saturating_sub(PRELIMINARY_ROUNDS);
-            let inner = view.part(&view.config.binary, RULES.len(), last);
-            return self.inner.send(round - PRELIMINARY_ROUNDS, &inner).map(TwoStageMessage::Inner);
+    fn messages(step: u16, domain: Domain) -> LieSpace<'static, Self::Message> {
+        match step.checked_sub(PRELIMINARY_ROUNDS) {
+            Some(step) => C::messages(step, Domain::BINARY).map(TwoStageMessage::Inner),
+            None => {
+                // Sending ⊥ has the same effect as silence.
+                let bottom = (step == 1).then_some(Value::BOTTOM);
+                let values = domain.values().chain(bottom).map(TwoStageMessage::Initial);
+                let all = LieSpace::one_of(values.collect());
+                if bottom.is_some() { all.with_silence() } else { all }
+            }
         }
-        view.cite(if round == 1 { TELL } else { SECOND });
-        Outgoing::All(TwoStageMessage::Initial(self.value))
     }
 
-    fn receive(
-        &mut self,
-        round: u16,
-        inbox: &Inbox<'_, Self::Message>,
-        view: &View<'_, Self::Config>,
-    ) -> Option<Value> {
-        let inner = view.part(
-            &view.config.binary,
-            RULES.len(),
-            view.last.saturating_sub(PRELIMINARY_ROUNDS),
-        );
-        if round > PRELIMINARY_ROUNDS {
-            let received = project_inbox(inbox, view.group, TwoStageMessage::inner);
-            let decision = self.inner.receive(
-                round - PRELIMINARY_ROUNDS,
-                &Inbox::new(&received, &[]),
-                &inner,
-            )?;
+    fn start(input: Option<Value>) -> Self {
+        Self { value: input.unwrap_or(Value::DEFAULT), inner: C::start(Some(Value(0))) }
+    }
+
+    fn send(&self, step: u16, scope: &Scope<'_>) -> Option<Self::Message> {
+        if let Some(step) = step.checked_sub(PRELIMINARY_ROUNDS) {
+            return self.inner.send(step, &inner_scope(scope)).map(TwoStageMessage::Inner);
+        }
+        scope.cite(if step == 0 { TELL } else { SECOND });
+        Some(TwoStageMessage::Initial(self.value))
+    }
+
+    fn receive(&mut self, step: u16, view: &RoundView<'_, Self::Message>) -> Option<Value> {
+        if let Some(step) = step.checked_sub(PRELIMINARY_ROUNDS) {
+            let inner = view.part(inner_scope(view), PRELIMINARY_ROUNDS, TwoStageMessage::inner);
+            let decision = self.inner.receive(step, &inner)?;
             view.cite(DECIDE);
-            return Some(
-                self.decision_for(decision == Value(1) || view.has_mutation(IGNORES_BINARY)),
-            );
+            let is_one = decision == Value(1) || view.has_mutation(IGNORES_BINARY);
+            return Some(self.decision_for(is_one));
         }
-        let (value, enough) = Self::count(round, inbox, view);
-        if round < PRELIMINARY_ROUNDS {
+        let (value, enough) = Self::count(step, view);
+        if step == 0 {
             view.cite(KEEP);
             if !view.has_mutation(SENDS_PROPOSAL_AGAIN) {
                 self.value = if enough { value } else { Value::BOTTOM };
             }
         } else {
             view.cite(COUNT);
-            self.value = value;
-            self.inner = C::start(Some(Value(u16::from(enough))), &inner);
+            *self = Self { value, inner: C::start(Some(Value(u16::from(enough)))) };
         }
         // A run that is cut off at this round decides without the binary consensus.
-        (round >= view.last).then(|| self.decision_for(enough))
+        (view.round >= view.last).then(|| self.decision_for(enough))
     }
 
-    fn deadline(group: Group, config: &Self::Config, failures: u16) -> u16 {
-        C::deadline(group, &config.binary, failures).saturating_add(PRELIMINARY_ROUNDS)
-    }
-
-    fn are_symmetric(a: Process, b: Process, group: Group, config: &Self::Config) -> bool {
-        C::are_symmetric(a, b, group, &config.binary)
-    }
-
-    fn lies<'a>(
-        traitor: ByzantineView<'a, Self>,
-        round: u16,
-        to: Process,
-    ) -> LieSpace<'a, Self::Message> {
-        let config = traitor.config;
-        if round <= PRELIMINARY_ROUNDS {
-            // Sending ⊥ has the same effect as silence, so it is not listed.
-            return LieSpace::one_of(
-                config.domain.values().map(TwoStageMessage::Initial).collect(),
-            );
-        }
-        let seen = traitor.received.iter().filter_map(TwoStageMessage::inner).cloned().collect();
-        let last = traitor.last.saturating_sub(PRELIMINARY_ROUNDS);
-        let inner_view = SubprotocolView {
-            config: &config.binary,
-            round: round - PRELIMINARY_ROUNDS,
-            last,
-            seen,
-        };
-        lift_lies::<Self, C, _>(traitor, inner_view, to, TwoStageMessage::Inner)
+    fn rotates_king(scope: &Scope<'_>) -> bool {
+        C::rotates_king(scope)
     }
 
     fn describe() -> Description {
@@ -211,13 +167,8 @@ impl<C: Rounds<Problem = Consensus>> Rounds for MultivaluedConsensus<C> {
         }
     }
 
-    fn configure(setup: &Setup) -> Result<Self::Config, String> {
-        let binary = C::configure(&Setup { domain: Domain::BINARY, ..setup.clone() })?;
-        Ok(Config { domain: setup.domain, binary })
-    }
-
-    fn cost(group: Group, config: &Self::Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        let inner = C::cost(group, &config.binary, inputs)?;
+    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
+        let inner = C::cost(group, config, inputs)?;
         let n = u64::from(group.n);
         let exchanges = 2 * n * n.saturating_sub(1);
         let rounds = inner.rounds + u64::from(PRELIMINARY_ROUNDS);
@@ -226,7 +177,7 @@ impl<C: Rounds<Problem = Consensus>> Rounds for MultivaluedConsensus<C> {
 }
 
 /// The Turpin-Coan reduction applied to three-round Phase King.
-pub type TurpinCoan = MultivaluedConsensus<PhaseKing3f>;
+pub type TurpinCoan = Synchronous<MultivaluedConsensus<PhaseKing3fProcess>>;
 
 fn claims() -> Vec<Claim> {
     let claim = |requirement| Claim::new(requirement, Faults::Byzantine, Bound::THIRD);

@@ -9,16 +9,14 @@
 //! the run continues. Proceeding with n-1 values would break agreement even without failures, since
 //! two processes may miss different values.
 
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, ByzantineView, Claim, Cost, Data, Description, Domain, Faults, Group, Inbox, LieSpace,
-    Outgoing, Parameter, Process, Rounds, Setup, Value, View, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, LieSpace, Parameter, Value,
+    mutants, rules,
 };
-use quorate_problems::Consensus;
-
-use crate::tally::majority;
+use quorate_threshold::automaton::Schedule;
+use quorate_threshold::{Config, Count, RoundView, Scope, Synchronous, ThresholdRounds};
 
 rules! {
     TELL = "1": "in round 1 send the proposal to all";
@@ -30,83 +28,58 @@ mutants! {
         comes too late", "";
 }
 
-/// The immutable configuration of wait-for-all, the consensus protocol in which each process waits
-/// for all n proposals.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Config {
-    /// The values that may be proposed.
-    pub domain: Domain,
-    /// True to decide the strict majority, ⊥ if there is none, instead of the minimum.
-    pub majority: bool,
-}
+/// Wait-for-all, as the engines run it.
+pub type WaitForAll = Synchronous<WaitForAllProcess>;
 
 /// The state of one process of wait-for-all, the consensus protocol in which each process waits for
 /// all n proposals.
 #[derive(Clone, Data)]
-pub struct WaitForAll {
+pub struct WaitForAllProcess {
     proposal: Value,
 }
 
-impl Rounds for WaitForAll {
-    type Problem = Consensus;
-    type Config = Config;
+impl ThresholdRounds for WaitForAllProcess {
     type Message = Value;
 
-    const ANONYMOUS: bool = true;
+    /// One round. Nothing is sent in those that a longer run adds.
+    const SCHEDULE: Schedule = Schedule { prologue: 1, phase: 1, king: None };
 
-    fn rounds(_: Group, _: &Config) -> u16 {
-        1
+    fn phases<'a>(_: Count<'a>, _: Count<'a>) -> Count<'a> {
+        0.into()
     }
 
-    fn domain(config: &Config) -> Domain {
-        config.domain
+    fn messages(step: u16, domain: Domain) -> LieSpace<'static, Value> {
+        if step == 0 { LieSpace::one_of(domain.values().collect()) } else { LieSpace::none() }
     }
 
-    fn start(input: Option<Value>, _: &View<'_, Config>) -> Self {
+    fn start(input: Option<Value>) -> Self {
         Self { proposal: input.unwrap_or(Value::DEFAULT) }
     }
 
-    fn send(&self, round: u16, view: &View<'_, Config>) -> Outgoing<Value> {
-        if round > 1 {
-            return Outgoing::Nothing;
+    fn send(&self, step: u16, scope: &Scope<'_>) -> Option<Value> {
+        if step > 0 {
+            return None;
         }
-        view.cite(TELL);
-        Outgoing::All(self.proposal)
+        scope.cite(TELL);
+        Some(self.proposal)
     }
 
-    fn receive(
-        &mut self,
-        _: u16,
-        inbox: &Inbox<'_, Value>,
-        view: &View<'_, Config>,
-    ) -> Option<Value> {
-        let valid_value =
-            |(_, value): (Process, &Value)| Some(*value).filter(|v| is_valid(*v, view));
-        let mut values: Vec<Value> = inbox.iter().filter_map(valid_value).collect();
-        if values.len() < view.group.size() {
+    fn receive(&mut self, _: u16, view: &RoundView<'_, Value>) -> Option<Value> {
+        let values = view.tally(|value| view.domain.contains(*value).then_some(*value));
+        if values.total() < view.n {
             return None;
         }
         view.cite(DECIDE);
-        if view.has_mutation(ALL_BUT_ONE) {
-            values.sort_unstable();
-            let late = values.iter().position(|value| *value != self.proposal);
-            values.remove(late.unwrap_or(0));
+        let late = view.has_mutation(ALL_BUT_ONE).then(|| {
+            values.keys().copied().find(|value| *value != self.proposal).unwrap_or(self.proposal)
+        });
+        let count = |value: Value| values.count(value) - u32::from(late == Some(value));
+        let mut keys = values.keys().copied();
+        if view.config.parameter(RULE.key) == "majority" {
+            let all = values.total() - u32::from(late.is_some());
+            return Some(keys.find(|value| 2 * count(*value) > all).unwrap_or(Value::BOTTOM));
         }
-        if view.config.majority {
-            return Some(majority(values.iter().copied()).unwrap_or(Value::BOTTOM));
-        }
-        values.into_iter().min()
-    }
-
-    fn are_symmetric(_: Process, _: Process, _: Group, _: &Config) -> bool {
-        true
-    }
-
-    fn lies<'a>(traitor: ByzantineView<'a, Self>, round: u16, _: Process) -> LieSpace<'a, Value> {
-        if round > 1 {
-            return LieSpace::none();
-        }
-        LieSpace::one_of(traitor.config.domain.values().collect())
+        keys.find(|value| count(*value) > 0)
     }
 
     fn describe() -> Description {
@@ -131,19 +104,10 @@ impl Rounds for WaitForAll {
         }
     }
 
-    fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.check_known(&[RULE])?;
-        Ok(Config { domain: setup.domain, majority: setup.choice(&RULE)? == "majority" })
-    }
-
     fn cost(group: Group, _: &Config, _: &[Option<Value>]) -> Option<Cost> {
         let n = u64::from(group.n);
         Some(Cost { rounds: 1, messages: n * n.saturating_sub(1) })
     }
-}
-
-fn is_valid(value: Value, view: &View<'_, Config>) -> bool {
-    view.config.domain.contains(value)
 }
 
 const RULE: Parameter = Parameter {

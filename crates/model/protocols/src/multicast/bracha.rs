@@ -11,19 +11,16 @@
 //! What differs: one instance runs for each sender and sequence number. Only the first ECHO and the
 //! first READY of a process count in an instance.
 
-use alloc::collections::BTreeMap;
-use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
-use core::convert::Infallible;
 
 use quorate_kernel::{
-    Bound, ByzantineContext, Claim, Context, Cost, Data, Description, Domain, Faults, Group,
-    LieSpace, Parameter, Process, Protocol, Request, Setup, Timing, Value, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Parameter, Timing, Value,
+    mutants, rules,
 };
-use quorate_problems::Multicast;
+use quorate_threshold::automaton::Recipients;
+use quorate_threshold::{Count, EventContext, ThresholdHandlers};
 
-use super::common::{Config as Common, MulticastId, MulticastMessage};
+use super::instances::{MulticastHandlers, PerMulticast};
 
 rules! {
     INIT = "1": "the sender sends its message to all";
@@ -47,268 +44,120 @@ mutants! {
         number", "";
 }
 
-/// The immutable configuration of Bracha's broadcast.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Config {
-    /// The settings shared by all multicast protocols.
-    pub common: Common,
-    /// True if the ECHO and READY thresholds are capped at n-f, the number of messages that are
-    /// sure to arrive.
-    pub capped: bool,
-    /// The only sender whose multicasts a Byzantine process's unsolicited messages may refer to, or
-    /// `None` for all senders. It narrows the search.
-    pub about: Option<Process>,
-}
-
-impl Config {
-    fn cap(&self, group: Group, threshold: usize) -> usize {
-        let guaranteed = group.size().saturating_sub(usize::from(group.f)).max(1);
-        if self.capped { threshold.min(guaranteed) } else { threshold }
-    }
-
-    /// Returns the number of ECHO messages needed for READY. Two such quorums share a correct
-    /// process.
-    fn echo_threshold(&self, group: Group) -> usize {
-        self.cap(group, (group.size() + usize::from(group.f)) / 2 + 1)
-    }
-
-    /// Returns the number of READY messages needed to deliver. f+1 of them come from correct
-    /// processes, which makes all others send READY.
-    fn ready_threshold(&self, group: Group) -> usize {
-        self.cap(group, 2 * usize::from(group.f) + 1)
-    }
-}
-
-/// The kind of a message of Bracha's broadcast: INIT, ECHO or READY.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum BrachaMessageKind {
-    /// INIT: the broadcaster's original message to all processes.
-    Init,
-    /// ECHO: a process's report to all of the payload that it received from the broadcaster.
-    Echo,
-    /// READY: a process's vote to deliver the broadcast payload.
-    Ready,
-}
-
-/// A message of Bracha's broadcast.
-#[derive(Clone, Data)]
-#[data(except(Message))]
+/// A message of one instance of Bracha's broadcast, with its payload.
+#[derive(Clone, Copy, Data)]
 pub enum Message {
     /// INIT: the broadcaster's original message to all processes.
-    Init(MulticastMessage),
+    Init(Value),
     /// ECHO: a process's report to all of the payload that it received from the broadcaster.
-    Echo(MulticastMessage),
+    Echo(Value),
     /// READY: a process's vote to deliver the broadcast payload.
-    Ready(MulticastMessage),
+    Ready(Value),
 }
 
-impl quorate_kernel::Message for Message {
-    fn label(&self, name: &dyn Fn(Value) -> String) -> String {
-        match self {
-            Self::Init(multicast) => format!("init {}", multicast.label(name)),
-            Self::Echo(multicast) => format!("echo {}", multicast.label(name)),
-            Self::Ready(multicast) => format!("ready {}", multicast.label(name)),
-        }
-    }
-}
-
-impl Message {
-    fn new(kind: BrachaMessageKind, multicast: MulticastMessage) -> Self {
-        match kind {
-            BrachaMessageKind::Init => Self::Init(multicast),
-            BrachaMessageKind::Echo => Self::Echo(multicast),
-            BrachaMessageKind::Ready => Self::Ready(multicast),
-        }
-    }
-
-    fn multicast(&self) -> &MulticastMessage {
-        match self {
-            Self::Init(multicast) | Self::Echo(multicast) | Self::Ready(multicast) => multicast,
-        }
-    }
-}
+/// Bracha's broadcast, as the engines run it.
+pub type BrachaBroadcast = PerMulticast<BrachaInstance>;
 
 /// The state of one broadcast instance, which is identified by sender and sequence number.
 #[derive(Clone, Default, Data)]
-pub struct BroadcastInstance {
+pub struct BrachaInstance {
     echoed: bool,
     ready: bool,
     delivered: bool,
-    /// The payload of the first ECHO received from each process in this broadcast instance.
-    echoes: BTreeMap<Process, Value>,
-    /// The payload of the first READY received from each process in this broadcast instance.
-    readies: BTreeMap<Process, Value>,
 }
 
-fn count(votes: &BTreeMap<Process, Value>, payload: Value) -> usize {
-    votes.values().filter(|value| **value == payload).count()
+type Cx<'a> = EventContext<'a, BrachaInstance>;
+
+/// Returns the threshold `name`. With `thresholds=capped` it is at most n-f, the number of messages
+/// that are sure to arrive.
+fn threshold<'a>(name: &str, usual: Count<'a>, cx: &Cx<'a>) -> Count<'a> {
+    let threshold = cx.threshold(name, usual);
+    let is_capped = cx.config.parameter(THRESHOLDS.key) == "capped";
+    if is_capped { threshold.min(cx.n - cx.f) } else { threshold }
 }
 
-impl BroadcastInstance {
-    fn on_init(&mut self, multicast: MulticastMessage, cx: &mut Context<'_, BrachaBroadcast>) {
+impl BrachaInstance {
+    fn on_init(&mut self, payload: Value, cx: &mut Cx<'_>) {
         if !self.echoed || cx.has_mutation(ECHOES_ALL) {
             cx.cite(ECHO);
             self.echoed = true;
-            cx.broadcast(Message::Echo(multicast));
+            cx.send(Recipients::All, Message::Echo(payload));
         }
     }
 
-    fn on_echo(
-        &mut self,
-        from: Process,
-        multicast: MulticastMessage,
-        cx: &mut Context<'_, BrachaBroadcast>,
-    ) {
-        if self.ready {
-            return;
-        }
-        self.echoes.entry(from).or_insert(multicast.payload);
-        let fewer = usize::from(cx.has_mutation(FEW_ECHOES));
-        let enough =
-            count(&self.echoes, multicast.payload) + fewer >= cx.config.echo_threshold(cx.group);
-        if enough {
+    fn on_echo(&mut self, payload: Value, cx: &mut Cx<'_>) {
+        let echoes = cx.count(&Message::Echo(payload)) + u32::from(cx.has_mutation(FEW_ECHOES));
+        // Two such quorums share a correct process.
+        if !self.ready && echoes >= threshold("ready", (cx.n + cx.f) / 2 + 1, cx) {
             cx.cite(READY);
-            self.send_ready(multicast, cx);
+            self.send_ready(payload, cx);
         }
     }
 
-    fn on_ready(
-        &mut self,
-        from: Process,
-        multicast: MulticastMessage,
-        cx: &mut Context<'_, BrachaBroadcast>,
-    ) {
-        if self.is_finished() {
-            return;
-        }
-        self.readies.entry(from).or_insert(multicast.payload);
-        let ready = count(&self.readies, multicast.payload);
-        let support = ready + usize::from(cx.has_mutation(AMPLIFY_AT_F));
-        let amplifies = support > usize::from(cx.group.f) && !cx.has_mutation(NO_AMPLIFY);
-        if amplifies && !self.ready {
+    fn on_ready(&mut self, payload: Value, cx: &mut Cx<'_>) {
+        let readies = cx.count(&Message::Ready(payload));
+        let support = readies + u32::from(cx.has_mutation(AMPLIFY_AT_F));
+        let amplifies = !self.ready && !cx.has_mutation(NO_AMPLIFY);
+        if amplifies && support >= cx.threshold("amplify", cx.f + 1) {
             cx.cite(AMPLIFY);
-            self.send_ready(multicast, cx);
+            self.send_ready(payload, cx);
         }
-        let fewer = usize::from(cx.has_mutation(FEW_READIES));
-        if ready + fewer >= cx.config.ready_threshold(cx.group) && !self.delivered {
+        let readies = readies + u32::from(cx.has_mutation(FEW_READIES));
+        // f+1 of them come from correct processes, which makes all others send READY.
+        if !self.delivered && readies >= threshold("deliver", 2 * cx.f + 1, cx) {
             cx.cite(DELIVER);
             self.delivered = true;
-            cx.output(multicast.delivery());
+            cx.output(payload);
         }
-        self.prune();
     }
 
-    fn send_ready(&mut self, multicast: MulticastMessage, cx: &mut Context<'_, BrachaBroadcast>) {
+    fn send_ready(&mut self, payload: Value, cx: &mut Cx<'_>) {
         self.ready = true;
-        cx.broadcast(Message::Ready(multicast));
-        self.prune();
-    }
-
-    fn is_finished(&self) -> bool {
-        self.ready && self.delivered
-    }
-
-    /// Discards votes that can have no further effect, so that the model checker does not
-    /// distinguish equivalent states.
-    fn prune(&mut self) {
-        if self.ready {
-            self.echoes.clear();
-        }
-        if self.is_finished() {
-            self.readies.clear();
-        }
+        cx.send(Recipients::All, Message::Ready(payload));
     }
 }
 
-/// The state of one process of Bracha's broadcast.
-#[derive(Clone, Default, Data)]
-pub struct BrachaBroadcast {
-    sent: u16,
-    instances: BTreeMap<MulticastId, BroadcastInstance>,
-}
-
-impl Protocol for BrachaBroadcast {
-    type Problem = Multicast;
-    type Config = Config;
+impl ThresholdHandlers for BrachaInstance {
     type Message = Message;
-    type Timer = Infallible;
     type Stable = ();
 
+    const THRESHOLDS: &'static [&'static str] = &["ready", "amplify", "deliver"];
     const HAS_OBSOLETE_MESSAGES: bool = true;
 
-    fn domain(config: &Config) -> Domain {
-        config.common.domain
+    fn messages(domain: Domain) -> Vec<Message> {
+        let kinds = [Message::Init, Message::Echo, Message::Ready];
+        kinds.into_iter().flat_map(|kind| domain.values().map(kind)).collect()
     }
 
-    fn start(_: &mut Context<'_, Self>) -> Self {
-        Self::default()
+    fn is_leader_only(message: &Message) -> bool {
+        matches!(message, Message::Init(_))
     }
 
-    fn on_input(&mut self, payload: Value, cx: &mut Context<'_, Self>) {
-        let Some(number) = self.sent.checked_add(1) else { return };
-        self.sent = number;
-        cx.cite(INIT);
-        cx.broadcast(Message::Init(MulticastMessage {
-            id: MulticastId { sender: cx.me, number },
-            payload,
-        }));
+    fn counts(&self, message: &Message) -> bool {
+        !Self::is_leader_only(message) && !self.ignores(message)
     }
 
-    fn on_message(&mut self, from: Process, message: Message, cx: &mut Context<'_, Self>) {
-        let multicast = *message.multicast();
-        let forged = matches!(message, Message::Init(_)) && from != multicast.id.sender;
-        if forged || !multicast.is_valid(cx.group, cx.config.common.domain) {
-            return;
-        }
-        let instance = self.instances.entry(multicast.id).or_default();
+    fn ignores(&self, message: &Message) -> bool {
         match message {
-            Message::Init(multicast) => instance.on_init(multicast, cx),
-            Message::Echo(multicast) => instance.on_echo(from, multicast, cx),
-            Message::Ready(multicast) => instance.on_ready(from, multicast, cx),
+            Message::Init(_) => self.echoed,
+            Message::Echo(_) => self.ready,
+            Message::Ready(_) => self.ready && self.delivered,
         }
     }
 
-    fn on_timer(&mut self, never: Infallible, _: &mut Context<'_, Self>) {
-        match never {}
+    fn on_input(&mut self, payload: Value, cx: &mut Cx<'_>) {
+        cx.cite(INIT);
+        cx.send(Recipients::All, Message::Init(payload));
     }
 
-    fn is_obsolete(&self, from: Process, message: &Message) -> bool {
-        self.instances.get(&message.multicast().id).is_some_and(|instance| match message {
-            Message::Init(_) => instance.echoed,
-            Message::Echo(_) => instance.ready || instance.echoes.contains_key(&from),
-            Message::Ready(_) => instance.is_finished() || instance.readies.contains_key(&from),
-        })
-    }
-
-    /// Returns the messages that a Byzantine process may send: INIT, ECHO or READY with any
-    /// payload. A message that replaces an honest one belongs to the same instance. An unsolicited
-    /// one belongs to an instance from `lie_targets`. The INIT of another sender cannot be forged.
-    fn lies<'a>(
-        traitor: ByzantineContext<'a, Self>,
-        _: Process,
-        honest: Option<&Message>,
-    ) -> LieSpace<'a, Message> {
-        let ids = match honest {
-            Some(message) => [message.multicast().id].into(),
-            None => lie_targets(traitor.state, traitor.config.about, traitor.group),
-        };
-        let kinds = |id: MulticastId| {
-            let own = (id.sender == traitor.me).then_some(BrachaMessageKind::Init);
-            own.into_iter()
-                .chain([BrachaMessageKind::Echo, BrachaMessageKind::Ready])
-                .map(move |kind| (kind, id))
-        };
-        let subjects: Vec<(BrachaMessageKind, MulticastId)> =
-            ids.into_iter().flat_map(kinds).collect();
-        let digits = [subjects.len() as u32, u32::from(traitor.config.common.domain.size)].into();
-        LieSpace::mixed_radix(digits, move |lie_index| {
-            let (kind, id) = subjects[lie_index[0] as usize];
-            Message::new(kind, MulticastMessage { id, payload: Value(lie_index[1] as u16) })
-        })
-    }
-
-    fn origin(&self, message: &Message) -> Option<Process> {
-        Some(message.multicast().id.sender)
+    fn on_message(&mut self, message: Message, cx: &mut Cx<'_>) {
+        match message {
+            Message::Init(it) | Message::Echo(it) | Message::Ready(it)
+                if !cx.domain.contains(it) => {}
+            Message::Init(payload) => self.on_init(payload, cx),
+            Message::Echo(payload) => self.on_echo(payload, cx),
+            Message::Ready(payload) => self.on_ready(payload, cx),
+        }
     }
 
     fn describe() -> Description {
@@ -340,33 +189,14 @@ impl Protocol for BrachaBroadcast {
             ..Description::new("bracha")
         }
     }
+}
 
-    fn configure(setup: &Setup) -> Result<Config, String> {
-        let numbers: Vec<&str> = Common::NUMERIC_KEYS.iter().copied().chain(["about"]).collect();
-        setup.check_known_with(&[THRESHOLDS], &numbers)?;
-        let last = u64::from(setup.group.n.saturating_sub(1));
-        let any_sender = u64::MAX;
-        let about = setup.number("about", any_sender, 0, last)?;
-        let about = (about != any_sender).then_some(Process(about as u16));
-        let capped = setup.choice(&THRESHOLDS)? == "capped";
-        Ok(Config { common: Common::from_setup(setup)?, capped, about })
+impl MulticastHandlers for BrachaInstance {
+    fn delays(_: Group) -> u64 {
+        6
     }
 
-    fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        config.common.requests(inputs)
-    }
-
-    fn per_sender(config: &Config) -> &'static [&'static str] {
-        // With `about`, the user has already restricted the search to one sender.
-        if config.about.is_some() { &[] } else { Multicast::PER_SENDER }
-    }
-
-    fn recovery_ticks(group: Group, config: &Config) -> u64 {
-        config.common.deadline_after(group, 6)
-    }
-
-    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        config.common.sole_sender(inputs)?;
+    fn cost(group: Group) -> Option<Cost> {
         if !(Bound::THIRD.admits)(group) {
             return None;
         }
@@ -379,27 +209,6 @@ impl Protocol for BrachaBroadcast {
         };
         Some(Cost { rounds, messages: (n - 1) * (2 * n + 1) })
     }
-}
-
-/// Returns the broadcast instances that a Byzantine process's unsolicited messages may refer to:
-/// every known one, and the first one of each sender that has none. If `about` is set, only that
-/// sender's instances count.
-fn lie_targets(state: &BrachaBroadcast, about: Option<Process>, group: Group) -> Vec<MulticastId> {
-    let mut ids = Vec::new();
-    let about = |sender: &Process| about.is_none_or(|one| one == *sender);
-    for sender in group.processes().filter(about) {
-        let of_sender = |number| MulticastId { sender, number };
-        let heard = state.instances.range(of_sender(0)..=of_sender(u16::MAX));
-        let mut last = 0;
-        for (id, _) in heard {
-            ids.push(*id);
-            last = id.number;
-        }
-        // Instances are independent, so a further unused instance of a sender would add no new
-        // behaviour.
-        ids.extend((last == 0).then(|| of_sender(1)));
-    }
-    ids
 }
 
 const THRESHOLDS: Parameter = Parameter {

@@ -1,6 +1,7 @@
 //! Protocols for multicast: reliable, uniform, ordered.
 
 pub(crate) mod common;
+mod instances;
 
 pub mod b_multicast;
 pub mod bracha;
@@ -12,3 +13,4 @@ pub mod sequencer;
 pub mod uniform;
 
 pub use common::{Config, EagerRelay, MulticastId, MulticastMessage};
+pub use instances::{InstanceMessage, InstancesConfig, MulticastHandlers, PerMulticast};

@@ -8,17 +8,17 @@
 //!
 //! What differs: nothing. A copy goes to all others, the sender included, as in the text.
 
-use alloc::string::String;
 use alloc::vec::Vec;
-use core::convert::Infallible;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Links, Process,
-    Protocol, Request, Setup, Timing, Value, WeakerAssumption, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Links, Timing, Value,
+    WeakerAssumption, mutants, rules,
 };
-use quorate_problems::Multicast;
+use quorate_threshold::automaton::Recipients;
+use quorate_threshold::{EventContext, ThresholdHandlers};
 
-use super::common::{Config, EagerRelay, MulticastMessage, NEVER, send_others};
+use super::common::NEVER;
+use super::instances::{MulticastHandlers, PerMulticast};
 
 rules! {
     SEND = "R-multicast": "send the message to every process, oneself included";
@@ -36,63 +36,50 @@ mutants! {
     OTHERS_ONLY = "others-only" breaks SEND: "sends to all others, and forgets itself", "";
 }
 
-/// The state of one process of reliable multicast.
+/// Reliable multicast, as the engines run it.
+pub type ReliableMulticast = PerMulticast<ReliableInstance>;
+
+/// The state of one multicast at one process.
 #[derive(Clone, Default, Data)]
-pub struct ReliableMulticast {
-    flood: EagerRelay,
+pub struct ReliableInstance {
+    delivered: bool,
+    /// True while the mutant that delivers first has yet to relay.
+    must_relay: bool,
 }
 
-impl Protocol for ReliableMulticast {
-    type Problem = Multicast;
-    type Config = Config;
-    type Message = MulticastMessage;
-    type Timer = Infallible;
+impl ThresholdHandlers for ReliableInstance {
+    type Message = Value;
     type Stable = ();
 
-    fn domain(config: &Config) -> Domain {
-        config.domain
+    fn messages(domain: Domain) -> Vec<Value> {
+        domain.values().collect()
     }
 
-    fn start(_: &mut Context<'_, Self>) -> Self {
-        Self::default()
-    }
-
-    fn on_input(&mut self, payload: Value, cx: &mut Context<'_, Self>) {
-        let Some(id) = self.flood.next_id(cx.me) else { return };
+    fn on_input(&mut self, payload: Value, cx: &mut EventContext<'_, Self>) {
         cx.cite(SEND);
-        match cx.has_mutation(OTHERS_ONLY) {
-            true => send_others(&MulticastMessage { id, payload }, cx),
-            false => cx.broadcast(MulticastMessage { id, payload }),
-        }
+        let to = if cx.has_mutation(OTHERS_ONLY) { Recipients::Others } else { Recipients::All };
+        cx.send(to, payload);
     }
 
-    fn on_message(&mut self, from: Process, message: MulticastMessage, cx: &mut Context<'_, Self>) {
-        if !message.is_valid(cx.group, cx.config.domain) {
+    fn on_message(&mut self, payload: Value, cx: &mut EventContext<'_, Self>) {
+        if !cx.domain.contains(payload) {
             return;
         }
-        let late = from == cx.me && message.id.sender != cx.me;
-        if late && cx.has_mutation(DELIVER_FIRST) {
-            cx.cite(RELAY);
-            return send_others(&message, cx);
-        }
-        let first = if cx.has_mutation(NO_RELAY) || cx.has_mutation(DELIVER_FIRST) {
-            self.flood.is_new(message.id)
-        } else {
-            self.flood.relay_if_new(message.id, &message, RELAY, cx)
-        };
-        if first && cx.has_mutation(DELIVER_FIRST) && message.id.sender != cx.me {
+        let relays = !self.delivered && !cx.is_leader() && !cx.has_mutation(NO_RELAY);
+        if relays && cx.has_mutation(DELIVER_FIRST) {
             // The mutant defers the relay with a message to itself, so that a crash can come in
             // between.
-            cx.send(cx.me, message);
+            self.must_relay = true;
+            cx.send(Recipients::Me, payload);
+        } else if relays || core::mem::take(&mut self.must_relay) {
+            cx.cite(RELAY);
+            cx.send(Recipients::Others, payload);
         }
-        if first || cx.has_mutation(DELIVERS_COPIES) {
+        if !self.delivered || cx.has_mutation(DELIVERS_COPIES) {
             cx.cite(DELIVER);
-            cx.output(message.delivery());
+            self.delivered = true;
+            cx.output(payload);
         }
-    }
-
-    fn on_timer(&mut self, never: Infallible, _: &mut Context<'_, Self>) {
-        match never {}
     }
 
     fn describe() -> Description {
@@ -121,26 +108,15 @@ impl Protocol for ReliableMulticast {
             ..Description::new("reliable")
         }
     }
+}
 
-    fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.check_known_with(&[], Config::NUMERIC_KEYS)?;
-        Config::from_setup(setup)
+impl MulticastHandlers for ReliableInstance {
+    fn delays(group: Group) -> u64 {
+        u64::from(group.f) + 2
     }
 
-    fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        config.requests(inputs)
-    }
-
-    fn per_sender(_: &Config) -> &'static [&'static str] {
-        Multicast::PER_SENDER
-    }
-
-    fn recovery_ticks(group: Group, config: &Config) -> u64 {
-        config.deadline_after(group, u64::from(group.f) + 2)
-    }
-
-    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        config.sole_sender(inputs).map(|_| relay_cost(group))
+    fn cost(group: Group) -> Option<Cost> {
+        Some(relay_cost(group))
     }
 }
 

@@ -9,20 +9,16 @@
 //! What differs: as in the text, a relayed copy counts as an acknowledgement by both its sender and
 //! its receiver. The original sender counts itself when its own copy arrives.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::String;
 use alloc::vec::Vec;
-use core::convert::Infallible;
 
 use quorate_kernel::{
-    Bound, Claim, Context, Cost, Data, Description, Domain, Faults, Group, Process, ProcessSet,
-    Protocol, Request, Setup, Timing, Value, mutants, rules,
+    Bound, Claim, Cost, Data, Description, Domain, Faults, Group, Timing, Value, mutants, rules,
 };
-use quorate_problems::Multicast;
+use quorate_threshold::automaton::Recipients;
+use quorate_threshold::{EventContext, ThresholdHandlers};
 
-use super::common::{Config, MulticastId, MulticastMessage, send_others};
+use super::instances::{MulticastHandlers, PerMulticast};
 use super::reliable::relay_cost;
-use crate::ballot::majority;
 
 rules! {
     SEND = "URB-multicast": "send the message to every process, oneself included";
@@ -38,79 +34,53 @@ mutants! {
         "";
 }
 
-/// A received multicast that waits for acknowledgements from a majority before it is delivered.
-#[derive(Clone, Data)]
-pub struct UndeliveredMessage {
-    payload: Value,
-    acks: ProcessSet,
-}
+/// Uniform reliable multicast, as the engines run it.
+pub type UniformReliableMulticast = PerMulticast<UniformInstance>;
 
-/// The state of one process of uniform reliable multicast.
+/// The state of one multicast at one process.
 #[derive(Clone, Default, Data)]
-pub struct UniformReliableMulticast {
-    sent: u16,
-    pending: BTreeMap<MulticastId, UndeliveredMessage>,
-    delivered: BTreeSet<MulticastId>,
+pub struct UniformInstance {
+    pending: bool,
+    delivered: bool,
 }
 
-impl UniformReliableMulticast {
-    fn on_new(&mut self, message: MulticastMessage, cx: &mut Context<'_, Self>) {
-        if message.id.sender != cx.me && !cx.has_mutation(NO_RELAY) {
-            cx.cite(RELAY);
-            send_others(&message, cx);
-        }
-        let acks = [cx.me].into_iter().collect();
-        self.pending.insert(message.id, UndeliveredMessage { payload: message.payload, acks });
-    }
-}
-
-impl Protocol for UniformReliableMulticast {
-    type Problem = Multicast;
-    type Config = Config;
-    type Message = MulticastMessage;
-    type Timer = Infallible;
+impl ThresholdHandlers for UniformInstance {
+    type Message = Value;
     type Stable = ();
 
-    fn domain(config: &Config) -> Domain {
-        config.domain
+    const THRESHOLDS: &'static [&'static str] = &["deliver"];
+
+    fn messages(domain: Domain) -> Vec<Value> {
+        domain.values().collect()
     }
 
-    fn start(_: &mut Context<'_, Self>) -> Self {
-        Self::default()
+    fn counts(&self, _: &Value) -> bool {
+        !self.delivered
     }
 
-    fn on_input(&mut self, payload: Value, cx: &mut Context<'_, Self>) {
-        let Some(number) = self.sent.checked_add(1) else { return };
-        self.sent = number;
+    fn on_input(&mut self, payload: Value, cx: &mut EventContext<'_, Self>) {
         cx.cite(SEND);
-        cx.broadcast(MulticastMessage { id: MulticastId { sender: cx.me, number }, payload });
+        cx.send(Recipients::All, payload);
     }
 
-    fn on_message(&mut self, from: Process, message: MulticastMessage, cx: &mut Context<'_, Self>) {
-        let id = message.id;
-        if !message.is_valid(cx.group, cx.config.domain) || self.delivered.contains(&id) {
+    fn on_message(&mut self, payload: Value, cx: &mut EventContext<'_, Self>) {
+        if !cx.domain.contains(payload) || self.delivered {
             return;
         }
-        if !self.pending.contains_key(&id) {
-            self.on_new(message, cx);
+        if !self.pending && !cx.is_leader() && !cx.has_mutation(NO_RELAY) {
+            cx.cite(RELAY);
+            cx.send(Recipients::Others, payload);
         }
-        let Some(pending) = self.pending.get_mut(&id) else { return };
         cx.cite(ACK);
-        pending.acks.insert(from);
-        let enough = match cx.has_mutation(F_ACKS) {
-            true => usize::from(cx.group.f),
-            false => majority(cx.group),
-        };
-        if pending.acks.len() >= enough {
+        // Only the sender gets a copy from itself.
+        let acks = cx.count(&payload) + u32::from(!cx.is_leader());
+        let majority = if cx.has_mutation(F_ACKS) { cx.f } else { cx.n / 2 + 1 };
+        self.delivered = acks >= cx.threshold("deliver", majority);
+        self.pending = !self.delivered;
+        if self.delivered {
             cx.cite(DELIVER);
-            cx.output(id.delivery(pending.payload));
-            self.pending.remove(&id);
-            self.delivered.insert(id);
+            cx.output(payload);
         }
-    }
-
-    fn on_timer(&mut self, never: Infallible, _: &mut Context<'_, Self>) {
-        match never {}
     }
 
     fn describe() -> Description {
@@ -142,26 +112,14 @@ impl Protocol for UniformReliableMulticast {
             ..Description::new("uniform")
         }
     }
+}
 
-    fn configure(setup: &Setup) -> Result<Config, String> {
-        setup.check_known_with(&[], Config::NUMERIC_KEYS)?;
-        Config::from_setup(setup)
+impl MulticastHandlers for UniformInstance {
+    fn delays(group: Group) -> u64 {
+        u64::from(group.f) + 3
     }
 
-    fn requests(_: &Setup, config: &Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        config.requests(inputs)
-    }
-
-    fn per_sender(_: &Config) -> &'static [&'static str] {
-        Multicast::PER_SENDER
-    }
-
-    fn recovery_ticks(group: Group, config: &Config) -> u64 {
-        config.deadline_after(group, u64::from(group.f) + 3)
-    }
-
-    fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> Option<Cost> {
-        config.sole_sender(inputs)?;
+    fn cost(group: Group) -> Option<Cost> {
         Some(Cost { rounds: if group.n == 1 { 0 } else { 2 }, ..relay_cost(group) })
     }
 }

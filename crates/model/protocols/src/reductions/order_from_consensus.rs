@@ -31,6 +31,7 @@ use quorate_problems::{Delivery, Multicast};
 use self::description::ConsensusForTotalOrder;
 use crate::multicast::common::{Config as Common, MulticastId, MulticastMessage, send_others};
 use crate::multicast::uniform::{self, UniformReliableMulticast};
+use crate::multicast::{InstanceMessage, InstancesConfig};
 
 rules! {
     TAKE_PART = "T1": "join the current instance on holding a deliverable message, or on hearing \
@@ -68,8 +69,8 @@ pub(super) fn rules_with(consensus: Vec<Rule>) -> Vec<Rule> {
 /// The immutable configuration of total order multicast from consensus.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config<C> {
-    /// The settings shared by all multicast protocols.
-    pub common: Common,
+    /// The configuration of the uniform multicast, with the settings of all multicast protocols.
+    pub multicast: InstancesConfig,
     /// The configuration of the inner binary consensus.
     pub consensus: C,
 }
@@ -189,10 +190,12 @@ impl<C: ConsensusForTotalOrder> TotalOrderFromConsensus<C> {
         run: impl FnOnce(&mut UniformReliableMulticast, &mut Context<'_, UniformReliableMulticast>),
     ) {
         let part = SubProtocol {
-            config: &cx.config.common,
+            config: &cx.config.multicast,
             stable: &|_| (),
             record: &|()| Record::Nothing,
-            message: &Message::Broadcast,
+            message: &|InstanceMessage { id, body }| {
+                Message::Broadcast(MulticastMessage { id, payload: body })
+            },
             timer: &|never| match never {},
         };
         let delivered = cx.part(&part, RULES.len(), |cx| run(&mut self.multicast, cx));
@@ -362,7 +365,7 @@ impl<C: ConsensusForTotalOrder> Protocol for TotalOrderFromConsensus<C> {
     const SIGNED: bool = C::SIGNED;
 
     fn domain(config: &Self::Config) -> Domain {
-        config.common.domain
+        config.multicast.common.domain
     }
 
     fn round(&self) -> u32 {
@@ -387,13 +390,12 @@ impl<C: ConsensusForTotalOrder> Protocol for TotalOrderFromConsensus<C> {
 
     fn on_message(&mut self, from: Process, message: Self::Message, cx: &mut Cx<'_, C>) {
         match message {
-            Message::Broadcast(payload_message) => {
+            Message::Broadcast(MulticastMessage { id, payload }) => {
                 if cx.has_mutation(IDENTIFIERS) {
-                    self.hold(payload_message.id, payload_message.payload);
+                    self.hold(id, payload);
                 }
-                self.with_multicast(cx, |multicast, cx| {
-                    multicast.on_message(from, payload_message, cx)
-                });
+                let message = InstanceMessage { id, body: payload };
+                self.with_multicast(cx, |multicast, cx| multicast.on_message(from, message, cx));
             }
             Message::Inner(k, message) => self.on_inner(from, k, message, cx),
             Message::Decided(k, deliver) => self.on_decided(k, deliver, cx),
@@ -414,20 +416,22 @@ impl<C: ConsensusForTotalOrder> Protocol for TotalOrderFromConsensus<C> {
     fn configure(setup: &Setup) -> Result<Self::Config, String> {
         setup.check_known_with(&[], Common::NUMERIC_KEYS)?;
         let bits = Setup { domain: Domain::BINARY, settings: Vec::new(), ..setup.clone() };
-        Ok(Config { common: Common::from_setup(setup)?, consensus: C::configure(&bits)? })
+        let multicast = UniformReliableMulticast::configure(setup)?;
+        Ok(Config { multicast, consensus: C::configure(&bits)? })
     }
 
     fn requests(_: &Setup, config: &Self::Config, inputs: &[Option<Value>]) -> Vec<Request<Value>> {
-        config.common.requests(inputs)
+        config.multicast.common.requests(inputs)
     }
 
     /// Returns the time allowed for termination: one pass of n consensus instances per message of a
     /// sender, and three more passes. All instances taking their worst-case time is extremely
     /// unlikely, so each gets a fortieth of it, plus one full worst case in total.
     fn recovery_ticks(group: Group, config: &Self::Config) -> u64 {
-        let instances = u64::from(group.n).saturating_mul(config.common.multicasts_per_process + 3);
+        let instances =
+            u64::from(group.n).saturating_mul(config.multicast.common.multicasts_per_process + 3);
         let one = C::recovery_ticks(group, &config.consensus);
         let all = one.saturating_add((one / 40).saturating_mul(instances));
-        config.common.deadline_after(group, 4).saturating_add(all)
+        config.multicast.common.deadline_after(group, 4).saturating_add(all)
     }
 }

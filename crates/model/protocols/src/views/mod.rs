@@ -4,6 +4,7 @@
 use alloc::collections::BTreeMap;
 
 use quorate_kernel::{Group, Process};
+use quorate_threshold::{QuorumSize, quorum_size};
 
 pub mod fab;
 pub mod hotstuff;
@@ -17,10 +18,14 @@ pub(crate) fn leader(view: u32, first: Process, group: Group) -> Process {
     Process(at as u16)
 }
 
-/// Returns the size of a Byzantine quorum: more than (n+f)/2, so that any two share a correct
-/// process. It is 2f+1 if n = 3f+1.
+/// The size of a Byzantine quorum: more than (n+f)/2, so that any two share a correct process. It
+/// is 2f+1 if n = 3f+1.
+pub(crate) const QUORUM: QuorumSize = |n, f| (n + f) / 2 + 1;
+
+/// Returns the size of a Byzantine quorum in one group.
+#[inline]
 pub(crate) fn quorum(group: Group) -> usize {
-    (group.size() + usize::from(group.f)) / 2 + 1
+    quorum_size(QUORUM, group)
 }
 
 /// Returns the number of votes for `value`.

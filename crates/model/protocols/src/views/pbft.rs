@@ -19,10 +19,11 @@ use alloc::string::String;
 use core::marker::PhantomData;
 
 use quorate_kernel::{
-    ByzantineContext, Context, Cost, Data, Description, Domain, Group, LieSpace, Process,
+    ByzantineContext, Context, Cost, Data, Description, Domain, Group, LieSpace, Mutation, Process,
     ProcessSet, Protocol, Setup, Value, mutants, rules,
 };
 use quorate_problems::Consensus;
+use quorate_threshold::QuorumSize;
 
 use super::signed_message_bit_flips::sealed;
 use super::{count, leader, quorum};
@@ -210,8 +211,16 @@ type Cx<'a, F> = Context<'a, Pbft<F>>;
 
 /// Returns the quorum size, for which any two quorums share a correct process.
 fn quorum_size<F: PbftVariant>(cx: &Cx<'_, F>) -> usize {
-    if cx.has_mutation(TWO_F_PLUS_ONE) { 2 * usize::from(cx.group.f) + 1 } else { quorum(cx.group) }
+    let (mutation, size) = MUTANT_QUORUM;
+    if cx.has_mutation(mutation) {
+        quorate_threshold::quorum_size(size, cx.group)
+    } else {
+        quorum(cx.group)
+    }
 }
+
+/// The mutant that changes the size of a quorum, with that size.
+pub(crate) const MUTANT_QUORUM: (Mutation, QuorumSize) = (TWO_F_PLUS_ONE, |_, f| 2 * f + 1);
 
 impl<F: PbftVariant> Pbft<F> {
     /// Returns true if this process has accepted a proposal in the current view.

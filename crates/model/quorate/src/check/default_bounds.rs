@@ -131,7 +131,8 @@ fn answer(
             let (question, threads) = (&args.question, search_args.threads);
             let until = experiment.budget.map(|budget| search_args.started + budget);
             let (is_proved, untested) = (false, Vec::new());
-            let portfolio = Portfolio { question, experiment, read, is_proved, untested, threads, until };
+            let portfolio =
+                Portfolio { question, experiment, read, is_proved, untested, threads, until };
             let covered = match portfolio.run()? {
                 Ok(covered) => covered,
                 Err(violated) => return Ok(*violated),

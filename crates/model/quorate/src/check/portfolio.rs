@@ -248,7 +248,8 @@ impl Portfolio<'_> {
                 wanted if wanted == 0 || batch.method != Method::RandomRuns => 0,
                 wanted => job.runner.tested(&job.runner.plan(job.seed), wanted),
             };
-            let tested = all.filter(|(at, _)| tested >> at & 1 == 1).map(|(_, it)| it.name).collect();
+            let tested =
+                all.filter(|(at, _)| tested >> at & 1 == 1).map(|(_, it)| it.name).collect();
             Some(FinishedJob { index, question, experiment: experiment.clone(), result, tested })
         })
     }

@@ -261,6 +261,15 @@ pub struct Question {
 #[command(about = None, long_about = None, next_help_heading = SEARCH)]
 #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
 pub struct SearchBounds {
+    /// Prove the protocol for every n and f within its bound, or find the smallest size that breaks
+    ///
+    /// For protocols whose handlers only count messages. With -n or -f, only the other varies. With
+    /// --set THRESHOLD=?, list the formulas for that threshold that are proved.
+    #[arg(long)]
+    pub all_sizes: bool,
+    /// Find the weakest bound n >= af + b for which the protocol is proved, and a run just below it
+    #[arg(long)]
+    pub weakest_bound: bool,
     /// Largest number of timeouts before the last fault [default: 2]
     #[arg(long, alias = "timers", value_name = "K")]
     pub max_timeouts: Option<u8>,
@@ -394,6 +403,13 @@ impl Question {
     #[must_use]
     pub fn require(mut self, names: impl Into<CommaSeparatedList>) -> Self {
         self.require.get_or_insert(CommaSeparatedList(Vec::new())).0.extend(names.into().0);
+        self
+    }
+
+    /// Asks for a proof for every n and f within the protocol's bound.
+    #[must_use]
+    pub fn all_sizes(mut self) -> Self {
+        self.search.all_sizes = true;
         self
     }
 

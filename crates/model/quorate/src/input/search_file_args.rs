@@ -1,10 +1,10 @@
-//! The options of `check` for checkpoints, distributed search and exported runs.
+//! The options of `check` for checkpoints, distributed search, exported runs and proofs.
 
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 
-/// The options of `check` that name files: checkpoints, the hosts list and exported runs.
+/// The options of `check` that name files: checkpoints, the hosts list, exported runs and proofs.
 #[derive(Args, Clone, Debug, Default)]
 #[command(next_help_heading = "Search")]
 pub(crate) struct SearchFileArgs {
@@ -32,6 +32,15 @@ pub(crate) struct SearchFileArgs {
     /// What the exported runs must cover
     #[arg(long, value_enum, default_value_t, requires = "export_runs")]
     pub(crate) cover: CoverageGoal,
+    /// With --all-sizes: write the certificate of the proof, for `quorate prove verify`
+    #[arg(long, value_name = "FILE")]
+    pub(crate) certificate: Option<PathBuf>,
+    /// With --all-sizes: write the queries of the proof as SMT-LIB, for z3 or cvc5
+    #[arg(long, value_name = "FILE")]
+    pub(crate) smtlib: Option<PathBuf>,
+    /// With --all-sizes: plot n against f as SVG, to show what is proved and what breaks
+    #[arg(long, value_name = "FILE")]
+    pub(crate) plot: Option<PathBuf>,
 }
 
 /// The coverage criterion of exported runs.

@@ -4,6 +4,7 @@
 use std::io::{BufWriter, Write};
 use std::path::Path;
 
+use quorate_catalogue::Catalogue;
 use quorate_prover::{Answer, Certificate};
 use serde_json::json;
 
@@ -31,7 +32,15 @@ pub(super) fn write(path: &Path, certificate: &Certificate) -> Result<(), Comman
     file.flush().map_err(|error| failed(&error))
 }
 
-pub(super) fn verify(args: &VerifyCertificateArgs) -> Result<u8, CommandError> {
+pub(super) fn verify(
+    catalogue: &Catalogue,
+    args: &VerifyCertificateArgs,
+) -> Result<u8, CommandError> {
+    if let Some(verdict) =
+        crate::all_sizes::certificate_file::verify(catalogue, &args.file, args.format)
+    {
+        return print(&verdict?).map(|()| exit::AS_EXPECTED);
+    }
     let path_text = args.file.display();
     let certificate = read(&args.file)?;
     let verified = quorate_prover::verify(&certificate);

@@ -30,6 +30,6 @@ pub(crate) fn prove(catalogue: &Catalogue, args: &ProveArgs) -> Result<u8, Comma
             Some(protocol) => bivalent_run::bivalent(catalogue, args, protocol),
             None => commands::asynchrony(args),
         },
-        ProveSubcommand::Verify(args) => certificate_files::verify(args),
+        ProveSubcommand::Verify(args) => certificate_files::verify(catalogue, args),
     }
 }

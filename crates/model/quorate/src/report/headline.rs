@@ -12,6 +12,10 @@ impl VerificationReport {
         if let Some(title) = &self.title {
             let _ = writeln!(out, "{title}");
         }
+        if let Some(claim) = self.all_sizes.as_ref().and_then(|it| it.headline.as_ref()) {
+            let _ = writeln!(out, "{}{claim}", coloured(self.verdict.word(), self.verdict, colour));
+            return;
+        }
         let signed = if self.descriptor.signed { ", signed messages" } else { "" };
         let last = match self.is_timed {
             true => {

@@ -208,7 +208,7 @@ fn scenarios_are_run_by_name_anywhere() {
     let at = temp_folder("firsts-anywhere");
     let result = run_in(&at, "run paxos-duel");
     assert_eq!((result.code, result.err.as_str()), (0, ""), "{result:#?}");
-    assert!(result.out.contains("violated: termination"), "{}", result.out);
+    assert!(result.out.contains("violated (not promised here): termination"), "{}", result.out);
     let swept = run_in(&at, "sweep paxos-duel --runs 50 --format json");
     assert_eq!(swept.json()["protocol"], "paxos", "{swept:#?}");
     let missing = run_in(&at, "run scenarios/paxos-duel.toml");

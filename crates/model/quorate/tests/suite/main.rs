@@ -1,5 +1,8 @@
 //! End-to-end tests of the `quorate` program: arguments in, output and exit codes out.
 
+mod all_sizes;
+mod all_sizes_beside_search;
+mod all_sizes_certificates;
 mod beginner_commands;
 mod bit_flip_hardening;
 mod cli_output_formats;

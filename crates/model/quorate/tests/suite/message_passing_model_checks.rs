@@ -206,7 +206,7 @@ fn unsupported_search_options_are_rejected() {
         "check paxos --timing synchronous",
         "check paxos -n 3 --crash p0@1ms",
         "check ben-or -n 65",
-        "check paxos -n 40",
+        "check paxos -n 40 --max-timeouts 0",
         "check paxos -n 3 --loss 10",
         "run ben-or -n 3 --rounds 2",
         "check paxos -n 3 --max-timeouts many",

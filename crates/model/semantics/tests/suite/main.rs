@@ -1,6 +1,6 @@
 //! Tests of which faults the round engine allows and which it rejects.
 
-use quorate_kernel::{Domain, Faults, Group, Message, Process, ProcessSet, Setup, Value};
+use quorate_kernel::{Domain, Faults, Group, Message, Process, ProcessSet, Rounds, Setup, Value};
 use quorate_protocols::consensus::flood_set::{self, FloodSet};
 use quorate_protocols::{CataloguedRoundProtocol, RoundProtocolVisitor, visit};
 use quorate_semantics::{
@@ -23,7 +23,8 @@ fn flood(
     faulty: &[Process],
     faults: Vec<(u16, RoundFault<flood_set::ValueSetMessage>)>,
 ) -> Result<FinishedSynchronousRun<FloodSet>, String> {
-    let config = flood_set::Config { domain: Domain::BINARY, send_all: false };
+    let config = FloodSet::configure(&Setup::of(Group { n: 4, f: 2 }, Domain::BINARY))
+        .expect("it has no settings");
     let round_setup = RoundSetup::new(Group { n: 4, f: 2 }, &config);
     let inputs = [0, 1, 1, 1].map(|v| Some(Value(v)));
     let recorder = RoundTraceRecorder::new(4, ValueNames::default(), &[]);

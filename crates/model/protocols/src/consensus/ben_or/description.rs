@@ -1,29 +1,18 @@
-//! The catalogue entry of Ben-Or's protocol, and the configuration and cost formulas shared by both
-//! variants.
+//! The catalogue entry of Ben-Or's protocol, and the cost formulas shared by both variants.
 
-use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Bound, Claim, Cost, DefaultSearch, Description, Domain, Faults, Group, Links, Setup,
-    TailProbability, Timing, Value,
+    Bound, Claim, Cost, DefaultSearch, Description, Faults, Group, Links, TailProbability, Timing,
+    Value,
 };
 
-use super::{Config, IMPLIED_VOTES, MUTANTS, RULES};
+use quorate_threshold::Config;
+
+use super::{IMPLIED_VOTES, MUTANTS, RULES};
 use crate::tail_probability::{at_most, exactly, power, unanimous};
 
 pub(crate) const MESSAGES: &str = "2n(n-1) a round, and n(n-1) to halt; 3n(n-1) if all agree";
-
-/// Builds the configuration of either variant. Fails unless the domain is binary.
-pub(crate) fn configure(setup: &Setup) -> Result<Config, String> {
-    setup.check_known(&[])?;
-    if setup.domain != Domain::BINARY {
-        let size = setup.domain.size;
-        return Err(format!("Ben-Or's coin has two sides: it decides among 2 values, not {size}"));
-    }
-    Ok(Config { domain: setup.domain, delay_ticks: setup.delay_ticks })
-}
 
 /// Returns the time after which a run of at most 25 processes is still undecided with probability
 /// below 10^-12. Each round ends the run with probability at least 2^-(n-1).

@@ -99,6 +99,9 @@ impl Config {
     /// Returns the quorum size among `voters` voters: `configured` if that is the initial number of
     /// voters, and otherwise a majority.
     fn quorum(&self, voters: usize, configured: u16) -> usize {
-        if voters == self.members.voter_count() { configured.into() } else { voters / 2 + 1 }
+        match voters == self.members.voter_count() {
+            true => configured.into(),
+            false => crate::ballot::majority(quorate_kernel::Group { n: voters as u16, f: 0 }),
+        }
     }
 }

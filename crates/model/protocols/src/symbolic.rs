@@ -1,0 +1,74 @@
+//! The protocols of the catalogue of which something can be proved for all n and f.
+
+use alloc::string::String;
+use alloc::sync::Arc;
+
+use quorate_kernel::Mutation;
+use quorate_threshold::automaton::Automaton;
+use quorate_threshold::{Extraction, QuorumSize, SymbolicCode, quorum_automaton};
+
+use crate::ballot::MAJORITY;
+use crate::commitment::two_phase::TwoPhaseCommit;
+use crate::consensus::ben_or::BenOr;
+use crate::consensus::ben_or_byzantine::BenOrByzantine;
+use crate::consensus::flood_set::FloodSet;
+use crate::consensus::min_flood::MinFlood;
+use crate::consensus::paxos;
+use crate::consensus::phase_king::PhaseKing;
+use crate::consensus::phase_king_3f::PhaseKing3f;
+use crate::consensus::turpin_coan::TurpinCoan;
+use crate::consensus::wait_for_all::WaitForAll;
+use crate::multicast::bracha::BrachaBroadcast;
+use crate::multicast::reliable::ReliableMulticast;
+use crate::multicast::uniform::UniformReliableMulticast;
+use crate::views::{QUORUM, pbft};
+
+/// Returns the code that reads an automaton off the built-in protocol `name`: off its handlers, or
+/// else off the function that gives the size of its quorums.
+pub fn symbolic_code(name: &str) -> Option<SymbolicCode> {
+    let of_quorums = |usual, mutant| SymbolicCode {
+        automaton: Arc::new(move |extraction| quorums(usual, mutant, extraction)),
+        thresholds: &[],
+    };
+    Some(match name {
+        "wait-for-all" => SymbolicCode::of::<WaitForAll>(),
+        "flood-set" => SymbolicCode::of::<FloodSet>(),
+        "min-flood" => SymbolicCode::of::<MinFlood>(),
+        "phase-king" => SymbolicCode::of::<PhaseKing>(),
+        "phase-king-3f" => SymbolicCode::of::<PhaseKing3f>(),
+        "turpin-coan" => SymbolicCode::of::<TurpinCoan>(),
+        "ben-or" => SymbolicCode::of::<BenOr>(),
+        "ben-or-byzantine" => SymbolicCode::of::<BenOrByzantine>(),
+        "reliable" => SymbolicCode::of::<ReliableMulticast>(),
+        "uniform" => SymbolicCode::of::<UniformReliableMulticast>(),
+        "bracha" => SymbolicCode::of::<BrachaBroadcast>(),
+        "two-phase-commit" => SymbolicCode::of::<TwoPhaseCommit>(),
+        "paxos" => of_quorums(MAJORITY, Some(paxos::MUTANT_QUORUM)),
+        "pbft" => of_quorums(QUORUM, Some(pbft::MUTANT_QUORUM)),
+        "tendermint" | "hotstuff" => of_quorums(QUORUM, None),
+        "chandra-toueg"
+        | "multi-paxos"
+        | "multi-paxos-core"
+        | "viewstamped-replication"
+        | "zab"
+        | "raft"
+        | "raft-plain"
+        | "raft-no-prevote"
+        | "raft-single-server" => of_quorums(MAJORITY, None),
+        _ => return None,
+    })
+}
+
+fn quorums(
+    usual: QuorumSize,
+    mutant: Option<(Mutation, QuorumSize)>,
+    extraction: &Extraction<'_>,
+) -> Result<Automaton, String> {
+    let sizes = [(Mutation::None, usual)].into_iter().chain(mutant);
+    let mut sizes = sizes.filter(|_| extraction.setup.settings.is_empty());
+    let (_, size) = sizes.find(|(mutation, _)| *mutation == extraction.mutation).ok_or(
+        "only the size of its quorums can be proved, and this mutant or setting may change it in \
+         ways that cannot be read",
+    )?;
+    quorum_automaton(size, extraction)
+}

@@ -1,0 +1,174 @@
+//! Compares the proof at one size with the exhaustive search of that size.
+//!
+//! This tests what the proof trusts: the extraction, the adapters, and the model in the formulas.
+
+use quorate::kernel::Mutation;
+use quorate::prelude::*;
+use quorate::threshold::Extraction;
+use quorate::{Catalogue, CatalogueEntry};
+use quorate_all_sizes::{FaultKind, Prover, Sizes, Theorem, WitnessSearch, find_run, is_covered};
+use rand_core::{Rng, SeedableRng};
+use rand_pcg::Pcg64;
+
+const IN_ROUNDS: [&str; 6] =
+    ["wait-for-all", "flood-set", "min-flood", "phase-king", "phase-king-3f", "turpin-coan"];
+
+fn is_long() -> bool {
+    std::env::var_os("QUORATE_LONG").is_some()
+}
+
+fn entry(name: &str) -> &'static CatalogueEntry {
+    Catalogue::known().find(name).expect("it is built in")
+}
+
+/// Returns the protocol without a mutant, and with each.
+fn variants(name: &str) -> Vec<Question> {
+    let plain = Question::default().protocol(name);
+    let mutants =
+        entry(name).descriptor.mutant_variants.iter().map(|it| plain.clone().mutant(&it.id));
+    mutants.chain([plain.clone()]).collect()
+}
+
+/// Asserts that no requirement is both proved and violated in one group. In synchronous rounds also
+/// that every other is violated, and that counting finds a run. Returns true if one is violated.
+fn compare(question: &Question, n: u16, f: u16) -> bool {
+    let CatalogueEntry { descriptor, code, .. } =
+        entry(question.protocol.as_deref().unwrap_or_default());
+    let mutant =
+        descriptor.mutant_variants.iter().find(|it| Some(&it.id) == question.mutant.as_ref());
+    let model = question.faults.unwrap_or(descriptor.faults.max(Faults::Crash));
+    let faults = if model == Faults::Byzantine { FaultKind::Byzantine } else { FaultKind::Crash };
+    let (has_restarts, has_losses) = (descriptor.restarts, descriptor.links == Links::Lossy);
+    let extraction = Extraction {
+        setup: &Setup {
+            settings: question.set.clone(),
+            ..Setup::of(Group { n, f }, Domain::BINARY)
+        },
+        mutation: mutant.map_or(Mutation::None, |it| it.mutation),
+        values: &[],
+        has_traitors: faults == FaultKind::Byzantine,
+        has_restarts,
+    };
+    let automaton = (code.symbolic.as_ref().expect("it only counts").automaton)(&extraction)
+        .expect("it is finite");
+    let mut theorem = Theorem {
+        requirements: Vec::new(),
+        sizes: Sizes::exactly(n, f),
+        faults,
+        has_restarts,
+        has_losses,
+    };
+    let names = descriptor.requirements.iter().map(|it| it.name);
+    let names: Vec<&str> = names.filter(|name| is_covered(&automaton, &theorem, name)).collect();
+    theorem.requirements = names.iter().map(|name| name.to_string()).collect();
+    let unproved = Prover::new(&automaton, theorem, &|_| false)
+        .prove(false)
+        .expect("the verifier agrees")
+        .unproved;
+
+    // An option that a proof for all sizes refuses keeps the check from adding one.
+    let sized = Question { n: Some(n.into()), f: Some(f.into()), ..question.clone() }
+        .faults(model)
+        .max_flips(0);
+    let searched = quorate::check(&names.iter().fold(sized, |it, name| it.require(*name)))
+        .expect("the question is valid");
+    let (violated, context) =
+        (searched.violated(), format!("{question} -n {n} -f {f}: {unproved:?}\n{searched}"));
+    assert!(
+        violated.iter().all(|name| unproved.iter().any(|it| it == name)),
+        "false proof: {context}"
+    );
+    // With kings that crash the proof is sound, but not complete: a node forgets spent faults.
+    if descriptor.in_rounds && (faults == FaultKind::Byzantine || descriptor.special.is_none()) {
+        assert_eq!(unproved.is_empty(), violated.is_empty(), "{context}");
+        let has_run = |requirement: &&str| {
+            find_run(WitnessSearch {
+                automaton: &automaton,
+                faults,
+                requirement,
+                n,
+                f,
+                must_stop: &|_| false,
+            })
+            .is_some()
+        };
+        assert_eq!(
+            names.iter().copied().filter(has_run).collect::<Vec<_>>(),
+            violated,
+            "{context}"
+        );
+    }
+    !violated.is_empty()
+}
+
+/// Returns the groups that are searched, also those outside the bounds.
+fn groups(is_byzantine: bool) -> Vec<(u16, u16)> {
+    let f_max = |n: u16| {
+        if is_long() && !is_byzantine { 3 } else { 1 + u16::from(n == 3 || is_long() && n == 4) }
+    };
+    let all = (1..=if is_long() { 7 } else { 4 })
+        .flat_map(|n| (0..n.min(f_max(n) + 1)).map(move |f| (n, f)));
+    all.chain((!is_long()).then_some((5, 1))).collect()
+}
+
+#[test]
+fn every_mutant_in_rounds_is_proved_exactly_where_the_search_finds_nothing() {
+    for name in IN_ROUNDS {
+        let groups = groups(entry(name).descriptor.faults == Faults::Byzantine);
+        let verdicts: Vec<bool> = variants(name)
+            .iter()
+            .flat_map(|it| groups.iter().map(|(n, f)| compare(it, *n, *f)))
+            .collect();
+        assert!(verdicts.contains(&true) && verdicts.contains(&false), "{name}");
+    }
+}
+
+/// Kings that crash are a case of their own in the formulas.
+#[test]
+fn no_king_that_crashes_is_both_proved_and_violated() {
+    for question in ["phase-king", "phase-king-3f"].into_iter().flat_map(variants) {
+        for (n, f) in [(2, 1), (3, 1), (4, 2)] {
+            compare(&question.clone().faults(Faults::Crash), n, f);
+        }
+    }
+}
+
+#[test]
+fn random_thresholds_are_proved_exactly_where_the_search_finds_nothing() {
+    let (mut random, groups) = (Pcg64::seed_from_u64(1), groups(true));
+    let mut below = |limit: usize| random.next_u32() as usize % limit;
+    let (protocols, mut violated) = (if is_long() { 10_000 } else { 150 }, 0);
+    for _ in 0..protocols {
+        let name = ["phase-king", "phase-king", "phase-king-3f"][below(3)];
+        let keys = entry(name).code.symbolic.as_ref().map_or(&[][..], |code| code.thresholds);
+        let mut question = Question::default().protocol(name);
+        for _ in 0..1 + below(keys.len()) {
+            let divisor = 1 + below(10);
+            let (per_n, per_f, constant) = (below(divisor + 1), below(4), below(4));
+            let formula =
+                format!("({per_n}n+{})/{divisor}+{per_f}f-f+{constant}-1", below(divisor));
+            question = question.set(keys[below(keys.len())], formula);
+        }
+        let (n, f) = groups[below(groups.len())];
+        violated += u32::from(compare(&question, n, f));
+    }
+    assert!((protocols / 10..protocols * 9 / 10).contains(&violated), "{violated} are violated");
+}
+
+#[test]
+fn no_mutant_on_a_network_is_both_proved_and_violated() {
+    let one_sender = |inputs: &'static str| move |it: Question| it.inputs(inputs).max_timeouts(0);
+    type Change = dyn Fn(Question) -> Question;
+    let cases: [(&str, u16, &Change); 5] = [
+        ("reliable", 3, &one_sender("1,-,-")),
+        ("uniform", 3, &one_sender("1,-,-")),
+        ("bracha", 4, &one_sender("1,-,-,-")),
+        ("two-phase-commit", 2, &|it| it.max_timeouts(1).max_crashes(1).max_restarts(1)),
+        ("ben-or", 3, &|it| it.rounds(2).inputs("0,1,1").max_crashes(0)),
+    ];
+    for (name, n, bounded) in cases {
+        let verdicts: Vec<bool> =
+            variants(name).into_iter().map(|it| compare(&bounded(it), n, 1)).collect();
+        assert!(verdicts.contains(&true) && verdicts.contains(&false), "{name}");
+    }
+}

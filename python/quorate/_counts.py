@@ -1,0 +1,213 @@
+"""Numbers that a handler can add, scale and compare, but not read (decision 0048).
+
+The engines run a handler with constant counts. A proof for all sizes runs it with unknowns, and an
+`Oracle` answers its comparisons.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+from fractions import Fraction
+from typing import Any, NoReturn
+
+#: An unknown of `automaton.rs`: its position in that enum, its name, and its index.
+Unknown = tuple[int, str, int]
+N, F, PHASE, IS_KING = (0, "n", 0), (1, "f", 0), (2, "phase", 0), (3, "is-king", 0)
+
+#: The largest absolute value of a coefficient, as in `automaton.rs`.
+COEFFICIENT_MAX = 2**31
+
+#: The largest number of comparisons in one step. A loop over a count has no such bound.
+QUESTIONS_MAX = 100
+
+#: A linear expression in the JSON form of `automaton.rs`.
+Linear = dict[str, Any]
+
+
+class Oracle:
+    """Answers the comparisons of one run of a handler by a script, and then with yes."""
+
+    def __init__(self) -> None:
+        self.quotients: list[tuple[Linear, int]] = []
+        self.begin([])
+
+    def begin(self, script: list[bool]) -> None:
+        self.script = script
+        self.questions: list[Linear] = []
+
+    def unknown(self, unknown: Unknown) -> Count:
+        return Count(0, {unknown: 1}, self)
+
+    def is_at_most_zero(self, expression: Linear) -> bool:
+        if expression not in self.questions:
+            if len(self.questions) >= QUESTIONS_MAX:
+                raise RecursionError(f"one step compares counts over {QUESTIONS_MAX} times")
+            self.questions.append(expression)
+        at = self.questions.index(expression)
+        return at >= len(self.script) or self.script[at]
+
+    def quotient(self, dividend: Linear, divisor: int) -> Count:
+        if divisor > COEFFICIENT_MAX:
+            raise OverflowError("a divisor exceeds 2^31")
+        if (dividend, divisor) not in self.quotients:
+            self.quotients.append((dividend, divisor))
+        return self.unknown((5, "quotient", self.quotients.index((dividend, divisor))))
+
+
+def _constant(number: Any) -> int | Fraction:
+    if isinstance(number, int | Fraction):
+        return number
+    if isinstance(number, float):
+        return Fraction(str(number))
+    raise TypeError("a count can be multiplied and divided only by a number, not by a count")
+
+
+class Count:
+    """A number that depends on the size of the group, such as n, f or a number of votes.
+
+    It has `+`, `-`, comparisons, and `*`, `/` and `//` by a number. All are exact: `0.7 * n` is
+    seven tenths of n. It cannot become an `int`, an index, a text or part of the state.
+    """
+
+    __slots__ = ("__constant", "__oracle", "__terms")
+
+    def __init__(
+        self,
+        constant: int | Fraction,
+        terms: dict[Unknown, int | Fraction] | None = None,
+        oracle: Oracle | None = None,
+    ) -> None:
+        self.__constant, self.__terms, self.__oracle = constant, terms or {}, oracle
+
+    def __plus(self, factor: int | Fraction, other: Any) -> Count:
+        other = other if isinstance(other, Count) else Count(_constant(other))
+        terms = dict(self.__terms)
+        for unknown, coefficient in other.__terms.items():
+            terms[unknown] = terms.get(unknown, 0) + factor * coefficient
+        terms = {unknown: it for unknown, it in terms.items() if it}
+        oracle = self.__oracle or other.__oracle
+        return Count(self.__constant + factor * other.__constant, terms, oracle)
+
+    def _integral(self) -> tuple[Linear, int]:
+        """Returns this count as a quotient of an expression with whole coefficients."""
+        numbers: list[int | Fraction] = [self.__constant, *self.__terms.values()]
+        scale = math.lcm(*(Fraction(it).denominator for it in numbers))
+        if any(abs(int(it * scale)) > COEFFICIENT_MAX for it in numbers):
+            raise OverflowError("a count exceeds 2^31")
+        terms = [
+            [name if kind < 4 else {name: index}, int(coefficient * scale)]
+            for (kind, name, index), coefficient in sorted(self.__terms.items())
+        ]
+        return {"terms": terms, "constant": int(self.__constant * scale)}, scale
+
+    def __is_at_most_zero(self) -> bool:
+        if not self.__terms or self.__oracle is None:
+            return self.__constant <= 0
+        return self.__oracle.is_at_most_zero(self._integral()[0])
+
+    def __add__(self, other: Any) -> Count:
+        return self.__plus(1, other)
+
+    __radd__ = __add__
+
+    def __sub__(self, other: Any) -> Count:
+        return self.__plus(-1, other)
+
+    def __rsub__(self, other: Any) -> Count:
+        return (-self).__plus(1, other)
+
+    def __neg__(self) -> Count:
+        return self * -1
+
+    def __mul__(self, factor: Any) -> Count:
+        return Count(0).__plus(_constant(factor), self)
+
+    __rmul__ = __mul__
+
+    def __truediv__(self, divisor: Any) -> Count:
+        return self * (1 / Fraction(_constant(divisor)))
+
+    def __floor__(self) -> Count:
+        if not self.__terms or self.__oracle is None:
+            return Count(math.floor(self.__constant))
+        dividend, divisor = self._integral()
+        return self if divisor == 1 else self.__oracle.quotient(dividend, divisor)
+
+    def __ceil__(self) -> Count:
+        return -(-self).__floor__()
+
+    def __floordiv__(self, divisor: Any) -> Count:
+        return self.__truediv__(divisor).__floor__()
+
+    def __mod__(self, divisor: Any) -> Count:
+        return self.__plus(-_constant(divisor), self.__floordiv__(divisor))
+
+    def __le__(self, other: Any) -> bool:
+        return self.__plus(-1, other).__is_at_most_zero()
+
+    def __ge__(self, other: Any) -> bool:
+        return (-self).__plus(1, other).__is_at_most_zero()
+
+    def __lt__(self, other: Any) -> bool:
+        return not self >= other
+
+    def __gt__(self, other: Any) -> bool:
+        return not self <= other
+
+    def __eq__(self, other: object) -> bool:
+        is_number = isinstance(other, Count | int | float | Fraction)
+        return is_number and self <= other and self >= other
+
+    def __bool__(self) -> bool:
+        return not self == 0
+
+    def __index__(self) -> NoReturn:
+        raise TypeError("a count cannot become an int: compare it with another one")
+
+    def __hash__(self) -> NoReturn:
+        raise TypeError("a count cannot be a key or a member of a set")
+
+    def __repr__(self) -> str:
+        return "<a count>"
+
+
+class Votes:
+    """What a process knows at the end of a round: how often each message has come."""
+
+    def __init__(
+        self, counts: Iterable[tuple[Any, Count]], round: Count, last: Count, is_king: Count
+    ) -> None:
+        self.__counts, self.__last, self.__is_king = list(counts), last, is_king
+        #: The number of this round, from 1.
+        self.round = round
+
+    def __getitem__(self, message: Any) -> Count:
+        """Returns the number of processes from which `message` has come."""
+        return sum((count for known, count in self.__counts if known == message), Count(0))
+
+    def __contains__(self, message: Any) -> bool:
+        return self[message] > 0
+
+    def __iter__(self) -> Any:
+        """Yields the messages that have come, in the order of `messages`."""
+        return (message for message, count in self.__counts if count > 0)
+
+    def total(self) -> Count:
+        """Returns the number of all messages."""
+        return sum((count for _, count in self.__counts), Count(0))
+
+    def most_frequent(self, default: Any = None) -> tuple[Any, Count]:
+        """Returns the most frequent message, the first on a tie, and its count."""
+        best, most = max(self.__counts, key=lambda it: it[1], default=(default, Count(0)))
+        return (best, most) if most > 0 else (default, Count(0))
+
+    @property
+    def is_last(self) -> bool:
+        """Whether the run ends with this round."""
+        return self.round >= self.__last
+
+    @property
+    def is_king(self) -> bool:
+        """Whether this is the king's round, and this process the king."""
+        return self.__is_king > 0

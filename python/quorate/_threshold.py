@@ -1,0 +1,131 @@
+"""Protocols in rounds that only count their messages, and can be proved for all n and f."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, ClassVar, NoReturn
+
+from ._api import READS_ME, Inbox, Rounds, given
+from ._counts import IS_KING, PHASE, Count, F, N, Votes
+from ._errors import ProtocolError
+from ._values import Value
+
+
+class ThresholdRounds(Rounds):
+    """A consensus protocol in synchronous rounds, in each of which a process sends one message to
+    all and counts what comes. `all_sizes=True` proves it for every n and f. A subclass defines:
+
+    - `start(self, value)` sets the attributes.
+    - `send(self, step)` returns the message for all processes, or `None` for silence.
+    - `receive(self, step, votes)` changes attributes, and may call `self.decide`.
+
+    `step` is the number of the round within its phase, from 0. `self.n`, `self.f` and the numbers
+    in `votes` are of the type `Count`. No process has a name.
+    """
+
+    __slots__ = ()
+
+    #: The number of rounds in each phase.
+    phase_rounds: ClassVar[int] = 1
+    #: Whether only a king sends in the last round of each phase. f + 1 kings take turns.
+    has_king: ClassVar[bool] = False
+
+    def phases(self) -> Count | int:
+        """Returns the number of phases, without comparing counts."""
+        return self.f + 1
+
+    def messages(self, step: int) -> Iterable[Any]:
+        """Returns all messages of a step, by default the values. A traitor sends any of them."""
+        return map(Value, range(self._quorate.driver.values))
+
+    @given
+    def n(self) -> Count:  # type: ignore[override]
+        """The number of processes."""
+        driver = self._quorate.driver
+        return driver.oracle.unknown(N) if driver.oracle else Count(driver.n)
+
+    @given
+    def f(self) -> Count:  # type: ignore[override]
+        """The number of faulty processes to tolerate."""
+        driver = self._quorate.driver
+        return driver.oracle.unknown(F) if driver.oracle else Count(driver.f)
+
+    @given
+    def me(self) -> NoReturn:
+        """Refused: the handlers only count."""
+        self._quorate.refuse("In ThresholdRounds no process has a name. Use votes.is_king.")
+
+    @given
+    def last(self) -> NoReturn:
+        """Refused: the number of the last round depends on f."""
+        self._quorate.refuse("In ThresholdRounds, use votes.is_last.")
+
+    def rounds(self) -> int:
+        linear, divisor = (Count(0) + self.phases())._integral()
+        return int(linear["constant"]) * self.phase_rounds if divisor == 1 else 0
+
+    def lies(self, round: int, to: int) -> list[Any]:
+        step, king = _locate(self, round)
+        return alphabet(self, step) if king in (None, self._quorate.me) else []
+
+
+def check_class(cls: Any, problem: str) -> None:
+    """Refuses a subclass of `ThresholdRounds` that does not fit."""
+    if problem != "consensus":
+        raise ProtocolError(f"ThresholdRounds is for consensus, not {problem}. Use Rounds.")
+    if type(cls.phase_rounds) is not int or not 0 < cls.phase_rounds <= 100:
+        raise ProtocolError(f"{cls.__name__}.phase_rounds must be an int from 1 to 100.")
+    for name, instead in (("rounds", "phases"), ("lies", "messages")):
+        if getattr(cls, name) is not getattr(ThresholdRounds, name):
+            raise ProtocolError(f"In ThresholdRounds, define {instead} instead of {name}.")
+    for name in ("n", "f", "me", "last"):
+        if getattr(cls, name) is not getattr(ThresholdRounds, name):
+            raise ProtocolError(f"{cls.__name__}.{name} is given by the engine. Take another name.")
+
+
+def alphabet(process: Any, step: int) -> list[Any]:
+    """Returns the distinct messages of a step. They do not depend on the state."""
+    blank, messages = process._quorate.driver.process({}, process._quorate), []
+    for message in type(process).messages(blank, step):
+        if message is not None and message not in messages:
+            messages.append(message)
+    return messages
+
+
+def _locate(process: Any, round: int) -> tuple[int, int | None]:
+    """Returns the step of a round, and its king if it is the king's round."""
+    cls = type(process)
+    phase, step = divmod(round - 1, cls.phase_rounds)
+    if not cls.has_king or step < cls.phase_rounds - 1:
+        return step, None
+    process._quorate.reads |= READS_ME
+    return step, phase % (process._quorate.driver.f + 1)
+
+
+def send(process: Any, round: int) -> Any:
+    """Calls the handler `send`, unless it is the round of another process as king."""
+    (step, king), current = _locate(process, round), process._quorate
+    if king not in (None, current.me) and not current.driver.oracle:
+        return None
+    message = type(process).send(process, step)
+    if message is not None and message not in alphabet(process, step):
+        current.refuse(f"send returned {message!r}, which messages({step}) does not list.")
+    return message
+
+
+def receive(process: Any, round: int, inbox: Inbox) -> None:
+    """Counts the messages of a round, and calls the handler `receive`."""
+    (step, king), current, cls = _locate(process, round), process._quorate, type(process)
+    messages, oracle = alphabet(process, step), current.driver.oracle
+    if oracle:
+        counts = [oracle.unknown((4, "count", at)) for at in range(len(messages))]
+        number = oracle.unknown(PHASE) * cls.phase_rounds + step + 1
+        blank = current.driver.process({}, current)
+        last = Count(0) + cls.phases(blank) * cls.phase_rounds
+        is_king = Count(0) if king is None else oracle.unknown(IS_KING)
+    else:
+        received = list(inbox.values()) if king is None else [inbox.get(king)]
+        counts = [Count(received.count(message)) for message in messages]
+        number, last = Count(round), Count(current.driver.last)
+        is_king = Count(int(king == current.me))
+    cls.receive(process, step, Votes(zip(messages, counts, strict=True), number, last, is_king))
