@@ -53,13 +53,19 @@ class Step:
         except _core.TooDeep:
             self.refuse(f"This {what} contains itself, or is nested without end.", place)
 
+    def read_size(self, name: str) -> Driver:
+        """Returns the driver, unless a proof for all sizes runs the handler: it has no group."""
+        if self.driver.oracle:
+            self.refuse(f"In ThresholdRounds, a handler cannot use {name}. Use counts.")
+        return self.driver
+
     def message(self, message: Any, place: Place | None = None) -> _core.Frozen:
         frozen = self.freeze("message", message, place)
         self.driver.note_sent(frozen)
         return frozen
 
     def process(self, process: Any) -> Process:
-        if not isinstance(process, int) or not 0 <= process < self.driver.n:
+        if not isinstance(process, int) or not 0 <= process < self.read_size("a process").n:
             raise ValueError(f"{process!r} is no process: they are p0 to p{self.driver.n - 1}")
         return self.driver.processes[process]
 
@@ -241,17 +247,17 @@ class Base:
         """The name of this process."""
         step = self._quorate
         step.reads |= READS_ME
-        return step.driver.processes[step.me]
+        return step.read_size("the name of a process").processes[step.me]
 
     @given
     def n(self) -> int:
         """The number of processes."""
-        return self._quorate.driver.n
+        return self._quorate.read_size("n as an int").n
 
     @given
     def f(self) -> int:
         """The number of faulty processes to tolerate."""
-        return self._quorate.driver.f
+        return self._quorate.read_size("f as an int").f
 
     @given
     def others(self) -> list[Process]:

@@ -64,6 +64,8 @@ class _Reader:
             raise ProtocolError(f"its handlers have over {PATHS_MAX} paths: take fewer values")
         self.oracle.begin(script)
         leaf, questions = handler(), self.oracle.questions
+        if self.oracle.failure:
+            raise ProtocolError(self.oracle.failure)
         if questions[: len(asked)] != asked:
             raise ProtocolError("a handler is not a function of its state and its arguments")
         if len(questions) == len(asked):

@@ -30,7 +30,13 @@ class Oracle:
 
     def __init__(self) -> None:
         self.quotients: list[tuple[Linear, int]] = []
+        #: The first limit that was exceeded. It refuses the class even if a handler catches it.
+        self.failure: str | None = None
         self.begin([])
+
+    def fail(self, reason: str) -> NoReturn:
+        self.failure = self.failure or reason
+        raise OverflowError(reason)
 
     def begin(self, script: list[bool]) -> None:
         self.script = script
@@ -42,14 +48,14 @@ class Oracle:
     def is_at_most_zero(self, expression: Linear) -> bool:
         if expression not in self.questions:
             if len(self.questions) >= QUESTIONS_MAX:
-                raise RecursionError(f"one step compares counts over {QUESTIONS_MAX} times")
+                self.fail(f"one step compares counts over {QUESTIONS_MAX} times")
             self.questions.append(expression)
         at = self.questions.index(expression)
         return at >= len(self.script) or self.script[at]
 
     def quotient(self, dividend: Linear, divisor: int) -> Count:
         if divisor > COEFFICIENT_MAX:
-            raise OverflowError("a divisor exceeds 2^31")
+            self.fail("a divisor exceeds 2^31")
         if (dividend, divisor) not in self.quotients:
             self.quotients.append((dividend, divisor))
         return self.unknown((5, "quotient", self.quotients.index((dividend, divisor))))
@@ -94,7 +100,7 @@ class Count:
         numbers: list[int | Fraction] = [self.__constant, *self.__terms.values()]
         scale = math.lcm(*(Fraction(it).denominator for it in numbers))
         if any(abs(int(it * scale)) > COEFFICIENT_MAX for it in numbers):
-            raise OverflowError("a count exceeds 2^31")
+            (self.__oracle or Oracle()).fail("a factor exceeds 2^31: write n / 3, not n * (1 / 3)")
         terms = [
             [name if kind < 4 else {name: index}, int(coefficient * scale)]
             for (kind, name, index), coefficient in sorted(self.__terms.items())

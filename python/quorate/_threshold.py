@@ -61,10 +61,15 @@ class ThresholdRounds(Rounds):
         self._quorate.refuse("In ThresholdRounds, use votes.is_last.")
 
     def rounds(self) -> int:
+        driver = self._quorate.read_size("self.rounds()")
         linear, divisor = (Count(0) + self.phases())._integral()
-        return int(linear["constant"]) * self.phase_rounds if divisor == 1 else 0
+        if divisor != 1 or linear["constant"] < 1:
+            size = f"n = {driver.n} and f = {driver.f}"
+            self._quorate.refuse(f"With {size}, phases() must return a whole number from 1 on.")
+        return int(linear["constant"]) * self.phase_rounds
 
     def lies(self, round: int, to: int) -> list[Any]:
+        self._quorate.read_size("self.lies()")
         step, king = _locate(self, round)
         return alphabet(self, step) if king in (None, self._quorate.me) else []
 

@@ -102,6 +102,28 @@ class Loops(King):
         return True
 
 
+class ReadsRounds(King):
+    """`rounds()` is an int that depends on f, so a proof must not see its value for one group."""
+
+    def enough(self, mult):
+        return self.rounds() == 4 or super().enough(mult)
+
+
+class ReadsBaseClass(King):
+    def enough(self, mult):
+        return super(q.ThresholdRounds, self).n == 5 or super().enough(mult)
+
+
+class CatchesLimit(King):
+    """Only a proof raises this error, so the handler would take a path that no run takes."""
+
+    def enough(self, mult):
+        try:
+            return self.n * (1 / 3) > 1.5
+        except OverflowError:
+            return super().enough(mult)
+
+
 class Plain(q.Rounds):
     def rounds(self):
         return 1
@@ -123,6 +145,9 @@ class Plain(q.Rounds):
         (Reads, "cannot become an int"),
         (Named, "no process has a name"),
         (Loops, "compares counts over 100 times"),
+        (ReadsRounds, "cannot use self.rounds"),
+        (ReadsBaseClass, "cannot use n as an int"),
+        (CatchesLimit, "write n / 3"),
         (Plain, "ThresholdRounds"),
     ],
 )

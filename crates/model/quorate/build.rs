@@ -1,11 +1,11 @@
-//! Embeds the project's scenarios and exercises in the program.
+//! Embeds the project's scenarios, exercises and chapters in the program.
 
 use std::fmt::Write;
 use std::path::Path;
 
 /// The folders whose TOML files are embedded in the program. They are symbolic links to the
 /// project's, so that the packaged crate has them too.
-const FOLDERS: [&str; 2] = ["scenarios", "exercises"];
+const FOLDERS: [&str; 3] = ["scenarios", "exercises", "course"];
 
 #[allow(clippy::print_stdout)]
 fn main() -> Result<(), Box<dyn std::error::Error>> {

@@ -8,11 +8,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The documentation pages whose example commands are run and checked, in order.
-const PAGES: [&str; 10] = [
+const PAGES: [&str; 11] = [
     "README.md",
     "docs/introduction.md",
     "docs/commands.md",
     "docs/students.md",
+    "docs/teachers.md",
     "docs/designers.md",
     "docs/all-sizes.md",
     "docs/operators.md",

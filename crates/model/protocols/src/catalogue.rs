@@ -24,6 +24,7 @@ use crate::consensus::phase_king_3f::PhaseKing3f;
 use crate::consensus::ripple::Ripple;
 use crate::consensus::turpin_coan::TurpinCoan;
 use crate::consensus::wait_for_all::WaitForAll;
+use crate::consensus::wait_for_all_asynchronous::AsynchronousWaitForAll;
 use crate::descriptor::ProtocolDescriptor;
 use crate::detector::bully::Bully;
 use crate::detector::heartbeat::HeartbeatDetector;
@@ -161,6 +162,7 @@ catalogue! {
         VectorFromConsensus,
     }
     hosted {
+        AsynchronousWaitForAll,
         BenOr,
         BenOrByzantine,
         ChandraToueg,

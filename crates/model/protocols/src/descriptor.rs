@@ -100,9 +100,15 @@ fn idea(type_name: &str) -> &'static str {
     // An adapter has no sketch of its own.
     let is_adapter =
         |path: &&str| path.starts_with("quorate_threshold::") || path.ends_with("::PerMulticast");
-    let path = type_name.split('<').find(|path| !is_adapter(path)).unwrap_or_default();
-    let enclosing = IDEAS.iter().filter(|(module, _)| path.starts_with(&format!("{module}::")));
-    enclosing.max_by_key(|(module, _)| module.len()).map_or("", |(_, idea)| idea)
+    let mut paths = type_name.split('<').filter(|path| !is_adapter(path));
+    let own = paths.next().unwrap_or_default();
+    let sketch = |path: &str| {
+        let all = IDEAS.iter().filter(|(module, _)| path.starts_with(&format!("{module}::")));
+        all.max_by_key(|(module, _)| module.len()).copied()
+    };
+    // A variant, which is a type parameter, may have a module that extends the protocol's name.
+    let Some((module, idea)) = sketch(own) else { return "" };
+    paths.filter_map(sketch).find(|(it, _)| it.starts_with(module)).map_or(idea, |(_, it)| it)
 }
 
 fn descriptor<P: Problem>(mut description: Description, type_name: &str) -> ProtocolDescriptor {

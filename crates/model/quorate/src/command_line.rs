@@ -20,6 +20,8 @@ pub(crate) struct Cli {
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
+    /// Read a first course on agreement, from two armies to Raft
+    Course(crate::course::CourseArgs),
     /// List the protocols: the problem, the faults that they tolerate, the cost
     List {
         /// List the mutants (known protocol bugs), each with the command that exposes it
@@ -61,6 +63,10 @@ pub(crate) enum Command {
     Harden(crate::harden::args::HardenArgs),
     /// Solve an exercise: find a violating run, or answer that there is none
     Exercise(crate::exercise::ExerciseArgs),
+    /// Give points for links from the lab, or for solutions in Python
+    ///
+    /// An assignment for Python files goes to the Python package, which has other options.
+    Grade(crate::exercise::GradeArgs),
     /// Start a group of real processes on this machine
     ///
     /// They run one instance of the protocol, and their traces are checked. A protocol that drives
@@ -73,7 +79,7 @@ pub(crate) enum Command {
         #[arg(long)]
         config: std::path::PathBuf,
     },
-    /// Open the lab: a web page for stepping through runs and injecting faults by hand
+    /// Open the lab: a web page with the course, and with runs that you can change by hand
     #[cfg(feature = "lab")]
     Lab(crate::lab::LabArgs),
     #[command(flatten)]

@@ -18,6 +18,7 @@ use crate::input::experiment::{ExperimentConfig, UnclaimedRequirementPolicy};
 use crate::input::option_parsers::read_shard;
 use crate::input::question::{Question, SearchBounds};
 use crate::input::scenario_file::{self, ScenarioFile};
+use crate::report::process_names::ProcessNames;
 use crate::report::terminal::present;
 use crate::report::{RequirementResult, Verdict, VerificationReport, trace_files};
 use crate::run::{self, default_example, point_of_no_return, synchronous_run};
@@ -40,6 +41,7 @@ pub(crate) struct ReportWithOutputOptions {
     pub(crate) report: VerificationReport,
     pub(crate) output: OutputArgs,
     pub(crate) exit_code: u8,
+    pub(crate) names: ProcessNames,
 }
 
 impl ReportWithOutputOptions {
@@ -72,12 +74,18 @@ impl ReportWithOutputOptions {
         if experiment.is_user_defined && is_unoptimised && report.command != "run" {
             report.notes.push(UNOPTIMISED.into());
         }
-        Ok(Self { exit_code: report.exit_code(experiment.expect), report, output })
+        let (exit_code, names) = (report.exit_code(experiment.expect), ProcessNames::default());
+        Ok(Self { report, output, exit_code, names })
+    }
+
+    /// Sets the display names of the processes.
+    fn named(self, names: &[String]) -> Result<Self, CommandError> {
+        Ok(Self { names: ProcessNames::new(names)?, ..self })
     }
 
     /// Writes the output files, prints the report and returns the exit code.
     pub(crate) fn finish(&self) -> Result<u8, CommandError> {
-        present(&self.report, &self.output)?;
+        present(&self.report, &self.output, &self.names)?;
         if self.output.quiet && self.report.notes.iter().any(|note| note == NO_SCENARIO) {
             let _ = writeln!(std::io::stderr(), "{NO_SCENARIO}");
         }
@@ -153,7 +161,7 @@ pub(crate) fn run(
             point_of_no_return::find_point_of_no_return(&question, &report, &rerun)?;
     }
     report.notes.extend(example.map(|(_, note)| note));
-    ReportWithOutputOptions::new(catalogue, report, &args.output, &experiment)
+    ReportWithOutputOptions::new(catalogue, report, &args.output, &experiment)?.named(&args.names)
 }
 
 /// Executes the `replay` command: repeats a saved run.
@@ -163,7 +171,12 @@ pub(crate) fn replay(
 ) -> Result<ReportWithOutputOptions, CommandError> {
     trace_files::check_outputs(&args.output, &[&args.file])?;
     let (report, output) = (run::replay::replay(catalogue, args)?, args.output.clone());
-    Ok(ReportWithOutputOptions { report, output, exit_code: exit::AS_EXPECTED })
+    Ok(ReportWithOutputOptions {
+        report,
+        output,
+        exit_code: exit::AS_EXPECTED,
+        names: ProcessNames::default(),
+    })
 }
 
 /// Simulates one run of a configured protocol, in timed message passing or in synchronous rounds.
@@ -223,7 +236,7 @@ pub(crate) fn check(
     if matches!(report.verdict, Verdict::Proved | Verdict::NoViolation) {
         report.notes.extend(all_sizes::remark(&experiment));
     }
-    ReportWithOutputOptions::new(catalogue, report, &args.output, &experiment)
+    ReportWithOutputOptions::new(catalogue, report, &args.output, &experiment)?.named(&args.names)
 }
 
 /// Proves a protocol for all sizes, or checks the smallest size at which that fails.

@@ -115,6 +115,17 @@ const EXAMPLES: &[CommandExamples] = &[
         ],
     ),
     (
+        "course",
+        [("The chapters", "quorate course"), ("One of them", "quorate course dead-or-slow")],
+    ),
+    (
+        "grade",
+        [
+            ("Links that students handed in", "quorate grade three-generals links.txt"),
+            ("Protocols in Python", "quorate grade assignment.toml alice.py bob.py"),
+        ],
+    ),
+    (
         "judge",
         [
             ("Is a history linearizable?", "quorate judge history.edn --model register"),

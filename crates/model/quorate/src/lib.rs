@@ -54,6 +54,7 @@ mod catch_panics;
 mod check;
 mod command_line;
 mod commands;
+mod course;
 mod engine;
 mod errata;
 mod exercise;
@@ -75,6 +76,7 @@ mod subject;
 mod sweep;
 mod trace_conformance;
 mod verdict;
+mod vocabulary;
 
 /// The types, traits and macros needed to write and check a protocol of your own.
 pub mod prelude {

@@ -2,6 +2,7 @@
 //! added protocols.
 
 use std::ffi::OsString;
+use std::io::Write;
 use std::process::ExitCode;
 
 use clap::FromArgMatches;
@@ -18,8 +19,9 @@ use crate::input::scenario_list;
 use crate::report::trace_files;
 use crate::subject::{Subject, protocol, rounds};
 use crate::verdict::Verdict;
+use crate::vocabulary::{Translation, translate};
 use crate::{
-    commands, errata, exercise, harden, help, introductory_tour, prove, sockets,
+    commands, course, errata, exercise, harden, help, introductory_tour, prove, sockets,
     subcommand_dispatch, trace_conformance,
 };
 
@@ -78,13 +80,20 @@ impl Program {
             let args = arguments().get(1..).unwrap_or_default();
             // A program that embeds an interpreter has added the protocol that the line names.
             let is_added = |arg: &OsString| self.added.iter().any(|it| arg == it.descriptor.name);
-            let sibling = subcommand_dispatch::sibling_for(args, || self.catalogue());
+            let sibling =
+                subcommand_dispatch::sibling_for(args, || self.catalogue(), exercise::is_exercise);
             if let Some(sibling) = sibling.filter(|it| **it != PYTHON || !args.iter().any(is_added))
             {
                 return sibling.forward();
             }
-            let read = Cli::from_arg_matches(&help::command().get_matches_from(arguments()));
-            dispatch(&self.catalogue(), read.unwrap_or_else(|error| error.exit()))
+            let catalogue = self.catalogue();
+            let Translation { arguments: translated, note } = translate(&catalogue, args)?;
+            if let Some(note) = note {
+                let _ = writeln!(std::io::stderr(), "{note}");
+            }
+            let line = arguments().iter().take(1).chain(&translated);
+            let read = Cli::from_arg_matches(&help::command().get_matches_from(line));
+            dispatch(&catalogue, read.unwrap_or_else(|error| error.exit()))
         })
     }
 
@@ -105,7 +114,10 @@ impl Program {
     /// If the arguments cannot be parsed, or their question is invalid.
     pub fn execute(&self, arguments: &[String]) -> crate::Result<PendingOutput> {
         let usage = |text: String| crate::Error::Question(text);
-        let cli = Cli::try_parse_from(arguments).map_err(|error| usage(error.to_string()))?;
+        let given: Vec<OsString> = arguments.iter().map(OsString::from).collect();
+        let translated = translate(&self.catalogue(), given.get(1..).unwrap_or_default())?;
+        let line = given.iter().take(1).chain(&translated.arguments);
+        let cli = Cli::try_parse_from(line).map_err(|error| usage(error.to_string()))?;
         let result = match cli.command {
             Some(Command::Run(args)) if args.next.is_some() => {
                 return Err(usage("--next lists events, and has no verdict".into()));
@@ -146,7 +158,7 @@ impl PendingOutput {
     /// # Errors
     /// If one cannot be written.
     pub fn write_files(&self) -> crate::Result<()> {
-        Ok(trace_files::write_outputs(&self.0.report, &self.0.output).map(drop)?)
+        Ok(trace_files::write_outputs(&self.0.report, &self.0.output, &self.0.names).map(drop)?)
     }
 
     /// Writes those files, prints the report, and returns the command's exit code.
@@ -161,13 +173,21 @@ impl PendingOutput {
 fn dispatch(catalogue: &Catalogue, cli: Cli) -> Result<u8, CommandError> {
     let text = match cli.command {
         None => return introductory_tour::tour(),
-        Some(Command::Judge(_) | Command::Harden(_) | Command::Docs(_)) if IN_BROWSER => {
+        Some(
+            Command::Judge(_)
+            | Command::Harden(_)
+            | Command::Docs(_)
+            | Command::Course(_)
+            | Command::Grade(_),
+        ) if IN_BROWSER => {
             return Err(CommandError::usage("this command needs the installed program"));
         }
         Some(Command::Run(args)) => match &args.next {
             Some(at) => commands::next_events(catalogue, &args, at)?,
             None => return commands::run(catalogue, &args)?.finish(),
         },
+        Some(Command::Course(args)) => return course::course(catalogue, &args),
+        Some(Command::Grade(args)) => return exercise::grade(catalogue, &args),
         Some(Command::Exercise(args)) => return exercise::exercise(catalogue, &args),
         Some(Command::Check(args)) => return commands::check(catalogue, &args)?.finish(),
         Some(Command::Sweep(args)) => return commands::sweep(catalogue, &args)?.finish(),

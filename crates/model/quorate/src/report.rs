@@ -6,6 +6,7 @@ mod headline;
 pub(crate) mod json;
 pub(crate) mod point_of_no_return;
 pub(crate) mod probabilities;
+pub(crate) mod process_names;
 mod processes;
 pub(crate) mod stop_reason;
 pub(crate) mod sweep_summary;

@@ -16,23 +16,29 @@ use quorate_trace::Header;
 /// program handles the command line.
 const OUTPUT_OPTIONS: [&str; 4] = ["--certificate", "--html", "--svg", "--trace"];
 
-/// Returns the program to which these arguments are forwarded, if any. `judge`, `replay` and `up`
-/// are shared: whatever needs the code of a protocol in Rust is handled here. `catalogue` is called
-/// only for `up`.
+/// Returns the program to which these arguments are forwarded, if any. `judge`, `replay`, `up` and
+/// `grade` are shared: whatever needs the code of a protocol in Rust is handled here. `catalogue`
+/// is called only for `up`.
 pub(crate) fn sibling_for(
     args: &[OsString],
     catalogue: impl FnOnce() -> Catalogue,
+    is_exercise: fn(&str) -> bool,
 ) -> Option<&'static Executable> {
     let (command, rest) = args.split_first()?;
     let inputs =
         args.iter().zip(rest).filter(|(before, _)| !OUTPUT_OPTIONS.iter().any(|it| before == it));
     let has = |kind| inputs.clone().any(|(_, arg)| InputFileFormat::of(arg.as_ref()) == kind);
     match command.to_str()? {
-        "help" => sibling_for(rest.get(..1)?, catalogue),
+        "help" => sibling_for(rest.get(..1)?, catalogue, is_exercise),
         "judge" if has(InputFileFormat::Trace) => None,
         "replay" if has(InputFileFormat::Drive) => Some(&TEST),
         "run" | "check" | "sweep" | "explain" if rest.iter().any(is_python) => Some(&PYTHON),
         "replay" if inputs.clone().any(|(_, arg)| is_python_trace(arg)) => Some(&PYTHON),
+        "grade" => {
+            let is_assignment = |arg: &str| arg.ends_with(".toml") && !is_exercise(arg);
+            let is_for_python = |arg| is_python(arg) || arg.to_str().is_some_and(is_assignment);
+            rest.iter().any(is_for_python).then_some(&PYTHON)
+        }
         "up" => is_store(rest, &catalogue()).then_some(&STORE),
         command => {
             [&TEST, &STORE, &PYTHON].into_iter().find(|sibling| sibling.has_command(command))

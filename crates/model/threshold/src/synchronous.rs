@@ -87,6 +87,10 @@ impl<T: ThresholdRounds> Rounds for Synchronous<T> {
     ) -> Option<Value> {
         let scope = Scope::new(view.group, view.config, view);
         let (step, king) = Self::step_and_king(round, view.group, &scope);
+        if T::SCHEDULE.king.is_some() && round > T::SCHEDULE.prologue {
+            let phase = || if T::rotates_king(&scope) { T::SCHEDULE.locate(round).0 } else { 0 };
+            view.computed("king", || format!("{}", self::king(phase(), view.group, view.config)));
+        }
         let once = |message| (message, Count::of(1));
         let received = match king {
             Some(king) => Tally::new(inbox.from(king).into_iter().map(once)),

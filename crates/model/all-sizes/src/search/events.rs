@@ -291,6 +291,8 @@ impl<'a> Builder<'a> {
             let is_trigger = Self::trigger(rule).is_some_and(|it| it.0 == message)
                 && from.counted.contains(&message);
             let most = senders(message, &[false, true]) + self.counters.traitors();
+            // A trigger that nobody can have sent makes a false inequality, which drops the case.
+            atoms.extend(Some(at_least(&most, is_trigger)).filter(|it| it.0.0.is_empty()));
             atoms.extend([at_least(&count, is_trigger), at_most(count, most)]);
         }
         // If the message is counted, its count already says that somebody has sent it.

@@ -22,6 +22,8 @@ const LAST_ROWS: usize = 60;
 /// The number of rows that an abridged diagram keeps before the first event that shows a violation,
 /// unless the diagram would then exceed `ROWS_MAX` rows.
 const ROWS_BEFORE: usize = 5;
+/// The number of rows that a very long violating run keeps after its last fault or witness.
+const ROWS_AFTER: usize = 18;
 const PARTITION_CAPTION_MAX: usize = 240;
 
 /// One row of the diagram: simultaneous steps that have the same description.
@@ -85,7 +87,8 @@ impl<'a> TextDiagram<'a, '_> {
     pub(super) fn draw_timed(mut self) -> Vec<StyledLine> {
         self.time_label = "ms".to_string();
         self.header_rows();
-        let rows = rows(self.scene);
+        let mut rows = rows(self.scene);
+        let rest = rows.split_off(self.rows_that_matter(&rows));
         let clock = TimeFormat::from_header(&self.scene.trace.header)
             .for_run_length(self.scene.last_event_time());
         let omitted_rows = self.omitted_rows(&rows);
@@ -103,14 +106,30 @@ impl<'a> TextDiagram<'a, '_> {
                 self.lines.truncate(drawn);
             }
             if at + 1 == omitted_rows.end {
-                self.note_omitted(&rows[omitted_rows.clone()], clock);
+                self.note_omitted("Left out", &rows[omitted_rows.clone()], clock);
                 last = None;
             }
         }
+        self.note_omitted("And so on", &rest, clock);
         self.final_row(clock);
         self.lines.push(StyledLine::default());
         self.legend();
         self.lines
+    }
+
+    /// Returns the number of rows to draw. A very long violating run, such as a livelock, ends soon
+    /// after its last witness, crash or restart.
+    fn rows_that_matter(&self, rows: &[DiagramRow<'a>]) -> usize {
+        let matters = |row: &DiagramRow<'a>| {
+            row.steps.iter().flat_map(|step| &step.events).any(|(at, event)| {
+                let is_fault =
+                    matches!(event.kind, EventKind::Crash { .. } | EventKind::Restart { .. });
+                is_fault || self.scene.witnesses.contains(at)
+            })
+        };
+        let is_long = rows.len() > ROWS_MAX && !self.scene.witnesses.is_empty();
+        let last = rows.iter().rposition(matters).filter(|_| is_long);
+        last.map_or(rows.len(), |last| rows.len().min(last + 1 + ROWS_AFTER))
     }
 
     /// Returns the range of rows to omit: the beginning of a violating run, or a part before the
@@ -391,7 +410,7 @@ impl<'a> TextDiagram<'a, '_> {
     }
 
     /// Appends a summary of the rows omitted from a long run.
-    fn note_omitted(&mut self, rows: &[DiagramRow<'a>], clock: TimeFormat) {
+    fn note_omitted(&mut self, opening: &str, rows: &[DiagramRow<'a>], clock: TimeFormat) {
         let steps = rows.iter().flat_map(|row| &row.steps);
         let sends = |what: &EventKind| matches!(what, EventKind::Send { .. });
         let events = || steps.clone().flat_map(|step| &step.events).map(|(_, event)| event);
@@ -399,7 +418,7 @@ impl<'a> TextDiagram<'a, '_> {
         let outputs = steps.clone().flat_map(AtomicStep::outputs).count();
         let (Some(first), Some(last)) = (rows.first(), rows.last()) else { return };
         let mut what = format!(
-            "Left out, from {} to {}: {}, {} sent",
+            "{opening}, from {} to {}: {}, {} sent",
             clock.duration(first.steps[0].time),
             clock.duration(last.steps[0].time),
             describe::counted(steps.clone().count() as u64, "step"),

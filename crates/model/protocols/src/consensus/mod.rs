@@ -16,5 +16,6 @@ pub mod phase_king_3f;
 pub mod ripple;
 pub mod turpin_coan;
 pub mod wait_for_all;
+pub mod wait_for_all_asynchronous;
 
 pub use early_stopping::early_deciding;

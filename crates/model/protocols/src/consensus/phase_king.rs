@@ -139,7 +139,7 @@ impl ThresholdRounds for PhaseKingProcess {
             bound: Bound::QUARTER,
             rounds: "2(f+1)",
             messages: "(f+1)(n^2-1)",
-            special: Some("king"),
+            special: Some("first king"),
             mutants: MUTANTS.to_vec(),
             rules: RULES.to_vec(),
             claims: claims(),

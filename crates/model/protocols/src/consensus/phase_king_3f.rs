@@ -278,7 +278,7 @@ impl ThresholdRounds for PhaseKing3fProcess {
             bound: Bound::THIRD,
             rounds: "3(f+1)",
             messages: "(f+1)(n-1)(2n+1)",
-            special: Some("king"),
+            special: Some("first king"),
             mutants: MUTANTS.to_vec(),
             rules: RULES.to_vec(),
             claims: claims(),

@@ -159,7 +159,7 @@ impl<C: ThresholdRounds> ThresholdRounds for MultivaluedConsensus<C> {
             bound: Bound::THIRD,
             rounds: "2 + 3(f+1)",
             messages: "2n(n-1) + (f+1)(n-1)(2n+1)",
-            special: Some("king"),
+            special: Some("first king"),
             mutants: MUTANTS.to_vec(),
             rules: [RULES.to_vec(), C::describe().rules].concat(),
             claims: claims(),

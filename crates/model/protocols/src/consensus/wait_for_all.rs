@@ -110,7 +110,7 @@ impl ThresholdRounds for WaitForAllProcess {
     }
 }
 
-const RULE: Parameter = Parameter {
+pub(super) const RULE: Parameter = Parameter {
     key: "rule",
     values: &["min", "majority"],
     text: "what to decide of the n values: the smallest, or the strict majority and else ⊥",

@@ -23,8 +23,8 @@ const BYTES_MAX: u64 = 256 << 20;
 /// The deepest nesting of a file that is read. Reading and checking it take that much stack.
 const DEPTH_MAX: i32 = 600;
 
-const UNCOMPARED: &str = "This program does not have the protocol, so the automaton in the \
-    certificate was not compared with its code.";
+const UNCOMPARED: &str = "The protocol is not in this program's catalogue, so the automaton in \
+    the certificate was not compared with any code.";
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -124,6 +124,8 @@ fn verify_text(catalogue: &Catalogue, text: &str, format: OutputFormat) -> Resul
     let (names, checked) =
         (theorem.requirements.join(", "), plural(refutations as u128, "refutation"));
     let caveat = if is_compared { "The automaton is that of the code." } else { UNCOMPARED };
+    // Anybody can write any name into a certificate, so an unknown one is not repeated.
+    let code = if is_compared { code.to_string() } else { "an automaton of unknown origin".into() };
     Ok(format!(
         "verified: {names} for {} ({code}; {faults} faults{extras}); checked {checked}\n{caveat}\n",
         theorem.sizes

@@ -30,7 +30,7 @@ pub(crate) fn command(catalogue: &Catalogue, args: &ErrataArgs) -> Result<u8, Co
     let output = args.output();
     trace_files::check_outputs(&output, &[])?;
     let comparison = ErratumComparison::run(catalogue, erratum, case, &args.budget)?;
-    trace_files::write_outputs(&comparison.published, &output)?;
+    trace_files::write_outputs(&comparison.published, &output, &Default::default())?;
     print(&match args.format {
         OutputFormat::Json => format!("{}\n", comparison.json()),
         OutputFormat::Text => comparison.text(&output, colour()),

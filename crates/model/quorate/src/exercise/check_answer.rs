@@ -2,9 +2,11 @@
 
 use quorate_catalogue::Catalogue;
 
-use super::grading::{ExerciseGrade, grade, parse_processes};
+use super::grading::{ExerciseGrade, grade};
 use super::possible_traitors::suspects;
-use super::run_diff::{TraceWithArguments, added_options, execute, split};
+use super::run_diff::{
+    TraceWithArguments, added_options, execute, is_same_size, parse_processes, split,
+};
 use super::solution;
 use super::toml_format::{ExerciseGoal, ExerciseTask};
 use quorate_cli::command_error::CommandError;
@@ -39,8 +41,12 @@ pub(super) fn check(
         .into_iter()
         .skip_while(|argument| argument == "quorate" || argument == "run")
         .collect();
-    let (base, changed) =
-        (execute(catalogue, &split(&task.run)?)?, execute(catalogue, &arguments)?);
+    let base = execute(catalogue, &split(&task.run)?)?;
+    // A handed-in answer must not start a run of any size.
+    if !is_same_size(&base, &arguments)? {
+        return Ok(ExerciseGrade::new(false, format!("begin with: quorate run {}", task.run)));
+    }
+    let changed = execute(catalogue, &arguments)?;
     if let Some(text) = forbidden_change(task, &base, &changed) {
         return Ok(ExerciseGrade::new(false, text));
     }

@@ -3,7 +3,6 @@
 use quorate_trace::{Event, EventKind, Trace};
 
 use super::toml_format::ExerciseGoal;
-use quorate_cli::command_error::CommandError;
 
 /// The maximum number of steps for which a message may stay undelivered in a student's run that
 /// keeps all processes undecided.
@@ -73,13 +72,4 @@ fn grade_undecided(events: &[Event], steps: u32) -> ExerciseGrade {
         }
     }
     ExerciseGrade::new(false, format!("the run ends after {step} of {steps} steps"))
-}
-
-/// Parses process names such as `p1` into their numbers.
-pub(super) fn parse_processes(names: &[String]) -> Result<Vec<u16>, CommandError> {
-    let read = |name: &String| {
-        let number = name.trim().strip_prefix('p').and_then(|number| number.parse::<u16>().ok());
-        number.ok_or_else(|| CommandError::file(format!("{name:?} is not a process: write p1")))
-    };
-    names.iter().map(read).collect()
 }

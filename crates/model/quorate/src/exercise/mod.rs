@@ -3,33 +3,28 @@
 
 mod check_answer;
 mod grading;
+mod handed_in;
 mod possible_traitors;
 mod run_diff;
+mod scene;
 mod solution;
 mod toml_format;
 mod worksheet;
 
-use std::path::{Path, PathBuf};
-
 use clap::Args;
 use quorate_catalogue::Catalogue;
-use quorate_trace::{Header, Trace};
+
 use serde_json::{Value as Json, json};
 
 use self::grading::ExerciseGrade;
+pub(crate) use self::handed_in::{GradeArgs, grade, is_exercise};
+pub(crate) use self::scene::Scene;
 use self::toml_format::StudentExercise;
-use crate::report::trace_files;
+pub(crate) use self::toml_format::{names, read};
+
 use quorate_cli::command_error::{CommandError, exit};
 use quorate_cli::output::OutputFormat;
 use quorate_cli::output::print;
-
-/// The maximum size, in bytes, of an SVG diagram in an exported exercise page. A larger one is
-/// replaced by a pointer to `quorate lab`.
-const PICTURE_MAX: usize = 70_000;
-
-/// The heading of the index page that `exercise --write` generates.
-const INDEX: &str = "# Stories and exercises\n\nWritten by `quorate exercise --write FOLDER`. \
-    `quorate lab` has the same stories to step through.\n\n";
 
 /// The options of the `exercise` command, which poses tasks to students and checks their answers.
 #[derive(Args, Debug)]
@@ -43,9 +38,9 @@ pub(crate) struct ExerciseArgs {
     /// Print the solution too
     #[arg(long, conflicts_with = "answer")]
     solution: bool,
-    /// Write the exercises into this folder: each as Markdown, and its runs as SVG
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["answer", "solution"])]
-    write: Option<PathBuf>,
+    /// The name of the student, which selects the variant of the task
+    #[arg(long, value_name = "NAME")]
+    student: Option<String>,
     /// Output format
     #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
     format: OutputFormat,
@@ -53,15 +48,11 @@ pub(crate) struct ExerciseArgs {
 
 /// Lists exercises, prints one, or checks an answer: the exit code is 1 if it is wrong.
 pub(crate) fn exercise(catalogue: &Catalogue, args: &ExerciseArgs) -> Result<u8, CommandError> {
-    if let Some(folder) = &args.write {
-        print(&write(catalogue, args.subject.as_deref(), folder)?)?;
-        return Ok(exit::AS_EXPECTED);
-    }
     let Some(subject) = &args.subject else {
         print(&list(args.format)?)?;
         return Ok(exit::AS_EXPECTED);
     };
-    let exercise = toml_format::read(subject)?;
+    let exercise = read(subject, args.student.as_deref())?;
     if let Some(answer) = &args.answer {
         let ExerciseGrade { solved, text } =
             check_answer::check(catalogue, &exercise.task, answer)?;
@@ -74,7 +65,7 @@ pub(crate) fn exercise(catalogue: &Catalogue, args: &ExerciseArgs) -> Result<u8,
         return Ok(if solved { exit::AS_EXPECTED } else { exit::NOT_AS_EXPECTED });
     }
     print(&match (args.format, args.solution) {
-        (OutputFormat::Text, solved) => sheet(catalogue, subject, solved)?,
+        (OutputFormat::Text, solved) => sheet(catalogue, subject, &exercise, solved)?,
         (OutputFormat::Json, false) => {
             format!("{}\n", worksheet::json(catalogue, subject, &exercise)?)
         }
@@ -85,67 +76,44 @@ pub(crate) fn exercise(catalogue: &Catalogue, args: &ExerciseArgs) -> Result<u8,
     Ok(exit::AS_EXPECTED)
 }
 
-/// Returns the TOML source of an exercise, after validating it.
+/// Returns the TOML source of an exercise for the lab, with its solution only if `solved`.
+///
+/// It is `None` if even the task's run would give the answer away.
 #[cfg(feature = "lab")]
-pub(crate) fn text(subject: &str) -> Result<String, CommandError> {
-    toml_format::read(subject)?;
-    toml_format::text(subject)
+pub(crate) fn source(subject: &str, solved: bool) -> Result<Option<String>, CommandError> {
+    let is_secret = !read(subject, None)?.task.seen.is_empty();
+    let text = toml_format::text(subject)?;
+    if solved || is_secret {
+        return Ok(solved.then_some(text));
+    }
+    let mut table: toml::Table = text.parse().unwrap_or_default();
+    if let Some(toml::Value::Table(task)) = table.get_mut("task") {
+        task.retain(|key, _| key != "solution" && key != "lesson");
+    }
+    // A variant may hold a part of the solution, which nothing uses any more.
+    let rest = table.to_string();
+    if let Some(toml::Value::Table(variants)) = table.get_mut("variants") {
+        variants.retain(|key, _| rest.contains(&format!("{{{key}}}")));
+    }
+    Ok(Some(table.to_string()))
 }
+
+#[cfg(feature = "lab")]
+pub(crate) use self::worksheet::json as lab_json;
 
 /// Renders an exercise as Markdown, with its solution if `solved`.
 pub(crate) fn sheet(
     catalogue: &Catalogue,
     subject: &str,
+    exercise: &StudentExercise,
     solved: bool,
 ) -> Result<String, CommandError> {
-    let exercise = toml_format::read(subject)?;
-    let draw = &mut |trace: &Trace| Ok(worksheet::diagram(trace));
-    let mut text = worksheet::markdown(catalogue, subject, &exercise, draw)?;
+    let mut text = worksheet::markdown(catalogue, subject, exercise)?;
     if solved {
         let solution = solution::solve(catalogue, &exercise.task)?;
         text.push_str(&solution.markdown(&exercise.task.lesson));
     }
     Ok(text)
-}
-
-/// Writes one exercise, or all, as Markdown and SVG files. Returns a summary line.
-fn write(
-    catalogue: &Catalogue,
-    subject: Option<&str>,
-    folder: &Path,
-) -> Result<String, CommandError> {
-    let path = folder.display();
-    std::fs::create_dir_all(folder)
-        .map_err(|error| CommandError::file(format!("{path} cannot be created: {error}")))?;
-    let all = match subject {
-        Some(subject) => vec![(subject, toml_format::read(subject)?)],
-        None => toml_format::all()?,
-    };
-    let (mut index, mut count) = (String::from(INDEX), 0);
-    for (subject, exercise) in &all {
-        let name = Path::new(subject).file_stem().unwrap_or_default().to_string_lossy();
-        let mut pictures = 0;
-        let draw = &mut |trace: &Trace| {
-            let picture = quorate_diagram::svg(trace);
-            if picture.len() > PICTURE_MAX {
-                return Ok(format!("This run is long: see it with `quorate lab {subject}`.\n"));
-            }
-            pictures += 1;
-            let file = format!("{name}-{pictures}.svg");
-            trace_files::write(&folder.join(&file), picture.as_bytes())?;
-            let Header { protocol, n, .. } = &trace.header;
-            Ok(format!("![A run of {protocol} with {n} processes]({file})\n"))
-        };
-        let text = worksheet::markdown(catalogue, subject, exercise, draw)?;
-        trace_files::write(&folder.join(format!("{name}.md")), text.as_bytes())?;
-        index += &format!("- [{}]({name}.md)\n", exercise.title);
-        count += 1 + pictures;
-    }
-    if subject.is_none() {
-        trace_files::write(&folder.join("README.md"), index.as_bytes())?;
-        count += 1;
-    }
-    Ok(format!("wrote {count} files to {path}\n"))
 }
 
 fn list(format: OutputFormat) -> Result<String, CommandError> {
@@ -205,10 +173,23 @@ mod tests {
         }
     }
 
+    /// The official solution must be an answer that is accepted, under the rules of its task.
+    #[test]
+    fn a_written_solution_is_accepted_in_every_variant() {
+        for name in super::names() {
+            for student in ["ann", "bob", "carol", "dan", "eve", "fay"] {
+                let task = super::read(name, Some(student)).expect(name).task;
+                let Some(solution) = &task.solution else { continue };
+                let grade = check(Catalogue::known(), &task, solution).expect(name);
+                assert!(grade.solved, "{name} for {student}: {}", grade.text);
+            }
+        }
+    }
+
     #[test]
     fn answer_may_add_only_permitted_options() {
         let catalogue = Catalogue::known();
-        let exercise = super::toml_format::read("three-generals").expect("it is built in");
+        let exercise = super::read("three-generals", None).expect("it is built in");
         let submit = |answer: &str| check(catalogue, &exercise.task, answer).expect(answer);
         let given = "quorate run om -n 3 -f 1 --inputs attack";
         assert!(submit(&format!("{given} --lie p2@2:p1=retreat")).solved);

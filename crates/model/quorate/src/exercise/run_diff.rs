@@ -23,15 +23,28 @@ pub(super) fn split(line: &str) -> Result<Vec<String>, CommandError> {
     shlex::split(line).ok_or_else(open)
 }
 
+fn read(arguments: &[String]) -> Result<RunArgs, CommandError> {
+    let line = ["run"].into_iter().chain(arguments.iter().map(String::as_str));
+    read_options(line).map_err(|error| CommandError::usage(error.to_string()))
+}
+
+/// Returns true unless the arguments ask for another group or length than `base` has.
+pub(super) fn is_same_size(
+    base: &TraceWithArguments,
+    arguments: &[String],
+) -> Result<bool, CommandError> {
+    let (asked, header) = (read(arguments)?.question, &base.trace.header);
+    Ok(asked.n.is_none_or(|n| n == i64::from(header.n))
+        && asked.f.is_none_or(|f| f == i64::from(header.f))
+        && asked.rounds.is_none_or(|rounds| rounds == header.rounds)
+        && (asked.until.is_none() || base.args.until.is_some()))
+}
+
 /// Executes the run given by the arguments that follow `quorate run`.
 pub(super) fn execute(
     catalogue: &Catalogue,
     arguments: &[String],
 ) -> Result<TraceWithArguments, CommandError> {
-    let read = |arguments: &[String]| {
-        let line = ["run"].into_iter().chain(arguments.iter().map(String::as_str));
-        read_options::<RunArgs>(line).map_err(|error| CommandError::usage(error.to_string()))
-    };
     let report = commands::run(catalogue, &read(arguments)?)?.report;
     let all = split(&report.reproduce)?;
     let arguments: Vec<String> = all.into_iter().skip(2).collect();
@@ -81,4 +94,13 @@ fn take_fault_options(args: &mut Question) -> Vec<(&'static str, Vec<String>)> {
     .into_iter()
     .map(|(name, all)| (name, mem::take(all)))
     .collect()
+}
+
+/// Parses process names such as `p1` into their numbers.
+pub(super) fn parse_processes(names: &[String]) -> Result<Vec<u16>, CommandError> {
+    let read = |name: &String| {
+        let number = name.trim().strip_prefix('p').and_then(|number| number.parse::<u16>().ok());
+        number.ok_or_else(|| CommandError::file(format!("{name:?} is not a process: write p1")))
+    };
+    names.iter().map(read).collect()
 }

@@ -6,9 +6,9 @@ use quorate_catalogue::Catalogue;
 use quorate_trace::{EventKind, Trace};
 use serde_json::{Value as Json, json};
 
-use super::grading::{grade, parse_processes};
+use super::grading::grade;
 use super::possible_traitors::suspects;
-use super::run_diff::{TraceWithArguments, execute, split};
+use super::run_diff::{TraceWithArguments, execute, parse_processes, split};
 use super::toml_format::{ExerciseGoal, ExerciseTask};
 use super::worksheet::{diagram, fenced};
 use crate::commands;
@@ -63,15 +63,19 @@ pub(super) fn solve(
         read_options::<CheckArgs>(line).map_err(|error| CommandError::file(error.to_string()))?;
     let report = commands::check(catalogue, &args)?.report;
     let quoted: Vec<String> = arguments.iter().map(|argument| quoted(argument)).collect();
-    let command = format!("quorate check {}", quoted.join(" "));
+    let mut command = format!("quorate check {}", quoted.join(" "));
     let brief = OutputArgs { quiet: true, ..OutputArgs::default() };
     let headline = match task.undecided {
         Some(_) => report.notes.join("\n"),
         None => report.text(&brief, false).trim_end().to_owned(),
     };
     let is_proof = report.verdict == Verdict::Proved;
-    let runs =
+    let runs: Vec<ExerciseSolutionRun> =
         run_of_report(catalogue, &report).transpose()?.into_iter().filter(|_| !is_proof).collect();
+    // A solution is given as the run that `--answer` accepts, where arguments can express it.
+    if let Some(line) = report.this_run.filter(|_| runs.iter().any(|it| !it.arguments.is_empty())) {
+        command = line;
+    }
     Ok(ExerciseSolution { is_proof, headline, runs, command })
 }
 

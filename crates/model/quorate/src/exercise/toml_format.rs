@@ -1,6 +1,10 @@
 //! The TOML format of exercises: one exercise per file, with an optional introductory story.
 
-use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+use super::scene::Scene;
 
 use quorate_cli::command_error::{CommandError, hint};
 
@@ -8,7 +12,7 @@ use quorate_cli::command_error::{CommandError, hint};
 const ALL: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/exercises.rs"));
 
 /// An exercise for students: an introductory story and a task.
-#[derive(Clone, Debug, Deserialize, Serialize)]
+#[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct StudentExercise {
     pub(crate) title: String,
@@ -17,51 +21,47 @@ pub(crate) struct StudentExercise {
     pub(crate) lesson: u16,
     /// The exercise's introduction, as scenes that each show a run.
     #[serde(default)]
-    pub(crate) story: Vec<ExerciseStoryScene>,
+    pub(crate) story: Vec<Scene>,
+    /// The choices for each `{KEY}` in the file. The student's name selects one position, and the
+    /// choices at that position are used for all keys.
+    #[serde(default)]
+    pub(crate) variants: BTreeMap<String, Vec<String>>,
     pub(crate) task: ExerciseTask,
 }
 
-/// One scene of an exercise's introductory story: a prefix of a run, with a few sentences of text.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct ExerciseStoryScene {
-    /// The arguments of `quorate run` for the scene's run.
-    pub(crate) run: String,
-    /// The round, or the time in milliseconds, up to which the run is shown. By default, all of it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) at: Option<f64>,
-    pub(crate) text: String,
-}
-
 /// The task of an exercise. Exactly one of `require`, `undecided` and `seen` specifies its goal.
-#[derive(Clone, Debug, Deserialize, Serialize)]
+#[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ExerciseTask {
     pub(crate) text: String,
     /// The arguments of `quorate run` for the base run that the student modifies.
     pub(crate) run: String,
     /// The requirement that the student must violate.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) require: Option<String>,
     /// The number of steps for which the student must keep all processes undecided, without
     /// delaying any message for long.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) undecided: Option<u32>,
     /// The processes from whose received messages alone the student must identify the traitor.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default)]
     pub(crate) seen: Vec<String>,
     /// The names of the command-line options that the student may add to the base run.
     #[serde(default, rename = "with")]
     pub(crate) options: Vec<String>,
     /// The maximum number of command-line options that the student may add to the base run.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) changes: Option<usize>,
     /// The arguments of a run that solves the exercise, for exercises whose solution the model
     /// checker cannot find.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) solution: Option<String>,
     /// The text, shown with the solution, that says what the exercise teaches.
+    #[serde(default)]
     pub(crate) lesson: String,
+    /// What `quorate grade` gives for a solution.
+    #[serde(default = "one_point")]
+    pub(crate) points: u32,
+}
+
+fn one_point() -> u32 {
+    1
 }
 
 /// The goal of an exercise.
@@ -108,12 +108,38 @@ pub(crate) fn text(subject: &str) -> Result<String, CommandError> {
     }
 }
 
-/// Parses and validates a built-in exercise or an exercise file.
-pub(crate) fn read(subject: &str) -> Result<StudentExercise, CommandError> {
-    let text = text(subject)?;
+/// Returns the names of the built-in exercises.
+pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+    ALL.iter().map(|(name, _)| *name)
+}
+
+/// Returns the number of a student's variant: FNV-1a of the name in lower case, or 0 without one.
+/// It must never change, since links that were handed in depend on it.
+fn variant_of(student: Option<&str>) -> usize {
+    let Some(student) = student else { return 0 };
+    let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+    (student.trim().to_lowercase().bytes().fold(0x811c_9dc5, step) >> 8) as usize
+}
+
+/// Parses and validates a built-in exercise or an exercise file, in the variant of `student`.
+pub(crate) fn read(subject: &str, student: Option<&str>) -> Result<StudentExercise, CommandError> {
     let in_file = |what: String| CommandError::file(format!("{subject}: {what}"));
-    let exercise: StudentExercise =
-        toml::from_str(&text).map_err(|error| in_file(error.to_string().trim_end().into()))?;
+    let parse = |text: &str| {
+        let exercise = toml::from_str::<StudentExercise>(text);
+        exercise.map_err(|error| in_file(error.to_string().trim_end().into()))
+    };
+    let mut text = text(subject)?;
+    let variants = parse(&text)?.variants;
+    let count = variants.values().next().map_or(1, Vec::len);
+    for (key, choices) in &variants {
+        if choices.len() != count || count == 0 {
+            return Err(in_file(
+                "all variants need the same number of choices, at least one".into(),
+            ));
+        }
+        text = text.replace(&format!("{{{key}}}"), &choices[variant_of(student) % count]);
+    }
+    let exercise = parse(&text)?;
     exercise.task.goal().map_err(|failure| in_file(failure.text))?;
     Ok(exercise)
 }
@@ -122,7 +148,7 @@ pub(crate) fn read(subject: &str) -> Result<StudentExercise, CommandError> {
 pub(crate) fn all() -> Result<Vec<(&'static str, StudentExercise)>, CommandError> {
     let mut all = Vec::new();
     for (name, _) in ALL {
-        all.push((*name, read(name)?));
+        all.push((*name, read(name, None)?));
     }
     all.sort_by_key(|(name, exercise)| (exercise.lesson, *name));
     Ok(all)

@@ -8,25 +8,22 @@ use quorate_diagram::TextOptions;
 use quorate_trace::Trace;
 use serde_json::{Value as Json, json};
 
-use super::grading::parse_processes;
 use super::possible_traitors::{ReceivedMessage, received_by};
-use super::run_diff::{execute, split};
+use super::run_diff::{execute, parse_processes, split};
+use super::scene::Scene;
 use super::toml_format::{ExerciseGoal, ExerciseTask, StudentExercise};
 use quorate_cli::command_error::CommandError;
-use quorate_cli::text::{TICKS_PER_MS, wrapped};
+use quorate_cli::text::wrapped;
 
-/// Renders an exercise's introductory story and task as Markdown. `draw` renders the diagram of a
-/// run.
+/// Renders an exercise's introductory story and task as Markdown.
 pub(super) fn markdown(
     catalogue: &Catalogue,
     name: &str,
     exercise: &StudentExercise,
-    draw: &mut dyn FnMut(&Trace) -> Result<String, CommandError>,
 ) -> Result<String, CommandError> {
     let mut out = format!("# {}\n", exercise.title);
     for scene in &exercise.story {
-        let run = execute(catalogue, &split(&scene.run)?)?;
-        let picture = draw(&truncate_trace(run.trace, scene.at))?;
+        let picture: String = scene.traces(catalogue)?.iter().map(diagram).collect();
         let _ = write!(out, "\n{}\n\n{picture}", wrapped(&scene.text, ""));
     }
     let task = &exercise.task;
@@ -37,7 +34,7 @@ pub(super) fn markdown(
         }
         // The story's last scene already shows this run.
         _ if exercise.story.last().is_some_and(|last| last.run == task.run) => {}
-        _ => out.push_str(&draw(&execute(catalogue, &split(&task.run)?)?.trace)?),
+        _ => out.push_str(&diagram(&execute(catalogue, &split(&task.run)?)?.trace)),
     }
     let _ = write!(out, "\n{}\n", answer_instructions(name, task)?);
     Ok(out)
@@ -49,7 +46,7 @@ fn answer_instructions(name: &str, task: &ExerciseTask) -> Result<String, Comman
         let text = "Name everybody who can have lied. Check it:";
         return Ok(format!(
             "{text}\n\n{}",
-            fenced(&format!("quorate exercise {name} --answer p2"))
+            fenced(&format!("quorate exercise {name} --answer NAME,..."))
         ));
     }
     let options: Vec<String> = task.options.iter().map(|name| format!("`--{name}`")).collect();
@@ -61,22 +58,6 @@ fn answer_instructions(name: &str, task: &ExerciseTask) -> Result<String, Comman
     );
     let run = fenced(&format!("quorate run {}", task.run));
     Ok(format!("{}\n\n{run}\n\n{}", wrapped(&begin, ""), wrapped(&end, "")))
-}
-
-/// Truncates a trace after a round or a time in milliseconds.
-fn truncate_trace(mut trace: Trace, until: Option<f64>) -> Trace {
-    let Some(until) = until else { return trace };
-    let ticks = (until * TICKS_PER_MS as f64) as u64;
-    trace.events.retain(|event| match event.at {
-        Some(at) => at <= ticks,
-        None => f64::from(event.round) <= until,
-    });
-    if let Some(time) = &mut trace.header.time {
-        time.end_time = time.end_time.min(ticks);
-    }
-    // The verdicts are not yet known at this point of the run.
-    trace.footer.requirements.clear();
-    trace
 }
 
 /// Renders the space-time diagram of a run as a fenced text block.
@@ -117,19 +98,16 @@ fn table(all: &[ReceivedMessage], observers: &[String]) -> String {
 
 /// Renders an exercise's story and task as JSON for the interactive web page, omitting a run that
 /// would reveal the answer.
-pub(super) fn json(
+pub(crate) fn json(
     catalogue: &Catalogue,
     name: &str,
     exercise: &StudentExercise,
 ) -> Result<Json, CommandError> {
-    let mut story = Vec::new();
-    for scene in &exercise.story {
-        story.push(json!({"run": split(&scene.run)?, "at": scene.at, "text": scene.text.trim()}));
-    }
+    let story = exercise.story.iter().map(Scene::json).collect::<Result<Vec<_>, _>>()?;
     let task = &exercise.task;
     let mut task_json = json!({
         "text": task.text.trim(), "lesson": task.lesson.trim(), "options": task.options,
-        "changes": task.changes,
+        "changes": task.changes, "has_variants": !exercise.variants.is_empty(),
     });
     match task.goal()? {
         ExerciseGoal::Traitor(observers) => {

@@ -52,6 +52,8 @@ struct SolvabilityAdvice {
     core: &'static ProblemSpec,
     theorem: Option<ImpossibilityTheorem>,
     protocols: Vec<(ProtocolDescriptor, Option<Cost>)>,
+    /// The protocols that would apply if messages were signed.
+    with_signatures: Vec<&'static str>,
 }
 
 /// Returns, as text or JSON, the protocols that solve each problem in the given model, or the
@@ -140,7 +142,14 @@ fn advice_for(
         let cost = cost.map(|cost| (cost.rounds, cost.messages));
         (cost.is_none(), cost, descriptor.name)
     });
-    SolvabilityAdvice { core, theorem: impossible(core.problem, terms, signed), protocols }
+    let signing = catalogue.descriptors().filter(|it| it.signed && core.is_solved_by(it, terms));
+    let with_signatures = signing.map(|it| it.name).collect();
+    SolvabilityAdvice {
+        core,
+        theorem: impossible(core.problem, terms, signed),
+        protocols,
+        with_signatures,
+    }
 }
 
 /// Returns the cost of a fault-free run with alternating binary inputs.
@@ -198,7 +207,7 @@ fn text(args: &AdviseArgs, terms: SystemAssumptions, advice: &[SolvabilityAdvice
     let (faults, timing) = (terms.faults.name(), terms.timing.name());
     let timing = if terms.timing == Timing::Partial { "partially synchronous" } else { timing };
     let mut out = format!("n = {n}, f = {f}, {faults} faults{signed}, {timing}\n");
-    for SolvabilityAdvice { core, theorem, protocols } in advice {
+    for SolvabilityAdvice { core, theorem, protocols, with_signatures } in advice {
         let _ = writeln!(out, "\n{}", core.title);
         if let Some(theorem) = theorem {
             let only =
@@ -210,7 +219,10 @@ fn text(args: &AdviseArgs, terms: SystemAssumptions, advice: &[SolvabilityAdvice
         for (descriptor, cost) in protocols {
             let _ = writeln!(out, "{}", protocol_line(descriptor, *cost));
         }
-        if protocols.is_empty() && theorem.is_none_or(|theorem| theorem.deterministic) {
+        if protocols.is_empty() && !with_signatures.is_empty() {
+            let _ =
+                writeln!(out, "  with signed messages (--signed): {}", with_signatures.join(", "));
+        } else if protocols.is_empty() && theorem.is_none_or(|theorem| theorem.deterministic) {
             let _ = writeln!(out, "  nothing in the catalogue solves it here");
         }
     }
@@ -246,7 +258,7 @@ fn protocol_line(descriptor: &ProtocolDescriptor, cost: Option<Cost>) -> String 
 fn json(args: &AdviseArgs, terms: SystemAssumptions, advice: &[SolvabilityAdvice]) -> Json {
     let problems: Vec<Json> = advice
         .iter()
-        .map(|SolvabilityAdvice { core, theorem, protocols }| {
+        .map(|SolvabilityAdvice { core, theorem, protocols, .. }| {
             let protocols: Vec<Json> = protocols
                 .iter()
                 .map(|(descriptor, cost)| {

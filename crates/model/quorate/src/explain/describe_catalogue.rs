@@ -203,15 +203,26 @@ fn sentence(clause: &str) -> String {
     first.chain(chars).chain(['.']).collect()
 }
 
-/// Lists the protocols that promise a requirement.
+/// Lists the protocols that promise a requirement, each with its bound. Problems may use one name
+/// for different requirements, so each wording has a list of its own.
 fn explain_claimants(catalogue: &Catalogue, requirement: &str, out: &mut String) {
-    let claims_it = |descriptor: &&ProtocolDescriptor| {
-        descriptor.claims.iter().any(|claim| claim.requirement == requirement && claim.is_promise())
-    };
-    let claimants: Vec<&str> =
-        catalogue.descriptors().filter(claims_it).map(|descriptor| descriptor.name).collect();
-    if !claimants.is_empty() {
-        let text = format!("Promised by {}.", claimants.join(", "));
+    let mut groups: Vec<((&str, &str), Vec<String>)> = Vec::new();
+    for descriptor in catalogue.descriptors() {
+        let clause = descriptor.requirements.iter().find(|it| it.name == requirement);
+        let claim =
+            descriptor.claims.iter().find(|it| it.requirement == requirement && it.is_promise());
+        let (Some(clause), Some(claim)) = (clause, claim) else { continue };
+        let (key, name) = (
+            (descriptor.problem, clause.text),
+            format!("{} ({})", descriptor.name, claim.within.text),
+        );
+        match groups.iter_mut().find(|(known, _)| *known == key) {
+            Some((_, names)) => names.push(name),
+            None => groups.push((key, vec![name])),
+        }
+    }
+    for ((problem, text), names) in groups {
+        let text = format!("In {problem}: {text}. Promised by {}.", names.join(", "));
         let _ = writeln!(out, "\n{}", wrapped(&text, "  "));
     }
 }

@@ -2,6 +2,6 @@
 
 pub(crate) mod advise;
 pub(crate) mod describe_catalogue;
-mod glossary;
+pub(crate) mod glossary;
 pub(crate) mod hybrid_faults;
 pub(crate) mod museum;

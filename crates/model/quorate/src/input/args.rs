@@ -27,6 +27,10 @@ pub(crate) struct RunArgs {
     /// The run is compared with runs that have no faults after that point.
     #[arg(long, help_heading = OUTPUT, conflicts_with = "next")]
     pub(crate) point_of_no_return: bool,
+    /// Names for p0, p1, ... in the options and the report: C,L1,L2
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',', help_heading = OUTPUT)]
+    pub(crate) names: Vec<String>,
+
     #[command(flatten)]
     pub(crate) output: OutputArgs,
 }
@@ -46,6 +50,10 @@ pub(crate) struct CheckArgs {
     pub(crate) memory: String,
     #[command(flatten)]
     pub(crate) files: SearchFileArgs,
+    /// Names for p0, p1, ... in the options and the report: C,L1,L2
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',', help_heading = OUTPUT)]
+    pub(crate) names: Vec<String>,
+
     #[command(flatten)]
     pub(crate) output: OutputArgs,
 }
@@ -54,8 +62,8 @@ impl CheckArgs {
     /// Returns the arguments of a search that uses all cores and writes no file.
     pub(crate) fn of(question: &Question) -> Self {
         let (question, memory) = (question.clone(), DEFAULT_MEMORY.into());
-        let (bounds, threads, files, output) = Default::default();
-        Self { question, bounds, threads, memory, files, output }
+        let (bounds, threads, files, names, output) = Default::default();
+        Self { question, bounds, threads, memory, files, names, output }
     }
 }
 

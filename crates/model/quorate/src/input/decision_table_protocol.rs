@@ -302,7 +302,17 @@ pub(crate) fn resolve_protocol(
     let file = match (protocol.as_str(), given) {
         (name, _) if name.ends_with(".json") => protocol.clone(),
         (NAME, Some((_, file))) => file.clone(),
-        _ => return find_protocol(catalogue, &protocol, asked.signed).cloned(),
+        _ => {
+            // A protocol that does not need its rounds has a form without them, and no mutants.
+            let is_untimed =
+                asked.timing.is_some_and(|it| it != quorate_kernel::Timing::Synchronous);
+            let entry = find_protocol(catalogue, &protocol, asked.signed)?;
+            let untimed = catalogue.find(&format!("{}-asynchronous", entry.descriptor.name));
+            return Ok(untimed
+                .filter(|_| is_untimed && asked.mutant.is_none())
+                .unwrap_or(entry)
+                .clone());
+        }
     };
     let loaded = load(Path::new(&file))?;
     let Question { model, n, f, uniform, k, early, .. } = loaded.question;

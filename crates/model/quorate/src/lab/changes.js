@@ -58,6 +58,13 @@ export function processFaults(run, at) {
       value: `${name}@${now}ms`,
       also: ["--restart", `${name}@${later}ms`],
     },
+    {
+      label: `${name} crashes, loses its last two writes, and restarts`,
+      option: "--crash",
+      value: `${name}@${now}ms/2`,
+      also: ["--restart", `${name}@${later}ms`],
+      isLossy: true,
+    },
     { label: `${name} pauses for 20 ms`, option: "--pause", value: `${name}${span}` },
     { label: `${name} is cut off for 20 ms`, option: "--partition", value: `${cut}${span}` },
     { label: "one bit of its state flips", option: "--flip", value: `${name}@${now}ms` },

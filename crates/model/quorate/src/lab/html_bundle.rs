@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 type JavaScriptModule<'s> = (&'s str, &'s str);
 
 /// The JavaScript modules of the interactive web page; each comes after those that it imports.
-const MODULES: [JavaScriptModule<'static>; 17] = [
+const MODULES: [JavaScriptModule<'static>; 20] = [
     ("dom", include_str!("dom.js")),
     ("words", include_str!("words.js")),
     ("engine", include_str!("engine.js")),
@@ -22,6 +22,9 @@ const MODULES: [JavaScriptModule<'static>; 17] = [
     ("error", include_str!("error.js")),
     ("gallery", include_str!("gallery.js")),
     ("group", include_str!("group.js")),
+    ("moment", include_str!("moment.js")),
+    ("network", include_str!("network.js")),
+    ("task", include_str!("task.js")),
     ("lesson", include_str!("lesson.js")),
     ("save", include_str!("save.js")),
     ("changes", include_str!("changes.js")),

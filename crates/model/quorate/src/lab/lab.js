@@ -5,8 +5,10 @@ import { NextEvents } from "./coming.js";
 import { PublishedError } from "./error.js";
 import { openGallery } from "./gallery.js";
 import { attach } from "./group.js";
-import { Lesson } from "./lesson.js";
+import { Lesson, setMode, showCourse } from "./lesson.js";
 import { Menu } from "./menu.js";
+import { Timeline } from "./moment.js";
+import { Network } from "./network.js";
 import { Picture } from "./picture.js";
 import { Program, errorText, given } from "./program.js";
 import * as question from "./question.js";
@@ -30,6 +32,7 @@ let step = 0;
 let why = null;
 let playing = 0;
 let isTableByRound = true;
+let network;
 
 const ask = (words, files) => waiting("Running", program, () => program.ask(words, files));
 const search = (words, text) =>
@@ -37,11 +40,12 @@ const search = (words, text) =>
 const picture = new Picture($("picture"), pick);
 const before = new Picture($("picture-before"), () => {});
 const change = (words, title) => make(words, { title, parent: current });
-const menu = new Menu(ask, change);
+const menu = new Menu(ask, change, () => lesson.allowed);
 const run = () => branches[current]?.run;
 const coming = new NextEvents((words) => program.ask(words), ({ option, value, text }) =>
   change(changed(run().words, option, value), run().named(text)));
-const lesson = new Lesson({ ask, search, make, add, start, run });
+const quick = (words) => program.ask(words);
+const lesson = new Lesson({ ask, quick, search, make, add, start, run, share, remember });
 const published = new PublishedError({ start, search, find, add, fill: question.fill, tell });
 
 // Runs `work`, and meanwhile shows the elapsed time and a button that stops the worker.
@@ -81,12 +85,12 @@ async function make(words, options) {
 }
 
 // Adds a run from the HTML page that the program wrote for it, and displays it.
-function add(html, { title, parent, asked, at, until, isFirst }) {
+function add(html, { title, parent, asked, at, isFirst }) {
   const made = new Run(html, question.names());
   if (isFirst) branches.length = 0;
   branches.push({ run: made, title, parent, asked: asked || made.words });
   const before = parent === undefined ? undefined : branches[parent].run;
-  open(branches.length - 1, at ?? (before ? made.parts(before) : made.until(until)));
+  open(branches.length - 1, at ?? (before ? made.parts(before) : made.steps.length));
   turn(made);
 }
 
@@ -107,6 +111,9 @@ function open(index, at) {
   if (playing) play();
   $("main").hidden = false;
   picture.draw(run());
+  const fields = question.fields(run().header.protocol).slice(0, 2);
+  network = new Network(new Timeline(run()), { names: run().names, show: fields });
+  $("network").replaceChildren(network.node);
   compare();
   question.chosen(run());
   isTableByRound = !run().isTimed;
@@ -219,6 +226,8 @@ function show() {
   const lit = new Set(broken.flatMap((judged) => shown.shown(judged)));
   picture.paint(shown.eventsAt(step), now, why?.cone ?? null, lit, shown.turning?.at);
   coming.show(shown, step);
+  const moment = step > 0 ? shown.when(step) : 0;
+  if (!$("network").hidden && moment !== network.moment) network.play(network.moment ?? moment, moment);
   const turning = shown.turning && shown.stepOf(shown.turning.at);
   const marks = [turning, ...broken.map((one) => shown.violatedAt(one))];
   $("marks").replaceChildren(...marks.filter(Boolean).map((value) => element("option", { value })));
@@ -297,6 +306,7 @@ function listFaults() {
 
 function link() {
   if (lesson.isOpen) return lesson.link;
+  if (!$("course").hidden) return "#chapters";
   const { asked } = branches[current];
   return toHash(asked, step === run().steps.length ? undefined : step, run().names);
 }
@@ -325,10 +335,14 @@ async function keep() {
 }
 
 async function fromLink() {
-  const { words, step: at, names, exercise, scene } = fromHash(location.hash);
-  if (exercise) return learn(exercise, scene);
-  if (names) $("names").value = names;
-  if (words.length < 2) return start(given.run);
+  const fields = fromHash(location.hash);
+  const { words, step: at, names } = fields;
+  tell("");
+  published.close();
+  if (fields.chapter || fields.exercise) return learn(fields);
+  if (words.length < 2) return showCourse();
+  setMode("");
+  $("names").value = names ?? "";
   question.fill(plain(words));
   if (words[0] === "run") return start(words, { at });
   await runAgain();
@@ -337,11 +351,10 @@ async function fromLink() {
   return undefined;
 }
 
-// Opens an exercise, at a scene of its story.
-async function learn(name, scene) {
-  const error = await lesson.open(name, scene);
-  tell(error || "", "bad");
-  if (!error && given.solved) await lesson.solve();
+// Opens the page of a chapter or exercise that the fields of a link name.
+async function learn(fields) {
+  $("names").value = "";
+  tell((await lesson.open(fields)) ?? "", "bad");
 }
 
 // ---- User input.
@@ -375,6 +388,12 @@ function large() {
   show();
 }
 
+function motion() {
+  $("network").hidden = !$("network").hidden;
+  $("motion").setAttribute("aria-pressed", String(!$("network").hidden));
+  show();
+}
+
 function beside() {
   const isOn = $("beside").getAttribute("aria-pressed") !== "true";
   $("beside").setAttribute("aria-pressed", String(isOn));
@@ -401,7 +420,7 @@ function beforeChange() {
 
 function gallery() {
   const close = () => { lesson.close(); published.close(); };
-  return openGallery(ask, (name) => { close(); learn(name); },
+  return openGallery(ask, (name) => { close(); learn({ exercise: name }); },
     (error) => { close(); published.open(error); },
     (name) => { close(); start(["run", name]); });
 }
@@ -426,7 +445,7 @@ const keys = {
   k: () => go(step - 1), ArrowLeft: () => go(step - 1),
   n: () => go(run().beside(step, true)), p: () => go(run().beside(step, false)),
   Home: () => go(0), End: () => go(Infinity), " ": play, c: changeStep, w: () => toggleWhy(),
-  z: large, b: beforeChange, x: failing, r: runAgain, "?": () => $("help").showModal(), g: gallery,
+  m: motion, z: large, b: beforeChange, x: failing, r: runAgain, "?": () => $("help").showModal(), g: gallery,
   t: () => run().turning && go(run().stepOf(run().turning.at)), v: beside,
   Escape: () => { if (menu.isOpen) menu.close(); else if (why) toggleWhy(); },
 };
@@ -438,6 +457,10 @@ document.addEventListener("keydown", (press) => {
   if (document.querySelector("dialog[open]")) return;
   const isField = press.target.matches("input:not([type=range]), select");
   const isPressed = press.key === " " && press.target.matches("button, summary");
+  const { mode } = document.body.dataset;
+  const turn = { ArrowRight: 1, PageDown: 1, ArrowLeft: -1, PageUp: -1 }[press.key];
+  if (mode === "scene" && turn && !isField) lesson.turn(turn);
+  if (mode === "scene" || mode === "course") return;
   if (!keys[press.key] || !run() || isField || isPressed) return;
   if (menu.isOpen && press.key !== "Escape") return;
   press.preventDefault();
@@ -446,7 +469,7 @@ document.addEventListener("keydown", (press) => {
 
 const clicks = {
   first: keys.Home, back: keys.k, next: keys.j, last: keys.End, play, change: changeStep,
-  find: () => find(), stop: () => busy.stop(), share, beside,
+  find: () => find(), stop: () => busy.stop(), share, beside, motion,
   theme: () => theme($("theme").getAttribute("aria-pressed") !== "true"),
   large, "gallery-open": gallery, "help-open": keys["?"],
   "more-open": () => question.showMore($("more").hidden),
@@ -475,12 +498,18 @@ window.addEventListener("hashchange", fromLink);
 theme(matchMedia("(prefers-color-scheme: dark)").matches);
 try {
   if (given.attached) {
+    setMode("");
     await attach();
   } else {
+    document.body.classList.toggle("slides", given.slides);
+    document.body.classList.toggle("sheet", given.sheet);
+    const { chapter, exercise } = given;
+    const isHome = !location.hash && !chapter && !exercise;
+    if (isHome) showCourse();
     await question.load(program, searcher);
-    if (given.exercise && !location.hash) await learn(given.exercise, given.solved ? Infinity : 0);
-    else await fromLink();
-    // The first diagram is embedded in the page, so the worker starts only after it is displayed.
+    const scene = given.solved ? Infinity : 0;
+    if (!isHome) await (location.hash ? fromLink() : learn({ chapter, exercise, scene }));
+    // The first pictures are embedded in the page, so the worker starts only after they are shown.
     setTimeout(() => program.wake(), 100);
   }
 } catch (error) {

@@ -1,130 +1,187 @@
-// The exercise panel: a story of a few scenes, followed by a task. The program supplies the text,
-// checks answers and computes the solution.
-import { $, button, element, table } from "./dom.js";
-import { errorText } from "./program.js";
-import { join } from "./words.js";
+// The course: the cards of its chapters, and the pages of one chapter or exercise. A page is a scene,
+// the idea of the proof, a task, or the homework.
+import { $, button, element } from "./dom.js";
+import { Timeline } from "./moment.js";
+import { Network, loadTimers } from "./network.js";
+import { errorText, given } from "./program.js";
+import { Run } from "./run.js";
+import { Task } from "./task.js";
+import { toHash } from "./words.js";
+
+const PAGE = "/scene.html";
+
+// Selects what the page shows: "course", "scene", "task", or "" for the tools.
+export function setMode(mode) {
+  document.body.dataset.mode = mode;
+  $("course").hidden = mode !== "course";
+  $("lesson").hidden = mode !== "scene" && mode !== "task";
+  $("lesson").setAttribute("role", mode === "scene" ? "main" : "region");
+}
+
+export function showCourse() {
+  setMode("course");
+  if ($("cards").children.length > 0) return;
+  $("cards").append(...given.course.map((chapter) => {
+    const { name, number, title, question, names, story, cover, picture } = chapter;
+    const timeline = new Timeline(picture);
+    const view = new Network(timeline, { names, isCard: true });
+    view.draw(timeline.moment(story[cover].at));
+    view.node.setAttribute("aria-hidden", "true");
+    return element("li", {}, element("a", { href: `#chapter=${name}` }, view.node,
+      element("strong", {}, `${number}. ${title}`), element("span", {}, question)));
+  }));
+}
 
 export class Lesson {
-  // `lab` holds the page's actions: ask, search, make, add, start, run.
+  // `lab` holds the page's actions: ask, search, make, add, start, run, share, remember.
   constructor(lab) {
     this.lab = lab;
     this.box = $("lesson");
+    this.runs = new Map();
   }
 
   get isOpen() {
     return !this.box.hidden;
   }
 
-  get link() {
-    return `#exercise=${encodeURIComponent(this.name)}&scene=${this.at}`;
+  // The options that the student may add in the current task, or undefined outside of one.
+  get allowed() {
+    return this.isOpen ? this.task?.task.options : undefined;
   }
 
-  // Opens an exercise by its name, at one of its scenes; the last one is the task.
-  async open(name, at = 0) {
-    const answer = await this.lab.ask(["exercise", name, "--format", "json"]);
-    if (!answer.out) return errorText(answer);
-    this.name = name;
-    this.exercise = JSON.parse(answer.out);
-    await this.#show(Math.min(at, this.exercise.story.length));
+  // The link to this page. It has the student's name and answer, which `quorate grade` reads.
+  get link() {
+    const fields = { ...this.subject, scene: this.at, student: this.student, answer: this.task?.answer };
+    const known = Object.entries(fields).filter(([, value]) => value !== undefined && value !== "");
+    return `#${known.map(([key, value]) => `${key}=${encodeURIComponent(value)}`).join("&")}`;
+  }
+
+  // Opens the page that the fields of a link name. Returns an error text if there is none.
+  async open({ chapter, exercise, scene = 0, student, answer }) {
+    this.student = given.student ?? student ?? this.student;
+    this.subject = chapter ? { chapter } : { exercise };
+    this.lesson = given.course.find(({ name }) => name === chapter);
+    if (chapter && !this.lesson) return `there is no chapter "${chapter}"`;
+    if (!chapter) {
+      const said = await this.lab.ask(this.#line(exercise));
+      if (!said.out) return errorText(said);
+      this.lesson = { ...JSON.parse(said.out), exercises: [exercise] };
+    }
+    const { story, proof, exercises, homework } = this.lesson;
+    this.pages = [
+      ...story.map((one, at) => () => this.#scene(one, story[at - 1])),
+      ...(proof ? [() => this.#proof(proof)] : []),
+      ...(given.slides ? [] : exercises).map((name) => (work) => this.#task(name, work)),
+      ...(homework ? [() => this.#text("Homework", element("p", { class: "told" }, homework))] : []),
+    ];
+    await this.#show(Math.min(scene, this.pages.length - 1), answer);
     return undefined;
   }
 
   close() {
-    this.box.hidden = true;
-    document.body.classList.remove("exercise", "hidden-run");
+    this.task = undefined;
+    setMode("");
   }
 
-  async #show(at) {
-    const { title, story, task } = this.exercise;
-    this.at = at;
-    const scene = story[at];
-    const count = `${at + 1} of ${story.length + 1}`;
-    const go = (to, text, more) => button(text, () => this.#show(to), more);
-    const steps = element("span", { class: "tools" });
-    if (story.length > 0) steps.append(element("span", { class: "quiet" }, count));
-    if (at > 0) steps.append(go(at - 1, "Back"));
-    const next = at + 1 < story.length ? "Next" : "Try it";
-    if (scene) steps.append(go(at + 1, next, { class: "main" }));
-    const close = button("×", () => this.close(), { class: "close", "aria-label": "close" });
-    const heading = element("h2", { id: "lesson-title" }, title);
-    this.result = element("p", { role: "status", class: "result" });
-    const text = element("p", { class: "told" }, (scene ?? task).text);
-    const more = scene ? "" : this.#task(task);
-    this.box.replaceChildren(close, heading, text, more, this.result, steps);
-    this.box.hidden = false;
-    document.body.classList.toggle("exercise", !scene);
-    document.body.classList.toggle("hidden-run", !scene && Boolean(task.seen));
-    const run = scene ? scene.run : task.run;
-    if (run) await this.lab.start(["run", ...run], { until: scene?.at });
-    else history.replaceState(null, "", this.link);
+  // Goes one page forward or back, also into the next chapter.
+  turn(by) {
+    const to = this.at + by;
+    if (this.pages[to]) return this.#show(to);
+    const chapter = given.course[this.lesson.number - 1 + by];
+    if (this.subject.exercise) return undefined;
+    location.hash = chapter ? `#chapter=${chapter.name}&scene=${by > 0 ? 0 : 99}` : "#chapters";
+    return undefined;
   }
 
-  #task(task) {
-    const check = (answer) => () => this.#check(answer());
-    const made = () => join(this.lab.run().words.slice(1));
-    const solve = button("Show the solution", () => this.solve());
-    if (task.seen) {
-      const named = () => [...this.box.querySelectorAll("input:checked")].map((it) => it.value);
-      const boxes = task.suspects.map((who) =>
-        element("label", {}, element("input", { type: "checkbox", value: who }), ` ${who}`));
-      const ready = button("Check", check(() => named().join(",") || "nobody"), { class: "main" });
-      return element("div", {}, seen(task), element("p", { class: "tools" },
-        element("span", {}, "Who could have lied?"), ...boxes, ready, solve));
+  #line(exercise) {
+    // A sheet that leaves out the exercise's file has only the variant that it was written for.
+    const student = given.sheet && !given.files[exercise] ? given.student : this.student;
+    return ["exercise", exercise, "--format", "json", ...(student ? ["--student", student] : [])];
+  }
+
+  async #show(at, answer) {
+    [this.at, this.task] = [at, undefined];
+    const { number, title, question } = this.lesson;
+    const isLast = at + 1 === this.pages.length;
+    const hadFocus = this.box.contains(document.activeElement);
+    const next = button(isLast ? "Next chapter" : "Next", () => this.turn(1), { class: "main" });
+    this.body = element("div", { class: "page" });
+    this.tools = element("span", { class: "tools extra" });
+    const steps = element("p", { class: "tools steps" }, this.tools,
+      element("span", { class: "quiet" }, `${at + 1} of ${this.pages.length}`),
+      button("Back", () => this.turn(-1), { disabled: at === 0 && "" }), isLast && !number ? "" : next);
+    const heading = element("h2", { id: "lesson-title" }, number ? `${number}. ${title}` : title);
+    this.box.replaceChildren(element("div", { class: "head" }, heading, element("p", {}, question ?? "")),
+      this.body, this.pages.length > 1 ? steps : "");
+    setMode("scene");
+    scrollTo(0, 0);
+    if (hadFocus) next.focus({ preventScroll: true });
+    history.replaceState(null, "", this.link);
+    const { body } = this;
+    await this.pages[at](answer);
+    if (body !== this.body) return;
+    body.dataset.ready = "";
+    history.replaceState(null, "", this.link);
+  }
+
+  // Returns the run of a command line. Scenes share their runs, so each is made once.
+  #run(words) {
+    const make = async () => {
+      const said = await this.lab.ask(["run", ...words, "--html", PAGE, "-q"]);
+      if (!said.files[PAGE]) throw new Error(errorText(said));
+      return new Timeline(new Run(said.files[PAGE]));
+    };
+    const key = JSON.stringify(words);
+    if (!this.runs.has(key)) this.runs.set(key, make());
+    return this.runs.get(key);
+  }
+
+  async #scene({ text, runs, captions, same_for: same, at, show }, before) {
+    const { body, tools, lesson: { names = [] } } = this;
+    const stage = element("div", { class: `views of-${runs.length}` });
+    body.append(stage, element("p", { class: "told", role: "status" }, text));
+    const timelines = await Promise.all(runs.map((words) => this.#run(words)));
+    const focus = same ? Number(same.slice(1)) : undefined;
+    const views = timelines.map((timeline) => new Network(timeline, { names, show, focus }));
+    stage.append(...views.map((view, index) => element("figure", {},
+      captions[index] ? element("figcaption", {}, captions[index]) : "", view.node)));
+    // A scene goes on from where the one before has stopped, if that showed the same run.
+    const goesOn = JSON.stringify(before?.runs) === JSON.stringify(runs);
+    const from = goesOn ? timelines[0].moment(before.at) : 0;
+    const to = Math.max(...timelines.map((timeline) => timeline.moment(at)));
+    const play = () => views.forEach((view) => view.play(from < to ? from : 0, to, timelines[0]));
+    play();
+    const link = toHash(["run", ...runs[0]], undefined, names);
+    tools.append(button("Replay", play), element("a", { href: link, class: "change" }, "Change this run"));
+    views.forEach((view, index) => loadTimers(view, ["run", ...runs[index]], [from, to], this.lab.quick));
+  }
+
+  #text(title, ...nodes) {
+    this.body.append(element("div", { class: "prose" }, element("h3", {}, title), ...nodes));
+  }
+
+  #proof({ steps, evidence }) {
+    const check = ({ command, verdict }) => element("p", { class: "evidence" },
+      element("code", {}, `quorate ${command}`), element("b", {}, verdict));
+    const items = steps.map((step) => element("li", {}, step));
+    this.#text("Why", element("ol", { class: "told" }, ...items), ...evidence.map(check));
+  }
+
+  async #task(name, answer) {
+    const { body } = this;
+    const said = await this.lab.ask(this.#line(name));
+    if (body !== this.body) return;
+    const { task } = JSON.parse(said.out);
+    if ((task.has_variants || given.sheet) && !given.student) {
+      const rename = ({ target }) =>
+        this.open({ ...this.subject, scene: this.at, student: target.value.trim() });
+      const field = element("input", { type: "text", class: "student", value: this.student, change: rename });
+      body.append(element("label", {}, "Your name ", field));
     }
-    const most = task.changes ? `At most ${task.changes} of them` : "Any number of them";
-    const options = task.options.map((one) => `--${one}`).join(", ");
-    const changes = `You may make these changes: ${options}. ${most}.`;
-    const may = element("p", { class: "quiet" }, changes);
-    return element("div", {}, may, element("p", { class: "tools" },
-      button("Check this run", check(made), { class: "main" }),
-      button("It is impossible", check(() => "impossible")), solve));
+    this.task = new Task(this.lab, this.#line(name), task);
+    body.append(element("div", { class: "prose" }, element("h3", {}, "Try it"), ...this.task.nodes(answer)));
+    if (task.run) setMode("task");
+    await this.task.begin(answer);
+    if (given.solved) await this.task.solve();
   }
-
-  async #check(answer) {
-    const words = ["exercise", this.name, "--answer", answer, "--format", "json"];
-    const said = await this.lab.search(words, "Checking");
-    const { solved, text } = said.out ? JSON.parse(said.out) : { text: errorText(said) };
-    const learnt = solved ? `\n${this.exercise.task.lesson}` : "";
-    this.#tell(`${solved ? "✓ Solved" : "✗ Not yet"}: ${text}.${learnt}`, solved);
-  }
-
-  async solve() {
-    const words = ["exercise", this.name, "--solution", "--format", "json"];
-    const said = await this.lab.search(words, "Solving");
-    if (!said.out) return this.#tell(errorText(said), false);
-    const { text, runs } = JSON.parse(said.out);
-    document.body.classList.remove("hidden-run");
-    for (const [index, { run, scenario, page }] of runs.entries()) {
-      const title = runs.length > 1 ? `solution ${index + 1}` : "solution";
-      if (page) {
-        this.lab.add(page, { title });
-        continue;
-      }
-      const line = scenario ? ["run", "/solution.toml"] : run;
-      const files = scenario ? { "/solution.toml": scenario } : {};
-      await this.lab.make(line, { title, files });
-    }
-    return this.#tell(`${text}\n${this.exercise.task.lesson}`, true);
-  }
-
-  #tell(text, isGood) {
-    this.result.className = `result ${isGood ? "good" : "bad"}`;
-    this.result.textContent = text;
-  }
-}
-
-// Builds a table of the messages that the observing processes received, by round and sender.
-function seen({ seen: all, by }) {
-  const rows = new Map();
-  for (const one of all) {
-    const key = `${one.round} ${one.from}`;
-    if (!rows.has(key)) rows.set(key, { ...one, said: {} });
-    rows.get(key).said[one.at] = one.message;
-  }
-  const sorted = [...rows.values()].sort((a, b) => a.round - b.round || (a.from < b.from ? -1 : 1));
-  const head = ["round", "from", ...by.map((who) => `${who} receives`)];
-  const body = sorted.map(({ round, from, said }) =>
-    element("tr", {}, element("th", { scope: "row" }, String(round)), element("td", {}, from),
-      ...by.map((who) => element("td", {}, said[who] ?? "-"))));
-  return table("seen", head, body);
 }

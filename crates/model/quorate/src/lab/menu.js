@@ -6,7 +6,9 @@ import { changed } from "./words.js";
 
 export class Menu {
   // `ask` runs a command. `change` repeats the run with new arguments, and returns any error.
-  constructor(ask, change) {
+  // `allowed` returns the options that the current exercise allows, if there is one.
+  constructor(ask, change, allowed) {
+    this.allowed = allowed;
     this.ask = ask;
     this.change = change;
     this.node = $("menu");
@@ -50,7 +52,12 @@ export class Menu {
 
   #choices(changes) {
     const box = element("div", { class: "choices" });
-    for (const change of changes) {
+    const allowed = this.allowed();
+    const isAllowed = ({ option }) => !allowed || allowed.includes(option.slice(2));
+    // Only an exercise about disks has use for a crash that loses writes.
+    const offered = changes.filter((one) => isAllowed(one) && (allowed || !one.isLossy));
+    if (offered.length === 0) box.append("Nothing here may be changed in this exercise.");
+    for (const change of offered) {
       const title = `${change.option} ${change.value}`;
       const isLie = change.truth !== undefined;
       const act = isLie

@@ -17,6 +17,7 @@ use serde_json::{Value as Json, json};
 
 use self::cluster_control::{AttachedCluster, ClusterControl};
 use crate::commands;
+use crate::course::Chapter;
 use crate::exercise;
 use crate::explain::{describe_catalogue, museum};
 use crate::input::args::RunArgs;
@@ -28,9 +29,18 @@ use quorate_cli::output::print;
 /// The options of the `lab` command, which serves or exports a web page for exploring runs.
 #[derive(Args, Debug)]
 pub(crate) struct LabArgs {
-    /// An exercise to open: a name from `quorate exercise`, or a file
-    #[arg(value_name = "EXERCISE|FILE")]
+    /// What to open: a chapter, an exercise, or an exercise file [default: the course]
+    #[arg(value_name = "NAME|FILE")]
     subject: Option<String>,
+    /// The port on this machine [default: any free one]
+    #[arg(long, value_name = "PORT", conflicts_with_all = ["out", "exercise", "solution"])]
+    port: Option<u16>,
+    /// Show the chapters as slides: large type, no tools, and the arrow keys to go on
+    #[arg(long, conflicts_with_all = ["exercise", "solution"])]
+    slides: bool,
+    /// Write the variant of the exercise that this student gets
+    #[arg(long, value_name = "NAME", requires = "subject")]
+    student: Option<String>,
     /// Write the page to this file, or to index.html in this folder, instead of serving it
     ///
     /// The page opens from disk and needs no network.
@@ -57,6 +67,17 @@ const RUN_PAGE_PATH: &str = "/run.html";
 /// The path, in the web page's virtual file system, of an exercise that was read from a file.
 const EXERCISE_PATH: &str = "/exercise.toml";
 
+/// Who a page is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Audience {
+    /// A solution is shown on request.
+    Anybody,
+    /// The page has one exercise, without its solution.
+    Student,
+    /// The page has one exercise, and opens with its solution.
+    Teacher,
+}
+
 /// Serves the interactive web page until Ctrl-C, or writes it to a file. Returns the exit code.
 pub(crate) fn lab(catalogue: &Catalogue, args: &LabArgs) -> Result<u8, CommandError> {
     if WASM_PROGRAM.is_empty() {
@@ -66,14 +87,18 @@ pub(crate) fn lab(catalogue: &Catalogue, args: &LabArgs) -> Result<u8, CommandEr
     }
     let subject = args.subject.as_deref();
     let page =
-        |solved| Ok(html_bundle::page(WASM_PROGRAM, &initial_data(catalogue, subject, solved)?));
-    let outputs = [(&args.exercise, false), (&args.solution, true)];
-    let outputs = outputs.into_iter().filter_map(|(file, solved)| Some((file.as_ref()?, solved)));
+        |audience| Ok(html_bundle::page(WASM_PROGRAM, &initial_data(catalogue, args, audience)?));
+    let outputs = [(&args.exercise, Audience::Student), (&args.solution, Audience::Teacher)];
+    let outputs =
+        outputs.into_iter().filter_map(|(file, audience)| Some((file.as_ref()?, audience)));
     let mut wrote = Vec::new();
-    for (file, solved) in outputs {
+    for (file, audience) in outputs {
         let text = match (file.extension().and_then(|end| end.to_str()), subject) {
-            (Some("html"), _) => page(solved)?,
-            (Some("md"), Some(subject)) => exercise::sheet(catalogue, subject, solved)?,
+            (Some("html"), _) => page(audience)?,
+            (Some("md"), Some(subject)) => {
+                let read = exercise::read(subject, args.student.as_deref())?;
+                exercise::sheet(catalogue, subject, &read, audience == Audience::Teacher)?
+            }
             _ => {
                 let shown = file.display();
                 return Err(CommandError::usage(format!(
@@ -85,7 +110,7 @@ pub(crate) fn lab(catalogue: &Catalogue, args: &LabArgs) -> Result<u8, CommandEr
         wrote.push(file.display().to_string());
     }
     if let Some(out) = &args.out {
-        wrote.push(write(out, &page(false)?)?);
+        wrote.push(write(out, &page(Audience::Anybody)?)?);
     }
     if !wrote.is_empty() {
         print(&format!("wrote {}\n", wrote.join(", ")))?;
@@ -94,10 +119,10 @@ pub(crate) fn lab(catalogue: &Catalogue, args: &LabArgs) -> Result<u8, CommandEr
     if let Some(folder) = &args.attach {
         let group = AttachedCluster::new(folder)?;
         let page = html_bundle::page(WASM_PROGRAM, &json!({"attached": true, "answers": []}));
-        serve(page, Some(&group))?;
+        serve(page, args.port, Some(&group))?;
         return Ok(exit::AS_EXPECTED);
     }
-    serve(page(false)?, None)?;
+    serve(page(Audience::Anybody)?, args.port, None)?;
     Ok(exit::AS_EXPECTED)
 }
 
@@ -105,8 +130,8 @@ pub(crate) fn lab(catalogue: &Catalogue, args: &LabArgs) -> Result<u8, CommandEr
 /// of its first commands.
 fn initial_data(
     catalogue: &Catalogue,
-    subject: Option<&str>,
-    solved: bool,
+    lab: &LabArgs,
+    audience: Audience,
 ) -> Result<Json, CommandError> {
     let args = RunArgs { question: Question::new(3, 1).protocol("om"), ..RunArgs::default() };
     let trace = commands::run(catalogue, &args)?.report.trace;
@@ -117,25 +142,51 @@ fn initial_data(
     };
     let run: Vec<&str> = INITIAL_RUN.into_iter().chain(["--html", RUN_PAGE_PATH, "-q"]).collect();
     let (all, mutants) = (describe_catalogue::list_json(catalogue), museum::list_json(catalogue));
-    let answers = [
+    let mut answers = vec![
         answer(&["list", "--format", "json"], all.to_string(), json!({})),
         answer(&["list", "--museum", "--format", "json"], mutants.to_string(), json!({})),
         answer(&run, String::new(), json!({RUN_PAGE_PATH: picture})),
     ];
-    let (name, files) = match subject {
-        Some(subject) if Path::new(subject).extension().is_some() => {
-            let text = exercise::text(subject)?;
-            (Some(EXERCISE_PATH), json!({EXERCISE_PATH: text}))
+    let (chapters, student) = (Chapter::all()?, lab.student.as_deref());
+    let is_chapter =
+        |it: &&str| audience == Audience::Anybody && chapters.iter().any(|one| one.name == *it);
+    let mut data = json!({
+        "run": INITIAL_RUN, "chapter": lab.subject.as_deref().filter(is_chapter), "files": {},
+        "course": course_json(catalogue, &chapters)?, "student": student, "slides": lab.slides,
+        "solved": audience == Audience::Teacher, "sheet": audience == Audience::Student,
+    });
+    if let Some(subject) = lab.subject.as_deref().filter(|it| !is_chapter(it)) {
+        let read = exercise::read(subject, student)?;
+        data["exercise"] = EXERCISE_PATH.into();
+        match exercise::source(subject, audience != Audience::Student)? {
+            Some(text) => data["files"][EXERCISE_PATH] = text.into(),
+            None if student.is_none() && !read.variants.is_empty() => {
+                return Err(CommandError::usage(
+                    "a page with all variants would contain the answers: add --student NAME",
+                ));
+            }
+            None => {
+                let mut task = exercise::lab_json(catalogue, EXERCISE_PATH, &read)?;
+                task["task"]["lesson"] = "".into();
+                let mut line = vec!["exercise", EXERCISE_PATH, "--format", "json"];
+                line.extend(student.into_iter().flat_map(|it| ["--student", it]));
+                answers.push(answer(&line, task.to_string(), json!({})));
+            }
         }
-        Some(subject) => {
-            exercise::text(subject)?;
-            (Some(subject), json!({}))
-        }
-        None => (None, json!({})),
+    }
+    data["answers"] = answers.into();
+    Ok(data)
+}
+
+/// Returns the chapters, each with the runs of its card, so that these need no WebAssembly.
+fn course_json(catalogue: &Catalogue, chapters: &[Chapter]) -> Result<Json, CommandError> {
+    let with_cover = |chapter: &Chapter| {
+        let mut json = chapter.json()?;
+        let traces = chapter.scenes[chapter.cover].traces(catalogue)?;
+        json["picture"] = json!(traces.last());
+        Ok(json)
     };
-    Ok(json!({
-        "run": INITIAL_RUN, "answers": answers, "exercise": name, "files": files, "solved": solved,
-    }))
+    chapters.iter().map(with_cover).collect()
 }
 
 /// Writes the interactive web page to the file `out`, or to `index.html` in that folder, and
@@ -152,10 +203,18 @@ fn write(out: &Path, page: &str) -> Result<String, CommandError> {
     Ok(file.display().to_string())
 }
 
-fn serve(page: String, group: Option<&dyn ClusterControl>) -> Result<(), CommandError> {
-    let failed =
-        |error| CommandError::file(format!("no port on this machine can be used: {error}"));
-    let listener = TcpListener::bind("127.0.0.1:0").map_err(failed)?;
+fn serve(
+    page: String,
+    port: Option<u16>,
+    group: Option<&dyn ClusterControl>,
+) -> Result<(), CommandError> {
+    let failed = |error| match port {
+        Some(port) => {
+            CommandError::file(format!("port {port} cannot be used: {error}; take another"))
+        }
+        None => CommandError::file(format!("no port on this machine can be used: {error}")),
+    };
+    let listener = TcpListener::bind(("127.0.0.1", port.unwrap_or(0))).map_err(failed)?;
     let address = listener.local_addr().map_err(failed)?.to_string();
     print(&format!("the lab is at http://{address}/ until Ctrl-C\n"))?;
     http_server::LabHttpServer { address, page, group }.serve(&listener);

@@ -49,6 +49,8 @@ export class Picture {
     svg.removeAttribute("id");
     stage.style.cssText = svg.style.cssText;
     svg.style.cssText = "";
+    // The diagram's smallest type has 12 units, and is shown with at least 14 pixels.
+    stage.style.minWidth = `${Math.ceil((svg.viewBox.baseVal.width * 14) / 12)}px`;
     group.append(...svg.querySelectorAll(".name,.role,.fault"));
     over.append(ground, group);
     svg.replaceWith(stage);

@@ -81,15 +81,6 @@ export class Run {
     return first < 0 ? this.steps.length : first + 1;
   }
 
-  // Returns the number of steps up to `moment`, a round or a time in ms; all steps if it is absent.
-  until(moment) {
-    if (moment === undefined || moment === null) return this.steps.length;
-    const last = moment * (this.isTimed ? this.header.time.ticks_per_ms : 1);
-    let step = 0;
-    while (step < this.steps.length && this.when(step + 1) <= last) step += 1;
-    return step;
-  }
-
   // Returns the number of events in the first `step` steps.
   eventsAt(step) {
     return step > 0 ? this.steps[Math.min(step, this.steps.length) - 1].to : 0;

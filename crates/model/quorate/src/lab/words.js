@@ -60,7 +60,8 @@ export function toHash(words, step, names = []) {
 export function fromHash(hash) {
   const [line, ...rest] = hash.replace(/^#/, "").split("&");
   try {
-    const parts = [line, ...rest].map((part) => /^(step|names|exercise|scene)=(.*)$/.exec(part));
+    const field = /^(step|names|chapter|exercise|scene|student|answer)=(.*)$/;
+    const parts = [line, ...rest].map((part) => field.exec(part));
     const pairs = parts.filter(Boolean).map(([, key, value]) => [key, decodeURIComponent(value)]);
     const given = Object.fromEntries(pairs);
     const words = line.split("+").map(decodeURIComponent).filter((word) => word !== "");

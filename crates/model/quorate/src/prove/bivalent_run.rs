@@ -35,6 +35,7 @@ pub(super) fn bivalent(
         )));
     }
     let question = CheckArgs {
+        names: Vec::new(),
         question: Question {
             protocol: Some(protocol.into()),
             n: args.n.map(i64::from),

@@ -9,9 +9,10 @@ use serde_json::{Value as Json, json};
 /// The number of lemmas that are shown without `--verbose`.
 const LEMMAS_SHOWN: usize = 12;
 
-const LEGEND: &str = "\"All\" are the processes that follow the protocol. p[m] is the number of \
-    copies of m that p has counted, and sent[m] the number of those processes that send m. A lemma \
-    also holds with the values exchanged, where the protocol treats them alike.";
+const LEGEND: &str = "\"All\" are the processes that follow the protocol, and t is the number of \
+    faulty ones. p[m] is the number of copies of m that p has counted, and sent[m] the number of \
+    processes that send m and do not lie. A lemma also holds with the values exchanged, where the \
+    protocol treats them alike.";
 
 /// What a check has found out about all group sizes.
 #[derive(Clone, Debug, Default)]

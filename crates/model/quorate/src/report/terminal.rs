@@ -2,6 +2,7 @@
 
 use quorate_cli::output::{colour, print};
 
+use super::process_names::ProcessNames;
 use super::trace_files;
 use crate::report::VerificationReport;
 use quorate_cli::command_error::CommandError;
@@ -11,8 +12,9 @@ use quorate_cli::output::{OutputArgs, OutputFormat};
 pub(crate) fn present(
     report: &VerificationReport,
     output: &OutputArgs,
+    names: &ProcessNames,
 ) -> Result<(), CommandError> {
-    let wrote = trace_files::write_outputs(report, output)?;
+    let wrote = trace_files::write_outputs(report, output, names)?;
     let wrote: Vec<String> = wrote.iter().map(|path| path.display().to_string()).collect();
     if output.format == OutputFormat::Json {
         let mut verdict = report.json();
@@ -21,7 +23,7 @@ pub(crate) fn present(
         }
         return print(&format!("{verdict}\n"));
     }
-    print(&report.text(output, colour()))?;
+    print(&names.in_text(&report.text(output, colour())))?;
     let wants_files = output.svg.is_some() || output.html.is_some() || output.trace.is_some();
     match wrote.is_empty() {
         _ if output.quiet || !wants_files => Ok(()),

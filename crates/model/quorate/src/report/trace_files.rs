@@ -8,6 +8,7 @@ use quorate_trace::{Event, Footer, Header, SCHEMA, Trace, VERSION};
 
 use crate::input::scenario_file::to_toml;
 use crate::report::VerificationReport;
+use crate::report::process_names::ProcessNames;
 use quorate_cli::command_error::CommandError;
 use quorate_cli::output::OutputArgs;
 
@@ -16,6 +17,7 @@ use quorate_cli::output::OutputArgs;
 pub(crate) fn write_outputs<'a>(
     report: &VerificationReport,
     output: &'a OutputArgs,
+    names: &ProcessNames,
 ) -> Result<Vec<&'a Path>, CommandError> {
     let wanted = [&output.svg, &output.html, &output.trace].into_iter().flatten();
     let wanted: Vec<&Path> = wanted.map(PathBuf::as_path).collect();
@@ -31,7 +33,7 @@ pub(crate) fn write_outputs<'a>(
         ));
     };
     if let Some(path) = &output.svg {
-        write(path, quorate_diagram::svg(trace).as_bytes())?;
+        write(path, names.in_svg(&quorate_diagram::svg(trace)).as_bytes())?;
     }
     if let Some(path) = &output.html {
         write(path, quorate_diagram::html(trace).as_bytes())?;

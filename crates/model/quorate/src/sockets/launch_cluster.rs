@@ -110,7 +110,7 @@ fn check_traces(
     if report.title.is_none() {
         report.title.clone_from(&experiment.title);
     }
-    crate::report::terminal::present(&report, &args.output)?;
+    crate::report::terminal::present(&report, &args.output, &Default::default())?;
     Ok(report.exit_code(None))
 }
 

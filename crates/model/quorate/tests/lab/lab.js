@@ -90,7 +90,7 @@ const until = (selector, wanted) =>
 const press = async (...keys) => { for (const key of keys) await page.keyboard.press(key); };
 const click = (name) => page.getByRole("button", { name, exact: true }).click();
 // Reloads the page. Changing only the URL fragment would not reload it.
-const open = async (hash = "") => {
+const open = async (hash = "#run+om+-n+3+-f+1") => {
   await page.goto("about:blank");
   await page.goto(`${pathToFileURL(file)}${hash}`);
   await page.locator("#main").waitFor({ state: "attached" });
@@ -111,18 +111,35 @@ async function isAccessible(on) {
   assert.deepEqual(found, []);
 }
 
+const { chapters } = JSON.parse(quorate("course", "--format", "json"));
+const ready = () => page.locator(".page[data-ready]").waitFor({ timeout: 60_000 });
+
+// Returns the visible texts whose type is smaller than 14 pixels on the screen.
+function smallType() {
+  const all = [...document.querySelectorAll("body *")];
+  const inDiagram = document.getElementById("picture").shadowRoot.querySelectorAll("text");
+  const size = (node) => parseFloat(getComputedStyle(node).fontSize) * (node.getScreenCTM?.().a ?? 1);
+  const hasText = (node) => [...node.childNodes].some((it) => it.nodeType === 3 && it.data.trim());
+  const isSmall = (node) => hasText(node) && node.checkVisibility() && size(node) < 13.95;
+  return [...all, ...inDiagram].filter(isSmall).map((node) => node.textContent);
+}
+
 const steps = {
-  async "opens from disk, without a network"() {
+  async "opens from disk on the course, without a network"() {
     await page.addInitScript(() => {
       const look = () => {
-        if (document.querySelector("#branches button")) globalThis.seen ??= performance.now();
+        if (document.querySelector("#cards svg")) globalThis.seen ??= performance.now();
       };
       new MutationObserver(look).observe(document, { childList: true, subtree: true });
     });
-    await open();
-    await until("#branches", "first run");
+    await open("");
+    await page.locator("#cards svg").first().waitFor();
     const seen = await page.evaluate(() => Math.round(globalThis.seen));
     console.log(`    the first picture is there after ${seen} ms`);
+    assert.equal(await page.locator("#cards a").count(), chapters.length);
+    await isAccessible(page);
+    await page.click("#experiment");
+    await until("#branches", "first run");
     assert.match(await text("#verdict"), /hold/);
   },
 
@@ -234,19 +251,59 @@ const steps = {
     assert.match(await text("#now"), /p1's timer retry fires/);
   },
 
-  async "tells a story, and checks an exercise"() {
+  async "plays every chapter to its end"() {
+    await page.emulateMedia({ reducedMotion: "reduce" });
+    await open(`#chapter=${chapters[0].name}`);
+    for (const { number, title, story, exercises, homework } of chapters) {
+      const pages = story.length + 1 + exercises.length + (homework ? 1 : 0);
+      for (let at = 0; at < pages; at += 1) {
+        await until("#lesson-title", `${number}. ${title}`);
+        await until(".steps", `${at + 1} of ${pages}`);
+        await ready();
+        assert.equal(await page.locator("#answer").isVisible(), false, await text("#answer"));
+        if (at < story.length) {
+          await page.locator(".ring .process").first().waitFor();
+          assert.equal(await page.locator(".views .ring").count(), story[at].runs.length);
+          const { y, height } = await page.locator(".steps").boundingBox();
+          assert.ok(y + height <= 720, `${title}: page ${at + 1} does not fit the screen`);
+        }
+        assert.deepEqual(await page.evaluate(smallType), []);
+        await page.locator(".steps .main").click();
+      }
+    }
+    await page.locator("#cards").waitFor();
+    await page.emulateMedia({ reducedMotion: "no-preference" });
+  },
+
+  async "moves messages, timers and the crown"() {
+    const crowned = (name) => page.locator(".process:has(.crown)").filter({ hasText: name }).waitFor();
+    await open("#chapter=phase-king&scene=1");
+    await page.locator(".network.moving").waitFor();
+    await crowned("p0");
+    await press("ArrowRight");
+    await crowned("p1");
+    await open("#chapter=raft&scene=1");
+    await page.locator(".timer").first().waitFor();
+    await until(".logs .open", "write 0");
+  },
+
+  async "checks an exercise, and keeps the answer in a link that is graded"() {
+    await open();
     await press("g");
     await click("Three generals and a traitor");
-    await until("#lesson", "1 of 3");
-    await click("Next");
-    await click("Try it");
-    await until("#lesson", "these changes: --lie");
+    await until("#lesson", "Allowed changes: lie");
+    await ready();
     await click("Check this run");
     await until(".result", "Not yet: ic2 holds");
     await page.locator("#picture .event.message").last().dispatchEvent("click");
+    assert.equal(await page.locator("#menu .choices button").count(), 1);
     await page.getByRole("button", { name: "lies…" }).click();
     await click("says retreat");
     await until("#branches", "says retreat");
+    const link = page.url();
+    assert.match(quorate("grade", "three-generals", link), /1 of 1/);
+    await open(link.slice(link.indexOf("#")));
+    await ready();
     await click("Check this run");
     await until(".result", "Solved: ic2 is violated");
   },
@@ -282,17 +339,19 @@ const steps = {
   },
 
   async "shows the proof where an exercise cannot be solved"() {
-    await open("#exercise=four-generals&scene=1");
+    await open("#exercise=four-generals");
+    await ready();
     await click("It is impossible");
     await until(".result", "Solved: there is no such run. proved: all 21 runs");
   },
 
   async "is accessible, light and dark, wide and narrow"() {
-    const pages = ["", "#run+raft", "#exercise=three-generals&scene=2"];
+    const pages = ["#run+om", "#run+raft", "#exercise=three-generals", "#chapter=raft&scene=3",
+      "#chapter=dead-or-slow&scene=2", "#chapter=paxos&scene=7"];
     for (const [index, hash] of pages.entries()) {
       await open(hash);
       if (index % 2 === 1) await page.click("#theme");
-      await page.locator("#verdict .judged").first().waitFor();
+      await page.locator(hash.includes("=") ? ".page[data-ready]" : "#verdict .judged").first().waitFor();
       for (const [width, height] of [[390, 844], [1280, 720]]) {
         await page.setViewportSize({ width, height });
         assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), width);
@@ -309,6 +368,16 @@ const steps = {
     assert.doesNotMatch(readFileSync(sheet, "utf8"), /## Solution/);
     await page.goto(String(pathToFileURL(solution)));
     await until(".result", "violated: ic2");
+    const task = join(folder, "task.html");
+    quorate("lab", "four-generals-who-lies", "--exercise", task);
+    await page.goto(String(pathToFileURL(task)));
+    await page.getByLabel("Your name").fill("Ann Lee");
+    await press("Tab");
+    await page.waitForURL(/student=Ann/);
+    await ready();
+    assert.doesNotMatch(await text("#lesson"), /solution/);
+    await page.getByLabel("p3").check();
+    assert.match(quorate("grade", "four-generals-who-lies", page.url()), /Ann Lee +1 of 1/);
   },
 
   async "shows a running group, and kills its leader"() {

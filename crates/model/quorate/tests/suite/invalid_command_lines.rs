@@ -111,7 +111,7 @@ const BAD_COMMAND_LINES: &[(&str, &[&str])] = &[
     ("run flood-set -n 3 --inputs 0,1,2", &["0, 1", "--values"]),
     ("run flood-set -n 3 --inputs 0,1,1,0", &["takes 3"]),
     ("run om -n 4 --inputs 0,1", &["commander"]),
-    ("run om --inputs charge", &["retreat, attack"]),
+    ("run om --inputs atack", &["retreat, attack"]),
     ("run om --inputs ''", &["retreat, attack"]),
     // Faults.
     ("run flood-set --crash p0", &["p3@2"]),

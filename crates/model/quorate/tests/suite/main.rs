@@ -8,6 +8,7 @@ mod bit_flip_hardening;
 mod cli_output_formats;
 mod common_coin_liveness_attack;
 mod counterexamples;
+mod course;
 mod coverage_report;
 mod default_bounds;
 mod distributed_search;

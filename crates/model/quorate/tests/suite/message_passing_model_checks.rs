@@ -228,7 +228,7 @@ fn duelling_proposers_give_a_replayable_lasso() {
     let result = quorate(&format!("{command} --trace {saved}"));
     assert_eq!(result.code, 12, "{result:#?}");
     assert!(result.out.starts_with("violated (not promised here): termination"), "{}", result.out);
-    for text in ["from here on, the run repeats", "and so on for ever", "can repeat for ever"] {
+    for text in ["And so on, from", "and so on for ever, repeating from", "can repeat for ever"] {
         assert!(result.out.contains(text), "{text}: {}", result.out);
     }
     assert!(result.out.contains("with rounds higher by"), "{}", result.out);
