@@ -12,11 +12,13 @@ use crate::course::Chapter;
 use crate::exercise;
 use crate::explain::glossary;
 use crate::input::embedded_scenarios;
+use crate::input::named_processes::{name_processes, values_of};
 
 /// The subcommands of `prove`.
 const THEOREMS: [&str; 6] = ["rounds", "traitors", "two-armies", "asynchrony", "verify", "help"];
 /// The options that leave a chapter's question as it is. Any other replaces all of its options.
-const OUTPUT_OPTIONS: [&str; 10] = [
+const NEUTRAL_OPTIONS: [&str; 11] = [
+    "--seed",
     "-q",
     "--quiet",
     "-v",
@@ -27,24 +29,6 @@ const OUTPUT_OPTIONS: [&str; 10] = [
     "--trace",
     "--expect",
     "--names",
-];
-/// The options whose values name processes.
-const PROCESS_OPTIONS: [&str; 15] = [
-    "--traitor",
-    "--crash",
-    "--restart",
-    "--partition",
-    "--pause",
-    "--clock",
-    "--flip",
-    "--faulty",
-    "--lie",
-    "--omit",
-    "--omit-receive",
-    "--message",
-    "--timeout",
-    "--request",
-    "--commander",
 ];
 /// The values that protocols have without `--values`.
 const DEFAULT_VALUES: [&str; 4] = ["retreat", "attack", "abort", "commit"];
@@ -219,7 +203,7 @@ fn resolve(
 /// Returns a chapter's stored question. Options of the user's own replace all of its options.
 fn question_of(chapter: &Chapter, command: &str, stored: &str, options: &[String]) -> Resolved {
     let mut flags = options.iter().filter(|it| it.starts_with('-') && !it.contains(','));
-    let is_kept = flags.all(|it| OUTPUT_OPTIONS.contains(&it.split('=').next().unwrap_or(it)));
+    let is_kept = flags.all(|it| NEUTRAL_OPTIONS.contains(&it.split('=').next().unwrap_or(it)));
     let stored = if is_kept { stored } else { stored.split(" -").next().unwrap_or(stored) };
     let mut line = vec![command.to_owned()];
     line.extend(shlex::split(stored).unwrap_or_default());
@@ -234,11 +218,6 @@ fn question_of(chapter: &Chapter, command: &str, stored: &str, options: &[String
             "From chapter {number} of the course, \"{title}\": quorate {command} {stored}"
         )),
     )
-}
-
-/// Returns the values of an option in a command line.
-fn values_of<'a>(line: &'a [String], option: &'a str) -> impl Iterator<Item = &'a str> {
-    line.windows(2).filter(move |pair| pair[0] == option).map(|pair| &*pair[1])
 }
 
 /// Adds `--values` if the inputs are all new words, as in `--inputs 6h00`. A number, or a word that
@@ -261,35 +240,13 @@ fn name_values(catalogue: &Catalogue, line: &mut Vec<String>) {
     values.extend(
         values_of(line, "--lie").filter_map(|it| Some(it.split_once('=')?.1)).filter(is_new),
     );
-    values.sort_unstable();
+    // 9h00 comes before 10h00.
+    let digits = |value: &str| value.chars().take_while(char::is_ascii_digit).count();
+    values.sort_unstable_by_key(|value| (digits(value), *value));
     values.dedup();
     if values.len() == 1 || entry.descriptor.one_input {
         values.insert(0, DEFAULT_VALUES[0]);
     }
     let values = values.join(",");
     line.extend(["--values".into(), values]);
-}
-
-/// Replaces the names of `--names` by ids in the options that name processes. Without that option,
-/// the generals' C, L1, L2, ... are understood, and then used in the output too.
-fn name_processes(line: &mut Vec<String>) {
-    let given = values_of(line, "--names").next().map(String::from);
-    let generals = || (1..10).fold("C".to_owned(), |names, it| format!("{names},L{it}"));
-    let (names, before) = (given.clone().unwrap_or_else(generals), line.clone());
-    let to_id = |part: &str| {
-        let word = part.trim_end_matches(|it: char| !it.is_alphanumeric());
-        match names.split(',').position(|name| name == word && !word.is_empty()) {
-            Some(id) => format!("p{id}{}", &part[word.len()..]),
-            None => part.to_owned(),
-        }
-    };
-    for at in (1..line.len()).filter(|at| PROCESS_OPTIONS.contains(&&*before[at - 1])) {
-        // What follows `=` is a value, a strategy or a time.
-        let (target, value) = before[at].split_at(before[at].find('=').unwrap_or(before[at].len()));
-        let parts = target.split_inclusive(|it: char| !it.is_alphanumeric());
-        line[at] = parts.map(to_id).collect::<String>() + value;
-    }
-    if given.is_none() && *line != before {
-        line.extend(["--names".into(), names]);
-    }
 }

@@ -11,7 +11,8 @@ use quorate_kernel::{
 };
 use quorate_semantics::{ByzantineStrategy, FaultEvent, header_rules};
 use quorate_simulator::{
-    CheckedRun, Probability, RECORDED_MAX, RunOutcome, RunPlan, TraceRecorder,
+    CheckedRun, MessageOutcome, NEVER, Probability, RECORDED_MAX, RunOutcome, RunPlan,
+    TraceRecorder,
 };
 use quorate_trace::{
     DistinguishedProcess, Event, FaultyProcess, Footer, Header, RequirementVerdict, SCHEMA,
@@ -140,10 +141,16 @@ impl<'e> NetworkRunner<'e> {
         let recovery_ticks = self.protocol.recovery_ticks().saturating_mul(stretch);
         let default_gst = if loses { 20 * timed.conditions.delay_ticks } else { 0 };
         plan.gst = timed.gst.unwrap_or(default_gst.max(last));
-        plan.end_time = timed
-            .scripted
-            .end_time
-            .unwrap_or(plan.gst.max(last_request).saturating_add(recovery_ticks));
+        // Liveness is not due while a message that the user has delayed may be on its way. One
+        // such message may cause the next, so their delays add up.
+        let delays = plan.message_outcomes.values().map(|outcome| match *outcome {
+            MessageOutcome::Arrives(delay) | MessageOutcome::Duplicated(delay, _) => delay,
+            _ => 0,
+        });
+        let delays = delays.filter(|delay| *delay < NEVER);
+        let due =
+            delays.chain([recovery_ticks]).fold(plan.gst.max(last_request), u64::saturating_add);
+        plan.end_time = timed.scripted.end_time.unwrap_or(due);
         self.reject_too_many_faults(&plan)?;
         Ok(plan)
     }

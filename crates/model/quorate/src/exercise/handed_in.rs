@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::check_answer::check;
-use super::toml_format;
+use super::toml_format::{self, student_key};
 
 /// The options of the `grade` command.
 #[derive(Args, Debug)]
@@ -56,7 +56,12 @@ pub(crate) fn grade(catalogue: &Catalogue, args: &GradeArgs) -> Result<u8, Comma
                 }
             },
         };
-        let mut links: Vec<&str> = text.split_whitespace().filter(|it| it.contains('#')).collect();
+        // Links come in UTF-16, in HTML, in Markdown and at the end of sentences.
+        let text = text.replace('\0', "").replace("&amp;", "&");
+        let words = text.split(|it: char| it.is_whitespace() || "<>\"".contains(it));
+        let links = words.filter(|it| it.contains('#'));
+        let mut links: Vec<&str> =
+            links.map(|it| it.trim_end_matches(['.', ',', ';', ')'])).collect();
         links.extend(links.is_empty().then_some(""));
         for link in links {
             let student = field(link, "student");
@@ -111,7 +116,7 @@ fn table(rows: &[Row], most: u32) -> String {
     let students = width(|row| &row.student).unwrap_or(0).max("student".len());
     let mut out = format!("{:<files$}  {:<students$}  points\n", "file", "student");
     for Row { file, student, points, text } in rows {
-        let same = rows.iter().filter(|it| it.student.to_lowercase() == student.to_lowercase());
+        let same = rows.iter().filter(|it| student_key(&it.student) == student_key(student));
         let twice = if student != "-" && same.count() > 1 { " (handed in twice)" } else { "" };
         let points = format!("{points} of {most}");
         let _ = writeln!(out, "{file:<files$}  {student:<students$}  {points:<6}  {text}{twice}");

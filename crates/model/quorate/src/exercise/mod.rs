@@ -1,6 +1,7 @@
 //! The `exercise` command: poses a task to solve by hand, checks the student's answer, and shows
 //! the verdict of an exhaustive search if the task is impossible.
 
+mod base_run;
 mod check_answer;
 mod grading;
 mod handed_in;
@@ -167,9 +168,9 @@ mod tests {
                 let outcome = grade(goal, &run.trace);
                 assert!(outcome.solved, "{name}: {}", outcome.text);
             }
-            assert_ne!(solution.is_proof, !solution.runs.is_empty(), "{name}");
+            assert_ne!(solution.is_impossible, !solution.runs.is_empty(), "{name}");
             let impossible = check(catalogue, task, "impossible").expect(name);
-            assert_eq!(impossible.solved, solution.is_proof, "{name}: {}", impossible.text);
+            assert_eq!(impossible.solved, solution.is_impossible, "{name}: {}", impossible.text);
         }
     }
 
@@ -184,6 +185,49 @@ mod tests {
                 assert!(grade.solved, "{name} for {student}: {}", grade.text);
             }
         }
+    }
+
+    /// The search knows other faults than a task allows. It once called a task with flipped bits
+    /// impossible, and refuted `impossible` with a run of more crashes than were allowed.
+    #[test]
+    fn impossible_is_judged_by_the_rules_of_the_task() {
+        let judge = |run: &str, more: &str| {
+            let task = toml::from_str(&format!("text = ''\nrun = '{run}'\n{more}")).expect(more);
+            check(Catalogue::known(), &task, "impossible").map(|it| it.solved).ok()
+        };
+        let (om, flood) = ("om -n 4 -f 1 --inputs attack", "flood-set -n 4 -f 2 --inputs 0,1,1,1");
+        assert_eq!(judge(om, "require = 'ic1'\nwith = ['lie']"), Some(true));
+        assert_eq!(judge(om, "require = 'ic1'\nwith = ['flip']"), None);
+        assert_eq!(judge(om, "require = 'ic9'\nwith = ['lie']"), None);
+        assert_eq!(judge(flood, "require = 'agreement'\nwith = ['crash']"), Some(true));
+        assert_ne!(judge(flood, "require = 'agreement'\nwith = ['lie']"), Some(true));
+        let (short, task) =
+            (format!("{flood} --rounds 2"), "require = 'agreement'\nwith = ['crash']");
+        assert_eq!(judge(&short, task), Some(false));
+        assert_eq!(judge(&short, &format!("{task}\nchanges = 1")), None);
+        assert_eq!(
+            judge(&short, &format!("{task}\nchanges = 1\nsolution = 'impossible'")),
+            Some(true)
+        );
+    }
+
+    #[test]
+    fn answers_may_use_the_names_of_the_generals() {
+        let is_solved = |name: &str, answer: &str| {
+            let task = super::read(name, None).expect(name).task;
+            check(Catalogue::known(), &task, answer).expect(answer).solved
+        };
+        assert!(is_solved("three-generals-who-lies", "L2, C"));
+        assert!(!is_solved("three-generals-who-lies", "C,p9"));
+        assert!(is_solved("three-generals", "om -n 3 -f 1 --inputs attack --lie L2@2:L1=retreat"));
+    }
+
+    /// The run once ended before these messages arrived, and was then said to violate agreement.
+    #[test]
+    fn a_long_delay_does_not_break_liveness() {
+        let task = super::read("reliable-multicast", None).expect("it is built in").task;
+        let answer = format!("{} --message 'p0>p1#0=60s' --message 'p0>p2#0=60s'", task.run);
+        assert!(!check(Catalogue::known(), &task, &answer).expect("it is a run").solved);
     }
 
     #[test]

@@ -6,10 +6,11 @@ use quorate_catalogue::Catalogue;
 use quorate_trace::{EventKind, Trace};
 use serde_json::{Value as Json, json};
 
+use super::base_run::base_run;
 use super::grading::grade;
 use super::possible_traitors::suspects;
 use super::run_diff::{TraceWithArguments, execute, parse_processes, split};
-use super::toml_format::{ExerciseGoal, ExerciseTask};
+use super::toml_format::{ExerciseGoal, ExerciseTask, IMPOSSIBLE};
 use super::worksheet::{diagram, fenced};
 use crate::commands;
 use crate::input::args::{CheckArgs, read_options};
@@ -31,9 +32,8 @@ pub(super) struct ExerciseSolutionRun {
 
 /// The solution of an exercise.
 pub(super) struct ExerciseSolution {
-    /// True if an exhaustive search has shown that the run requested by the exercise does not
-    /// exist.
-    pub(super) is_proof: bool,
+    /// True if the task has no solution: by an exhaustive search, or by its author's word.
+    pub(super) is_impossible: bool,
     /// A summary of the exercise's solution, such as the model checker's verdict, shown above its
     /// runs.
     pub(super) headline: String,
@@ -57,7 +57,11 @@ pub(super) fn solve(
     if let Some(run) = &task.solution {
         return scripted_solution(catalogue, task, run);
     }
-    let arguments: Vec<String> = split(&task.run)?.into_iter().chain(more).collect();
+    let faults = faults_to_search(task, &base_run(catalogue, task)?.trace);
+    let model = faults.into_iter().flat_map(|faults| ["--faults".to_owned(), faults.to_owned()]);
+    let mut arguments = split(&task.run)?;
+    let has_model = arguments.iter().any(|argument| argument.starts_with("--faults"));
+    arguments.extend(more.into_iter().chain(model.filter(|_| !has_model)));
     let line = ["check"].into_iter().chain(arguments.iter().map(String::as_str));
     let args =
         read_options::<CheckArgs>(line).map_err(|error| CommandError::file(error.to_string()))?;
@@ -65,18 +69,37 @@ pub(super) fn solve(
     let quoted: Vec<String> = arguments.iter().map(|argument| quoted(argument)).collect();
     let mut command = format!("quorate check {}", quoted.join(" "));
     let brief = OutputArgs { quiet: true, ..OutputArgs::default() };
-    let headline = match task.undecided {
+    let mut headline = match task.undecided {
         Some(_) => report.notes.join("\n"),
         None => report.text(&brief, false).trim_end().to_owned(),
     };
-    let is_proof = report.verdict == Verdict::Proved;
+    let is_proved = report.verdict == Verdict::Proved;
+    let is_impossible = is_proved && faults.is_some() && !has_model;
+    if is_proved && !is_impossible {
+        headline += "\nThat search may lack faults that the task allows, so it does not settle it.";
+    }
     let runs: Vec<ExerciseSolutionRun> =
-        run_of_report(catalogue, &report).transpose()?.into_iter().filter(|_| !is_proof).collect();
+        run_of_report(catalogue, &report).transpose()?.into_iter().filter(|_| !is_proved).collect();
     // A solution is given as the run that `--answer` accepts, where arguments can express it.
     if let Some(line) = report.this_run.filter(|_| runs.iter().any(|it| !it.arguments.is_empty())) {
         command = line;
     }
-    Ok(ExerciseSolution { is_proof, headline, runs, command })
+    Ok(ExerciseSolution { is_impossible, headline, runs, command })
+}
+
+/// Returns the kind of faults whose exhaustive search covers all that a student may add to the run.
+/// There is one only for faults of processes, in rounds.
+fn faults_to_search(task: &ExerciseTask, base: &Trace) -> Option<&'static str> {
+    const KINDS: [(&str, &str); 5] = [
+        ("crash", "crash"),
+        ("omit", "omission"),
+        ("omit-receive", "general-omission"),
+        ("lie", "byzantine"),
+        ("traitor", "byzantine"),
+    ];
+    let position = |option: &String| KINDS.iter().position(|(name, _)| name == option);
+    let all: Vec<usize> = task.options.iter().map(position).collect::<Option<_>>()?;
+    all.into_iter().max().filter(|_| base.header.time.is_none()).map(|at| KINDS[at].1)
 }
 
 /// Returns the solution given in the exercise file.
@@ -85,10 +108,19 @@ fn scripted_solution(
     task: &ExerciseTask,
     run: &str,
 ) -> Result<ExerciseSolution, CommandError> {
+    if run == IMPOSSIBLE {
+        let (headline, command) = ("The author of the exercise says so.".into(), String::new());
+        return Ok(ExerciseSolution { is_impossible: true, headline, runs: Vec::new(), command });
+    }
     let executed = execute(catalogue, &split(run)?)?;
     let headline = grade(task.goal()?, &executed.trace).text;
     let runs = vec![ExerciseSolutionRun::of(executed)];
-    Ok(ExerciseSolution { is_proof: false, headline, runs, command: format!("quorate run {run}") })
+    Ok(ExerciseSolution {
+        is_impossible: false,
+        headline,
+        runs,
+        command: format!("quorate run {run}"),
+    })
 }
 
 impl ExerciseSolutionRun {
@@ -135,7 +167,7 @@ fn solve_traitor(
         _ => format!("Each of {all} can have lied: {by} {see} the same in all these runs."),
     };
     let runs = found.into_iter().map(|(_, run)| ExerciseSolutionRun::of(run)).collect();
-    Ok(ExerciseSolution { is_proof: false, headline, runs, command: String::new() })
+    Ok(ExerciseSolution { is_impossible: false, headline, runs, command: String::new() })
 }
 
 impl ExerciseSolution {
@@ -161,7 +193,8 @@ impl ExerciseSolution {
         };
         let runs: Vec<Json> = self.runs.iter().map(run).collect();
         Ok(json!({
-            "proof": self.is_proof, "text": self.headline, "runs": runs, "command": self.command,
+            "proof": self.is_impossible, "text": self.headline, "runs": runs,
+            "command": self.command,
         }))
     }
 }

@@ -11,6 +11,9 @@ use quorate_cli::command_error::{CommandError, hint};
 /// The built-in exercises from the `exercises` folder, as (name, TOML text) pairs.
 const ALL: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/exercises.rs"));
 
+/// The answer that a task has no solution.
+pub(super) const IMPOSSIBLE: &str = "impossible";
+
 /// An exercise for students: an introductory story and a task.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -50,7 +53,7 @@ pub(crate) struct ExerciseTask {
     /// The maximum number of command-line options that the student may add to the base run.
     pub(crate) changes: Option<usize>,
     /// The arguments of a run that solves the exercise, for exercises whose solution the model
-    /// checker cannot find.
+    /// checker cannot find. It is `impossible` if the author knows that there is none.
     pub(crate) solution: Option<String>,
     /// The text, shown with the solution, that says what the exercise teaches.
     #[serde(default)]
@@ -113,12 +116,17 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     ALL.iter().map(|(name, _)| *name)
 }
 
-/// Returns the number of a student's variant: FNV-1a of the name in lower case, or 0 without one.
+/// Returns a student's name in lower case and with single spaces.
+pub(super) fn student_key(student: &str) -> String {
+    student.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase()
+}
+
+/// Returns the number of a student's variant: FNV-1a of the name's key, or 0 without a name.
 /// It must never change, since links that were handed in depend on it.
 fn variant_of(student: Option<&str>) -> usize {
     let Some(student) = student else { return 0 };
     let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-    (student.trim().to_lowercase().bytes().fold(0x811c_9dc5, step) >> 8) as usize
+    (student_key(student).bytes().fold(0x811c_9dc5, step) >> 8) as usize
 }
 
 /// Parses and validates a built-in exercise or an exercise file, in the variant of `student`.

@@ -8,8 +8,9 @@ use quorate_diagram::TextOptions;
 use quorate_trace::Trace;
 use serde_json::{Value as Json, json};
 
+use super::base_run::base_run;
 use super::possible_traitors::{ReceivedMessage, received_by};
-use super::run_diff::{execute, parse_processes, split};
+use super::run_diff::{parse_processes, split};
 use super::scene::Scene;
 use super::toml_format::{ExerciseGoal, ExerciseTask, StudentExercise};
 use quorate_cli::command_error::CommandError;
@@ -27,6 +28,7 @@ pub(super) fn markdown(
         let _ = write!(out, "\n{}\n\n{picture}", wrapped(&scene.text, ""));
     }
     let task = &exercise.task;
+    let base = base_run(catalogue, task)?;
     let _ = write!(out, "\n## Exercise\n\n{}\n\n", wrapped(&task.text, ""));
     match task.goal()? {
         ExerciseGoal::Traitor(observers) => {
@@ -34,7 +36,7 @@ pub(super) fn markdown(
         }
         // The story's last scene already shows this run.
         _ if exercise.story.last().is_some_and(|last| last.run == task.run) => {}
-        _ => out.push_str(&diagram(&execute(catalogue, &split(&task.run)?)?.trace)),
+        _ => out.push_str(&diagram(&base.trace)),
     }
     let _ = write!(out, "\n{}\n", answer_instructions(name, task)?);
     Ok(out)
@@ -71,7 +73,7 @@ fn messages(
     task: &ExerciseTask,
     observers: &[String],
 ) -> Result<Vec<ReceivedMessage>, CommandError> {
-    let run = execute(catalogue, &split(&task.run)?)?;
+    let run = base_run(catalogue, task)?;
     Ok(received_by(&run.trace, &parse_processes(observers)?).into_iter().collect())
 }
 
@@ -105,13 +107,13 @@ pub(crate) fn json(
 ) -> Result<Json, CommandError> {
     let story = exercise.story.iter().map(Scene::json).collect::<Result<Vec<_>, _>>()?;
     let task = &exercise.task;
+    let run = base_run(catalogue, task)?;
     let mut task_json = json!({
         "text": task.text.trim(), "lesson": task.lesson.trim(), "options": task.options,
         "changes": task.changes, "has_variants": !exercise.variants.is_empty(),
     });
     match task.goal()? {
         ExerciseGoal::Traitor(observers) => {
-            let run = execute(catalogue, &split(&task.run)?)?;
             let others = (0..run.trace.header.n).map(|who| format!("p{who}"));
             let suspects: Vec<String> = others.filter(|who| !observers.contains(who)).collect();
             let of = |one: ReceivedMessage| {

@@ -5,6 +5,7 @@ pub(crate) mod decision_table_protocol;
 pub(crate) mod embedded_scenarios;
 pub(crate) mod experiment;
 pub(crate) mod message_script;
+pub(crate) mod named_processes;
 pub(crate) mod option_parsers;
 pub(crate) mod question;
 pub(crate) mod read_certificate;

@@ -63,8 +63,9 @@ impl LabHttpServer<'_> {
             values.next().map(|(_, value)| value.trim())
         };
         let origin = header("origin").and_then(|origin| origin.strip_prefix("http://"));
-        let is_ours = header("host") == Some(&self.address)
-            && (header("origin").is_none() || origin == Some(&self.address));
+        let hosts = [self.address.clone(), self.address.replace("127.0.0.1", "localhost")];
+        let is_ours = header("host").is_some_and(|host| hosts.iter().any(|it| it == host))
+            && (header("origin").is_none() || origin == header("host"));
         if !is_ours {
             return ("403 Forbidden", TEXT, b"only pages of this server are answered\n".into());
         }
