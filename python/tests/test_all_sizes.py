@@ -159,4 +159,4 @@ def test_what_does_not_only_count_is_refused_with_the_reason(cls, reason):
 def test_the_certificate_of_a_class_is_verified_without_its_code(tmp_path):
     q.check(King, all_sizes=True, certificate=tmp_path / "king.json")
     done = quorate("prove", "verify", tmp_path / "king.json")
-    assert done.returncode == 0 and "not compared with its code" in done.stdout
+    assert done.returncode == 0 and "not compared with any code" in done.stdout
