@@ -29,5 +29,5 @@ threading.Timer(0.1, lambda: [client.put(f"py/w{at}", str(at)) for at in range(3
 seen = [next(events).value for _ in range(3)]
 cancel()
 assert seen == [b"0", b"1", b"2"], seen
-assert sorted(member.name for member in client.members) == ["p0", "p1", "p2"]
+assert sorted(member.name for member in client.members) == sys.argv[2:]
 print("holds: etcd3 0.12.0 (Python)")

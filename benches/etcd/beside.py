@@ -5,7 +5,7 @@
     cargo build --release -p quorate-etcd-api --examples
     benches/etcd/beside.py [--seconds S] [--repeats R] [--clients 1,16,64,256] [--connections own,4]
                          [--ops put,get,get-serializable,watch,watch-stream,put-watched,keep-alive]
-                         [--systems etcd,quorate,alone] [--h2load]
+                         [--systems etcd,quorate,alone,simplex,simplex=silent] [--h2load]
                          [--keys N] [--value-bytes B] [--puts N] [--folder DIR] [--json FILE]
                          [--target DIR] [--set KEY=VALUE ...]
 
@@ -13,9 +13,10 @@ Needs etcd (Debian: etcd-server). The systems take turns, each running all rows 
 so that background load affects all of them. Figures are medians over the repeats. Each group has
 three processes on this machine, a heartbeat interval of 100 ms and an election timeout of 1 s, and
 syncs before it replies. `alone` is a single gRPC server without replication or a disk, which
-measures the cost of the interface. Data goes into a temporary directory in DIR, so put DIR on the
-disk to be measured. The script removes that directory and stops all processes that it starts. --set
-passes a protocol parameter to `quorate up`.
+measures the cost of the interface. `simplex` has four members and a gateway, which serves all
+clients; in `simplex=HOW` one member lies, as with `up --traitor p2=HOW`. Data goes into a
+temporary directory in DIR, so put DIR on the disk to be measured. The script removes that directory
+and stops all processes that it starts. --set passes a protocol parameter to `quorate up`.
 
 The clients share the cores with the servers. --h2load (Debian: nghttp2-client) uses h2load as the
 client, which takes less CPU time but supports only put and get, on one key per server.
@@ -59,7 +60,15 @@ def alone(folder, args):
     return Group(folder, [[args.target / "examples" / "single_member", address]], [f"http://{address}"])
 
 
-SYSTEMS = {"etcd": etcd, "quorate": quorate, "alone": alone}
+def simplex(traitor):
+    return lambda folder, args: groups.quorate(folder / "group", args.target / "quorate-store",
+                                               protocol="simplex", traitor=traitor)
+
+
+TRAITORS = ("worst silent two-proposals conflicting-votes censor replay forge false-snapshots "
+            "false-answers garbage flood").split()
+SYSTEMS = {"etcd": etcd, "quorate": quorate, "alone": alone, "simplex": simplex(None),
+           **{f"simplex={traitor}": simplex(traitor) for traitor in TRAITORS}}
 
 
 def load(args, group, op, clients, connections, seconds, *more):
@@ -244,7 +253,7 @@ def machine(args):
     if "etcd" in args.systems:
         said = subprocess.run(["etcd", "--version"], capture_output=True, text=True).stdout
         versions["etcd"] = said.splitlines()[0]
-    if "quorate" in args.systems:
+    if set(args.systems) - {"etcd", "alone"}:
         command = [args.target / "quorate-store", "--version"]
         said = subprocess.run(command, capture_output=True, text=True)
         versions["quorate"] = said.stdout.strip()
@@ -280,7 +289,7 @@ def main():
     if unknown := set(args.systems) - set(SYSTEMS):
         parser.error(f"no such system: {', '.join(unknown)}; there are {', '.join(SYSTEMS)}")
     needed = [args.target / "examples" / "load"]
-    needed += [args.target / "quorate-store"] if "quorate" in args.systems else []
+    needed += [args.target / "quorate-store"] if set(args.systems) - {"etcd", "alone"} else []
     needed += [args.target / "examples" / "single_member"] if "alone" in args.systems else []
     if absent := [str(one) for one in needed if not one.exists()]:
         parser.error(f"{', '.join(absent)} not there: build as the first lines of this file say")

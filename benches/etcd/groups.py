@@ -1,4 +1,4 @@
-"""Starts three-member etcd or Quorate groups on loopback, for the benchmark scripts."""
+"""Starts etcd or Quorate groups on loopback, for the benchmark scripts."""
 
 import base64
 import json
@@ -104,9 +104,12 @@ class Group:
         return [Path(f"/proc/{one.pid}/{name}").read_text() for one in self.processes.values()]
 
     def cpu_seconds(self):
+        return sum(self.cpu_seconds_each())
+
+    def cpu_seconds_each(self):
         # The command name, in parentheses, may contain spaces.
         fields = [text.rpartition(")")[2].split() for text in self.proc("stat")]
-        return sum(int(one[11]) + int(one[12]) for one in fields) / TICKS
+        return [(int(one[11]) + int(one[12])) / TICKS for one in fields]
 
     def held_mib(self, field="VmHWM"):
         return [int(re.search(rf"{field}:\s+(\d+) kB", text).group(1)) / 1024
@@ -132,12 +135,32 @@ def etcd(folder, snapshot=None):
     return Group(folder, commands, clients)
 
 
-def quorate(folder, program, snapshot=None, options=()):
-    """A group of Quorate, empty or restored from a snapshot, with options of `up` or `restore`."""
+class GatewayGroup(Group):
+    """Four members on Simplex, and the gateway p4, which is the only endpoint."""
+
+    turn = 0
+
+    def leader(self):
+        """Nobody leads for long, so this names the correct members and the gateway in turn."""
+        self.turn += 1
+        return [3, 0, 4, 1][self.turn % 4]
+
+
+def quorate(folder, program, snapshot=None, options=(), protocol="raft", traitor=None):
+    """A group of Quorate, empty or restored from a snapshot, with options of `up` or `restore`.
+
+    With Simplex, `traitor` says how p2 lies.
+    """
     if snapshot:
-        run(program, "restore", snapshot, "--data", folder, *options)
+        run(program, "restore", snapshot, "--protocol", protocol, "--data", folder, *options)
     else:
-        run(program, "up", "raft", "--once", "--keep", folder, *options)
+        run(program, "up", protocol, "--once", "--keep", folder, *options)
     clients = re.findall(r'clients = "(.*)"', (folder / "p0.toml").read_text())
+    if protocol == "simplex":
+        if traitor:
+            (folder / "p2.toml").write_text(f'traitor = "{traitor}"\n' + (folder / "p2.toml").read_text())
+        verbs = ["serve", "serve", "traitor" if traitor else "serve", "serve", "gateway"]
+        commands = [[program, verb, "--config", folder / f"p{at}.toml"] for at, verb in enumerate(verbs)]
+        return GatewayGroup(folder, commands, [f"http://{clients[4]}"])
     commands = [[program, "serve", "--config", folder / f"p{at}.toml"] for at in range(3)]
     return Group(folder, commands, [f"http://{address}" for address in clients])

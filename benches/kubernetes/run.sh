@@ -1,8 +1,9 @@
 #!/bin/sh
 # Runs Kubernetes' apiserver and controller manager on a Quorate group: see docs/kubernetes.md.
 #
-#   benches/kubernetes/run.sh [PROGRAM]
+#   benches/kubernetes/run.sh [PROGRAM [TRAITOR]]
 #
+# With a TRAITOR, such as worst, the group runs Simplex, and Kubernetes uses its gateway.
 # Installs Kubernetes from conda-forge into the target directory on first use, unless KUBERNETES_BIN
 # names a directory with its binaries. Also needs Python, openssl, and etcd for the migration tests.
 set -eu
@@ -20,4 +21,4 @@ if [ -z "${KUBERNETES_BIN:-}" ]; then
     fi
     export KUBERNETES_BIN="$prefix/bin"
 fi
-exec python3 "$here/test.py" "${1:-$here/../../target/release/quorate-store}"
+exec python3 "$here/test.py" "${1:-$here/../../target/release/quorate-store}" "${2:-}"

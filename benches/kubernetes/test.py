@@ -163,9 +163,12 @@ def kills(api, store):
             for _ in range(KILLS):
                 progress()
                 store.kill(store.leader())
-                progress()
+                # Beside a traitor, a second fault may stop the group until the restart.
+                if not isinstance(store, groups.GatewayGroup):
+                    progress()
                 store.start()
                 store.ready()
+            progress()
         finally:
             deadline = time.monotonic() + 60
             stop.set()
@@ -208,16 +211,17 @@ def backup(quorate, store, file):
 
 
 def free_port():
-    """A port for p0, such that those of the other members, up to 30 higher, are free too."""
+    """A port for p0, such that those of the other members, up to 50 higher, are free too."""
     def is_free(port):
         with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
             return True
 
-    return next(port for port in range(25000 + os.getpid() % 20 * 30, 32000, 30)
-                if all(map(is_free, range(port, port + 30))))
+    return next(port for port in range(25000 + os.getpid() % 20 * 50, 32000, 50)
+                if all(map(is_free, range(port, port + 50))))
 
 
-def main(quorate, folder):
+def main(quorate, folder, traitor):
+    protocol = {"protocol": "simplex", "traitor": traitor} if traitor else {}
     has_etcd = shutil.which("etcd") and shutil.which("etcdctl")
     options, snapshot = ["--port", free_port()], None
     if has_etcd:
@@ -230,7 +234,8 @@ def main(quorate, folder):
     else:
         print("skipped: the way from etcd and back: etcd or etcdctl is missing")
     with contextlib.ExitStack() as stack:
-        store = stack.enter_context(groups.quorate(folder / "store", quorate, snapshot, options))
+        store = groups.quorate(folder / "store", quorate, snapshot, options, **protocol)
+        stack.enter_context(store)
         with ControlPlane(folder / "api", store, "--etcd-compaction-interval=8s",
                           controllers=True) as api:
             if has_etcd:
@@ -247,7 +252,8 @@ def main(quorate, folder):
             before, snapshot = objects(api), backup(quorate, store, folder / "backup.db")
             api.create("after-backup")
             store.kill()
-            store = stack.enter_context(groups.quorate(folder / "new", quorate, snapshot, options))
+            store = groups.quorate(folder / "new", quorate, snapshot, options, **protocol)
+            stack.enter_context(store)
             until("the apiserver shows the backup", lambda: objects(api) == before)
             assert status_of(api, f"{CONFIG_MAPS}/after-backup") == 404
             api.create("after-restore")
@@ -265,7 +271,7 @@ if __name__ == "__main__":
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended"))
     with tempfile.TemporaryDirectory(prefix="quorate-kubernetes-") as temporary:
         try:
-            main(Path(sys.argv[1]).resolve(), Path(temporary))
+            main(Path(sys.argv[1]).resolve(), Path(temporary), "".join(sys.argv[2:]))
         except Exception:
             for log in sorted(Path(temporary).glob("*/*.log")):
                 lines = log.read_text(errors="replace").splitlines()[-5:]

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-use quorate_server::{Config, MemberAddresses, make_certificates};
+use quorate_server::{Config, MemberAddresses, TraitorStrategy, make_certificates, make_keys};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
@@ -43,6 +43,29 @@ pub(crate) struct ClusterSpec {
     pub(crate) disks: NodeStorageKind,
     /// True if the nodes run on loopback, where partitions and sync failures cannot be injected.
     pub(crate) loopback: bool,
+    /// How the member [`TRAITOR`] lies, if it does. Only simplex can have one.
+    pub(crate) traitor: Option<TraitorStrategy>,
+}
+
+/// The protocol whose nodes are `MEMBERS` members, two gateways, and perhaps the twin of `TRAITOR`.
+pub(crate) const SIMPLEX: &str = "simplex";
+pub(crate) const MEMBERS: u16 = 4;
+pub(crate) const TRAITOR: u16 = 2;
+pub(crate) const TWIN: u16 = MEMBERS + 2;
+
+impl ClusterSpec {
+    pub(crate) fn is_byzantine(&self) -> bool {
+        self.protocol == SIMPLEX
+    }
+
+    pub(crate) fn lies(&self, node: u16) -> bool {
+        self.traitor.is_some() && [TRAITOR, TWIN].contains(&node)
+    }
+
+    /// Returns true if clients write at this node.
+    fn takes_writes(&self, node: u16) -> bool {
+        !self.is_byzantine() || (MEMBERS..TWIN).contains(&node)
+    }
 }
 
 /// The kind of disk that holds each node's log.
@@ -74,6 +97,20 @@ pub(crate) struct TestCluster {
 
 fn io_message(error: std::io::Error) -> String {
     error.to_string()
+}
+
+/// Takes the twin out of the list of `node`. p1 and the second gateway talk to it in place of the
+/// traitor.
+fn connect_twin(members: &mut Vec<MemberAddresses>, node: u16) {
+    let hears_twin = |node: u16| [1, TWIN - 1, TWIN].contains(&node);
+    if let Some(twin) = members.pop().filter(|_| hears_twin(node)) {
+        members[usize::from(TRAITOR)] = twin;
+    }
+    for (other, addresses) in (0..).zip(members).filter(|_| [TRAITOR, TWIN].contains(&node)) {
+        if other != TRAITOR && hears_twin(other) != hears_twin(node) {
+            addresses.peers.clear();
+        }
+    }
 }
 
 impl TestCluster {
@@ -116,12 +153,21 @@ impl TestCluster {
             .map_err(|error| error.to_string())?;
         let at = |node, port: u16| format!("{}:{port}", self.net.address(node));
         let member = |node| MemberAddresses { peers: at(node, 2380), clients: at(node, 2379) };
-        let members: Vec<MemberAddresses> = (0..self.spec.n).map(member).collect();
+        let is_byzantine = self.spec.is_byzantine();
+        if is_byzantine {
+            make_keys(&folder.join("keys"), CLUSTER, MEMBERS, TWIN - MEMBERS)
+                .map_err(|error| error.to_string())?;
+        }
         let snapshot = self.spec.snapshot.map(|entries| ("snapshot".into(), entries.to_string()));
         for node in 0..self.spec.n {
+            let mut members: Vec<MemberAddresses> = (0..self.spec.n).map(member).collect();
+            let has_twin = self.spec.traitor == Some(TraitorStrategy::Twins);
+            if has_twin {
+                connect_twin(&mut members, node);
+            }
             let config = Config {
                 protocol: self.spec.protocol.clone(),
-                process: format!("p{node}"),
+                process: format!("p{}", if has_twin && node == TWIN { TRAITOR } else { node }),
                 f: None,
                 cluster: format!("{CLUSTER:x}"),
                 data: format!("p{node}").into(),
@@ -131,6 +177,12 @@ impl TestCluster {
                 certificates: Some("certificates".into()),
                 // Cluster version 1 writes snapshots synchronously, so a full disk is noticed soon.
                 version: (self.spec.disks == NodeStorageKind::Small).then_some(1),
+                keys: is_byzantine.then(|| "keys".into()),
+                traitor: self
+                    .spec
+                    .traitor
+                    .filter(|_| self.spec.lies(node))
+                    .map(|it| it.name().into()),
                 fail_sync: (cfg!(debug_assertions) && !self.spec.loopback)
                     .then(|| self.sync_failure_marker(node)),
                 corrupt_state: None,
@@ -141,7 +193,7 @@ impl TestCluster {
                 listen: None,
                 service: Default::default(),
                 set: snapshot.clone().into_iter().collect(),
-                members: members.clone(),
+                members,
             };
             config.write(&self.file(node, "toml")).map_err(|error| error.to_string())?;
         }
@@ -173,6 +225,17 @@ impl TestCluster {
         (0..self.spec.n).map(|node| format!("http://{}:2379", self.net.address(node))).collect()
     }
 
+    /// Returns the client URLs at which the workloads write.
+    pub(crate) fn write_endpoints(&self) -> Vec<String> {
+        let all = (0..).zip(self.endpoints());
+        all.filter(|(node, _)| self.spec.takes_writes(*node)).map(|(_, url)| url).collect()
+    }
+
+    /// Returns the nodes that do not lie, with their client URLs.
+    pub(crate) fn correct_endpoints(&self) -> Vec<(u16, String)> {
+        (0..).zip(self.endpoints()).filter(|(node, _)| !self.spec.lies(*node)).collect()
+    }
+
     /// Returns the virtual network that connects the cluster's nodes, on which partitions are
     /// injected.
     pub(crate) fn net(&self) -> &TestNetwork {
@@ -182,7 +245,12 @@ impl TestCluster {
     fn command(&self, node: u16) -> Command {
         if self.spec.peer == SystemUnderTest::Quorate {
             let mut command = self.net.command(node, &self.spec.program);
-            command.arg("serve").arg("--config").arg(self.file(node, "toml"));
+            let verb = match self.spec.is_byzantine() && self.spec.takes_writes(node) {
+                true => "gateway",
+                false if self.spec.lies(node) => "traitor",
+                false => "serve",
+            };
+            command.arg(verb).arg("--config").arg(self.file(node, "toml"));
             if !self.nodes[usize::from(node)].initialised {
                 command.arg("--new");
             }

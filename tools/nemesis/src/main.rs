@@ -35,10 +35,11 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
+use quorate_server::TraitorStrategy;
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
-use cluster::{ClusterSpec, NodeStorageKind, SystemUnderTest};
+use cluster::{ClusterSpec, NodeStorageKind, SIMPLEX, SystemUnderTest, TWIN};
 use random_workloads::RandomWorkloadOptions;
 use report::ScenarioReport;
 use run_scenario::{ScenarioRunOptions, run_scenario};
@@ -75,6 +76,9 @@ struct NemesisArgs {
     /// The replication protocol that Quorate runs
     #[arg(long, default_value = "raft")]
     protocol: String,
+    /// With simplex, which has four members and two gateways: how p2 lies, as for `up --traitor`
+    #[arg(long, value_name = "HOW")]
+    traitor: Option<TraitorStrategy>,
     /// The path of Quorate's binary; by default next to this program
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
@@ -105,7 +109,18 @@ enum Format {
 const EXIT_UNUSABLE: u8 = 2;
 
 fn selected_scenarios(args: &NemesisArgs) -> Result<Vec<FaultScenario>, String> {
-    let all = named_scenarios(args)?;
+    let mut all = named_scenarios(args)?;
+    if args.protocol == SIMPLEX {
+        all.retain(|one| one.kind.suits_gateways());
+        let is_unsuited = all.len() < args.scenarios.len() || args.peer != SystemUnderTest::Quorate;
+        if is_unsuited || args.shapes || args.durability.is_some() || args.nodes.is_some() {
+            let suited = ALL.iter().filter(|one| one.kind.suits_gateways()).map(|one| one.name);
+            let names = suited.collect::<Vec<_>>().join(", ");
+            return Err(format!("simplex runs on six nodes, in these scenarios only: {names}"));
+        }
+    } else if args.traitor.is_some() {
+        return Err("--traitor needs --protocol simplex".into());
+    }
     let larger = |one: &&FaultScenario| {
         one.kind.recovery_bound().is_some() && args.nodes.is_some_and(|n| n < 5)
     };
@@ -166,13 +181,17 @@ async fn run(args: &NemesisArgs, scenarios: &[FaultScenario], program: PathBuf) 
             continue;
         }
         let spec = ClusterSpec {
-            n: args.nodes.unwrap_or(scenario.nodes),
+            n: match args.protocol == SIMPLEX {
+                true => TWIN + u16::from(args.traitor == Some(TraitorStrategy::Twins)),
+                false => args.nodes.unwrap_or(scenario.nodes),
+            },
             peer: args.peer,
             program: program.clone(),
             protocol: args.protocol.clone(),
             snapshot: scenario.kind.snapshot(),
             disks: scenario.kind.disks(),
             loopback: false,
+            traitor: args.traitor,
         };
         let seconds = if args.quick { scenario.quick_seconds } else { args.seconds };
         let one =
@@ -201,6 +220,7 @@ fn shapes(args: &NemesisArgs) -> Result<RandomWorkloadOptions, String> {
         snapshot: None,
         disks: NodeStorageKind::Shared,
         loopback: true,
+        traitor: None,
     };
     let time = (!args.quick).then(|| Duration::from_secs(args.seconds));
     Ok(RandomWorkloadOptions { spec, seed: args.seed, time, keep: args.keep.clone() })
@@ -213,7 +233,7 @@ async fn run_all(args: &NemesisArgs) -> Result<bool, String> {
         return shapes(args)?.run().await;
     }
     let is_whole = args.quick && args.scenarios.is_empty() && args.format == Format::Text;
-    let holds = !is_whole || shapes(args)?.run().await?;
+    let holds = !is_whole || args.protocol == SIMPLEX || shapes(args)?.run().await?;
     let missing = match args.durability {
         Some(_) => disk_images::unavailable_reason(),
         None => net::unavailable_reason(),

@@ -93,8 +93,11 @@ impl Nemesis {
         all_statuses(&self.cluster.endpoints()).await
     }
 
-    /// Waits for a leader, and returns it with its term.
+    /// Waits for a leader, and returns it with its term. Where all lead in turn, returns any node.
     pub(crate) async fn leader(&self) -> Result<(u16, u64), String> {
+        if self.cluster.spec.is_byzantine() {
+            return Ok((self.faults as u16 % self.n(), 1));
+        }
         let until = Instant::now() + READY_TIMEOUT;
         while Instant::now() < until {
             let statuses = (0..).zip(self.statuses().await);
@@ -114,6 +117,9 @@ impl Nemesis {
     pub(crate) async fn wait_until_serving(&mut self, nodes: &[u16]) -> Result<(), String> {
         let until = Instant::now() + READY_TIMEOUT;
         for node in nodes {
+            if self.cluster.spec.lies(*node) {
+                continue;
+            }
             let endpoint = &self.cluster.endpoints()[usize::from(*node)];
             loop {
                 if let Some(status) = self.cluster.ended(*node) {

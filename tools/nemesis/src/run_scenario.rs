@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use quorate_server::{read_public_keys, stored_evidence};
 use tokio::time::sleep;
 
 use crate::client::EtcdNodeClient;
@@ -76,7 +77,7 @@ async fn run_on_cluster(
     let all: Vec<u16> = (0..options.spec.n).collect();
     let mut nemesis = Nemesis::new(group, options.seed);
     nemesis.wait_until_serving(&all).await?;
-    let endpoints = nemesis.cluster.endpoints();
+    let endpoints = nemesis.cluster.write_endpoints();
     let extra = match scenario.kind {
         FaultKind::Watches => {
             WatchOrLockWorkload::Watch(WatchWorkload::start(&endpoints, options.seed))
@@ -111,6 +112,9 @@ async fn run_on_cluster(
         }
         check_nodes(&nemesis, &done, compacts, &mut report.verdict).await;
     }
+    if options.spec.is_byzantine() {
+        check_evidence(&nemesis.cluster, report)?;
+    }
     if let (false, Some(folder)) = (injected.is_ok() && report.holds(), &options.keep) {
         nemesis.cluster.keep_logs(&folder.join(scenario.name))?;
     }
@@ -137,11 +141,22 @@ async fn finish(
     if !injected {
         return Err("the final checks were skipped".into());
     }
-    for (node, endpoint) in (0..).zip(nemesis.cluster.endpoints()) {
+    for (node, endpoint) in nemesis.cluster.correct_endpoints() {
         let known = EtcdNodeClient::connect(&endpoint, FINAL_TIMEOUT).await?;
-        let read = read_all(&known, FINAL_READER + node, &record).await;
+        let read = read_all(&known, FINAL_READER + u32::from(node), &record).await;
         read.map_err(|why| format!("p{node} does not answer in the end: {why:?}"))?;
     }
+    Ok(())
+}
+
+/// Checks that no correct member is convicted, and notes whether the traitor is.
+fn check_evidence(cluster: &TestCluster, report: &mut ScenarioReport) -> Result<(), String> {
+    let keys = read_public_keys(&cluster.disk(0).with_file_name("keys"));
+    let keys = keys.map_err(|error| error.to_string())?;
+    let all = (0..cluster.spec.n).flat_map(|node| stored_evidence(&cluster.disk(node), &keys));
+    let (just, unjust): (Vec<_>, _) = all.partition(|it| cluster.spec.lies(it.member().0));
+    report.verdict.add_violations(unjust.iter().map(|evidence| format!("unjustly, {evidence}")));
+    report.notes.extend(just.first().map(ToString::to_string));
     Ok(())
 }
 
@@ -154,7 +169,7 @@ async fn check_nodes(
     verdict: &mut Verdict,
 ) {
     let mut nodes = Vec::new();
-    for (number, endpoint) in (0..).zip(nemesis.cluster.endpoints()) {
+    for (number, endpoint) in nemesis.cluster.correct_endpoints() {
         match EtcdNodeClient::connect(&endpoint, FINAL_TIMEOUT).await {
             Ok(node) => nodes.push((number, node)),
             Err(why) => verdict.inconclusive.push(format!("p{number} {why}")),

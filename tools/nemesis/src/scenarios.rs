@@ -136,6 +136,12 @@ impl FaultKind {
             || matches!(self, Self::Misplaced(_) | Self::PowerCut(_) | Self::Locks)
     }
 
+    /// Returns whether the scenario suits a group with gateways, in which nobody leads for long.
+    pub(crate) fn suits_gateways(self) -> bool {
+        matches!(self, Self::KillAny | Self::Halves | Self::Watches | Self::Locks)
+            || matches!(self, Self::PowerCut(PowerCutScope::Majority | PowerCutScope::All))
+    }
+
     /// Returns the number of log entries between snapshots, if the scenario needs them often.
     pub(crate) fn snapshot(self) -> Option<u32> {
         let often = matches!(self, Self::DiskFull | Self::BitInSnapshot | Self::KillAny)

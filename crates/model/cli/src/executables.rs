@@ -43,6 +43,8 @@ pub const STORE: Executable = Executable {
     commands: &[
         ("up", "Start a group of real processes on this machine"),
         ("serve", "Run one process of a real group"),
+        ("gateway", "Serve clients from a group whose members may lie (experimental)"),
+        ("evidence", "Check with public keys that a member has lied"),
         ("status", "Show the state of the processes of a real group"),
         ("join", "Add a process to a group that runs"),
         ("backup", "Save the store of a group to a file, in etcd's format"),

@@ -1,6 +1,6 @@
 //! A policy: what the adversary does during one view. Policies are drawn at random.
 
-use quorate_kernel::{Faults, Links};
+use quorate_kernel::Links;
 use quorate_semantics::SystemModel;
 
 use crate::execution::{Execution, GlobalState, NodeSet};
@@ -62,6 +62,8 @@ pub(crate) struct Policy {
     pub(crate) rules: Vec<LinkRule>,
     /// The nodes that hear a traitor's twin instead of the traitor.
     pub(crate) hear_twin: NodeSet,
+    /// Whether all nodes hear both instead, and so may get two stories from one sender.
+    pub(crate) hears_both: bool,
     /// The process whose messages arrive first. The others follow in turn.
     pub(crate) first: u8,
     /// Whether messages arrive in random order instead.
@@ -114,7 +116,7 @@ impl Swarm {
             holds: random.chance(3),
             delays: random.chance(2),
             duplicates: random.chance(2) && model.links == Links::Lossy && !model.fifo,
-            restarts: random.chance(3) && model.restarts && model.faults <= Faults::Crash,
+            restarts: random.chance(3) && model.restarts,
             triggers: random.chance(2),
             one_times_out: random.pick(&[Some(8), Some(8), Some(4), None]),
             requests_max: random.pick(&[Some(2), Some(2), Some(3), Some(4), Some(u32::MAX), None]),
@@ -154,9 +156,14 @@ impl Swarm {
             }
         };
         let mut pick = |is_on: bool, eighths: &[u8]| if is_on { random.pick(eighths) } else { 0 };
+        let has_twins = state.initial.byzantine != 0;
+        let is_lossy = execution.instance.plan_generator.model.links == Links::Lossy;
+        // Without loss, a second message of the same kind is rarely the first to count anywhere.
+        let hears_both = pick(has_twins && is_lossy, &[0, 0, 1]) == 1;
         Policy {
             rules,
             hear_twin,
+            hears_both,
             timeouts,
             expiry,
             delays: pick(self.delays, &[0, 0, 1, 3]),

@@ -235,7 +235,8 @@ impl View<'_, '_> {
         }
         let (from, to) = (self.name(one.from, one.round), self.name(one.to, one.round));
         let is_twin = u16::from(one.from) >= self.execution.instance.group.n;
-        if !self.is_correct(one.from) && is_twin != contains(self.policy.hear_twin, to) {
+        let is_heard = is_twin == contains(self.policy.hear_twin, to) || self.policy.hears_both;
+        if !self.is_correct(one.from) && !is_heard {
             return Fate::Lost;
         }
         let kind = self.execution.transitions.kind_of[one.message as usize];

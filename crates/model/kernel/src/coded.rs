@@ -42,6 +42,13 @@ pub trait Coded: Sized {
     fn decode(from: &mut Reader<'_>) -> Result<Self, DecodeError>;
 }
 
+/// Returns the encoding of a value, for example to hash it. Symbolic signatures are left out.
+pub fn encoded(value: &impl Coded) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    value.encode(&mut Writer { bytes: &mut bytes, scheme: None });
+    bytes
+}
+
 /// Decodes type-erased data, whose concrete type only the protocol's configuration knows.
 pub trait ErasedDataDecoder {
     /// Decodes a value into `slot`, which is an `Option` of one of the types of

@@ -49,7 +49,7 @@ mod system_model;
 mod tuple_impls;
 
 pub use bits::{Bits, Fields};
-pub use coded::{Coded, DecodeError, ErasedDataDecoder, Reader, Writer};
+pub use coded::{Coded, DecodeError, ErasedDataDecoder, Reader, Writer, encoded};
 pub use data::{
     Data, Domain, Group, Process, ProcessSet, Round, Value, debug_with_markers, substitute_names,
     substitute_times, time_marker,

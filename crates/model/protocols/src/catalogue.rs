@@ -38,6 +38,7 @@ use crate::log::multi_paxos::MultiPaxos;
 use crate::log::paxos_core::MinimalMultiPaxos;
 use crate::log::raft::{self, Raft};
 use crate::log::raft_core::MinimalRaft;
+use crate::log::simplex::Simplex;
 use crate::log::viewstamped::ViewstampedReplica;
 use crate::log::zab::Zab;
 use crate::multicast::b_multicast::BasicMulticast;
@@ -179,6 +180,7 @@ catalogue! {
         ViewstampedReplica,
         Zab,
         Raft [raft::PlainRaft, raft::RaftWithoutPreVote, raft::SingleServerChangeRaft],
+        Simplex,
         Craq,
         Kafka,
         MinimalRaft,

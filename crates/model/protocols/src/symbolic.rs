@@ -18,6 +18,7 @@ use crate::consensus::phase_king::PhaseKing;
 use crate::consensus::phase_king_3f::PhaseKing3f;
 use crate::consensus::turpin_coan::TurpinCoan;
 use crate::consensus::wait_for_all::WaitForAll;
+use crate::log::simplex;
 use crate::multicast::bracha::BrachaBroadcast;
 use crate::multicast::reliable::ReliableMulticast;
 use crate::multicast::uniform::UniformReliableMulticast;
@@ -45,6 +46,7 @@ pub fn symbolic_code(name: &str) -> Option<SymbolicCode> {
         "two-phase-commit" => SymbolicCode::of::<TwoPhaseCommit>(),
         "paxos" => of_quorums(MAJORITY, Some(paxos::MUTANT_QUORUM)),
         "pbft" => of_quorums(QUORUM, Some(pbft::MUTANT_QUORUM)),
+        "simplex" => of_quorums(QUORUM, Some(simplex::MUTANT_QUORUM)),
         "tendermint" | "hotstuff" => of_quorums(QUORUM, None),
         "chandra-toueg"
         | "multi-paxos"

@@ -40,7 +40,10 @@ fn change_error(reason: MemberChangeError, operation: &str) -> Status {
         MemberChangeError::NotInSync => Status::failed_precondition(
             "etcdserver: can only promote a learner member which is in sync with leader",
         ),
-        MemberChangeError::StaticMembership => grpc_errors::unimplemented(operation),
+        MemberChangeError::StaticMembership => Status::unimplemented(format!(
+            "{operation} is not offered by this server: the members of its group are fixed. To \
+             change them, restore a backup as a new group"
+        )),
     }
 }
 

@@ -70,6 +70,7 @@ pub(crate) fn unavailable(reason: Unavailable) -> Status {
         | Unavailable::Stopped => Code::Unavailable,
         Unavailable::TooManyRequests | Unavailable::NoSpace => Code::ResourceExhausted,
         Unavailable::Corrupt => Code::DataLoss,
+        Unavailable::NotGateway => Code::FailedPrecondition,
     };
     Status::new(code, reason.to_string())
 }

@@ -231,13 +231,17 @@ pub enum Unavailable {
     NoSpace,
     /// The replica's state has diverged from the cluster's. The request had no effect.
     Corrupt,
+    /// The replica is a member of a group that leaves writes and leases to its gateways. The
+    /// request had no effect.
+    NotGateway,
 }
 
 impl Unavailable {
     /// Returns whether the command may have been applied, or may still be, despite the error.
     pub fn is_indeterminate(self) -> bool {
         match self {
-            Self::NoLeader | Self::TooManyRequests | Self::NoSpace | Self::Corrupt => false,
+            Self::NoLeader | Self::TooManyRequests | Self::NoSpace => false,
+            Self::Corrupt | Self::NotGateway => false,
             Self::LeaderChanged
             | Self::TimedOut
             | Self::LeaderFailed
@@ -260,6 +264,9 @@ impl fmt::Display for Unavailable {
             Self::TooManyRequests => "too many requests",
             Self::NoSpace => "mvcc: database space exceeded",
             Self::Corrupt => "corrupt cluster",
+            Self::NotGateway => {
+                "a member may lie, so it takes no such request: connect to a gateway"
+            }
         })
     }
 }

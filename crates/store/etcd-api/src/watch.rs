@@ -26,6 +26,9 @@ impl<R: Replica> Watch for ApiServer<R> {
         if self.replica.status().awaits_leader {
             return Err(grpc_errors::unavailable(Unavailable::NoLeader));
         }
+        if self.replica.status().corrupt {
+            return Err(grpc_errors::unavailable(Unavailable::Corrupt));
+        }
         let client = (caller(request.extensions()), requires_leader(request.metadata()));
         Ok(Response::new(WatcherStream::new(self.clone(), request.into_inner(), client)))
     }

@@ -18,7 +18,7 @@ use tempfile::NamedTempFile;
 
 use crate::endpoint::{LoginArgs, TlsArgs};
 use crate::network_runtime;
-use crate::new_group::{NewClusterSettings, check_nodes};
+use crate::new_group::{NewClusterSettings, group_size};
 use quorate_cli::command_error::{CommandError, exit};
 use quorate_cli::executables::name;
 use quorate_cli::local_cluster_processes::system_error;
@@ -49,9 +49,9 @@ pub(crate) struct RestoreArgs {
     /// The folder for the new group; it must not exist, or be empty
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// Number of processes
-    #[arg(short, long, value_name = "N", default_value_t = 3)]
-    nodes: u16,
+    /// Number of members [default: 3; 4 for simplex]
+    #[arg(short, long, value_name = "N")]
+    nodes: Option<u16>,
     /// The protocol that replicates the store
     #[arg(long, value_name = "NAME", default_value = "raft",
           value_parser = PossibleValuesParser::new(STORE_PROTOCOLS))]
@@ -125,7 +125,7 @@ async fn receive(args: &BackupArgs, file: &mut NamedTempFile) -> Result<(), Comm
 
 /// Runs `restore`: creates a new group from a backup. Its directory appears atomically.
 pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
-    check_nodes(args.nodes)?;
+    let nodes = group_size(&args.protocol, args.nodes)?;
     let (shown, folder) = (args.file.display(), args.data.display());
     let is_free =
         fs::read_dir(&args.data).map_or(!args.data.exists(), |mut all| all.next().is_none());
@@ -155,7 +155,9 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
     store.bump_revision(args.raise);
     let group = NewClusterSettings {
         protocol: &args.protocol,
-        nodes: args.nodes,
+        nodes,
+        gateways: None,
+        traitors: &[],
         f: None,
         port: args.port,
         quota: args.quota,
@@ -173,7 +175,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
         .and_then(|parent| parent.sync_all())
         .map_err(system_error)?;
     let revision = store.revision();
-    let start = format!("{} up {} --nodes {} --keep {folder}", name(), args.protocol, args.nodes);
+    let start = format!("{} up {} --nodes {nodes} --keep {folder}", name(), args.protocol);
     print(&format!(
         "{caveat}A new group is in {folder}, with {saved}. It goes on from revision {revision}.\n\n\
          To start it:\n\n  {start}\n"

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use quorate_server::{make_certificates, make_client_certificates};
+use quorate_server::{make_certificates, make_client_certificates, make_keys};
 
 use crate::to_failure;
 use quorate_cli::command_error::{CommandError, exit};
@@ -18,6 +18,9 @@ pub(crate) struct CertsArgs {
     /// Number of processes
     #[arg(short, long, value_name = "N", default_value_t = 3)]
     nodes: u16,
+    /// For simplex, the number of gateways besides; all processes also get keys to sign with
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..64))]
+    gateways: Option<u16>,
     /// The identifier of the group, in hexadecimal digits [default: random]
     #[arg(long, value_name = "HEX")]
     cluster: Option<String>,
@@ -42,17 +45,27 @@ pub(crate) fn certs(args: &CertsArgs) -> Result<u8, CommandError> {
             ))
         })?,
     };
-    if args.nodes == 0 || args.nodes > 64 {
+    let all = args.nodes.saturating_add(args.gateways.unwrap_or(0));
+    if args.nodes == 0 || all > 64 {
         return Err(CommandError::usage("a group has between 1 and 64 processes: --nodes 3"));
     }
-    make_certificates(&args.folder, cluster, args.nodes).map_err(|error| to_failure(&error))?;
-    let (folder, last) = (args.folder.display(), args.nodes - 1);
+    make_certificates(&args.folder, cluster, all).map_err(|error| to_failure(&error))?;
+    let (folder, last) = (args.folder.display(), all - 1);
     quorate_cli::output::print(&format!(
         "Certificates of p0 to p{last} in group {cluster:x} are in {folder}, good for ten \
          years.\n\nEach process needs ca.pem and its own two files, p0.pem and p0.key for p0, and \
          in its file:\n\n  cluster = \"{cluster:x}\"\n  certificates = \"{folder}\"\n\nKeep \
          ca.key away from all of them: it can sign further certificates.\n"
     ))?;
+    if let Some(gateways) = args.gateways {
+        make_keys(&args.folder, cluster, args.nodes, gateways)
+            .map_err(|error| to_failure(&error))?;
+        quorate_cli::output::print(&format!(
+            "\nThe gateways begin with p{}. Each process also needs public.toml and its own secret \
+             key, p0.secret for p0:\n\n  keys = \"{folder}\"\n",
+            args.nodes
+        ))?;
+    }
     Ok(exit::AS_EXPECTED)
 }
 

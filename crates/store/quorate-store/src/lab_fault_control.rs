@@ -14,8 +14,9 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value as Json, json};
 use tokio::runtime::Runtime;
 
+use crate::byzantine_group::{Role, public_keys};
 use crate::endpoint::{LoginArgs, MemberEndpoint};
-use crate::status::{json as status_json, query_all};
+use crate::status::{json as status_json, judge_members, query_all};
 use crate::{network_runtime, to_failure};
 use quorate_cli::command_error::{CommandError, exit};
 use quorate_cli::local_cluster_processes::{LocalNodeProcess, system_error};
@@ -89,8 +90,8 @@ impl ControlledCluster {
     }
 
     /// Starts a process that is down.
-    fn start(&mut self, mut running: LocalNodeProcess) -> Result<(), String> {
-        running.start("serve", &self.folder).map_err(|failure| failure.text)?;
+    fn start(&mut self, mut running: LocalNodeProcess, role: Role) -> Result<(), String> {
+        running.start(role.command(), &self.folder).map_err(|failure| failure.text)?;
         self.started.push(running);
         Ok(())
     }
@@ -150,7 +151,11 @@ impl ControlledCluster {
         let running = members
             .filter(|(_, process_state)| matches!(process_state, OsProcessState::Running(_)));
         let endpoints: Vec<MemberEndpoint> = running.map(|(member, _)| member).collect();
-        let lines = self.runtime.block_on(query_all(&endpoints, &LoginArgs::default()));
+        let mut lines = self.runtime.block_on(query_all(&endpoints, 0, &LoginArgs::default()));
+        let configs: Vec<Config> =
+            self.processes.iter().map(|(config, _)| config.clone()).collect();
+        let keys = first.and_then(|(config, _)| public_keys(config, &self.folder).ok()?);
+        let alarms = keys.map(|keys| judge_members(&mut lines, &configs, &keys, &self.folder));
         let mut statuses =
             status_json(&lines, &[])["processes"].as_array().cloned().unwrap_or_default();
         statuses.reverse();
@@ -164,11 +169,12 @@ impl ControlledCluster {
                 .then(|| statuses.pop())
                 .flatten();
             let cut = self.is_isolated(config);
-            json!({"name": config.process, "life": label, "cut": cut, "pid": pid, "said": status})
+            json!({"name": config.process, "life": label, "cut": cut, "pid": pid, "said": status,
+                "lies": config.traitor})
         };
         let processes: Vec<Json> = self.processes.iter().zip(states).map(one).collect();
         let protocol = self.processes.first().map(|(config, _)| config.protocol.as_str());
-        json!({"protocol": protocol, "processes": processes}).to_string()
+        json!({"protocol": protocol, "processes": processes, "alarms": alarms}).to_string()
     }
 
     /// Executes a control request on one process of the cluster, such as `kill p1`: kill, pause,
@@ -184,9 +190,10 @@ impl ControlledCluster {
             }
             ("pause", OsProcessState::Running(pid)) => signal(pid, Signal::STOP),
             ("resume", OsProcessState::Paused(pid)) => signal(pid, Signal::CONT),
-            ("start", OsProcessState::Down) => {
-                self.start(LocalNodeProcess::new(name.into(), at.clone()))
-            }
+            ("start", OsProcessState::Down) => self.start(
+                LocalNodeProcess::new(name.into(), at.clone()),
+                Role::of(config, &self.folder),
+            ),
             ("put", OsProcessState::Running(_)) => self.put(config),
             ("cut", OsProcessState::Running(_)) => self.set_isolated(name, true),
             ("heal", _) => self.set_isolated(name, false),

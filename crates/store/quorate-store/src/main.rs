@@ -1,8 +1,10 @@
 //! The program `quorate-store`: a replicated key-value store for etcd's clients.
 
 mod backup;
+mod byzantine_group;
 mod certs;
 mod endpoint;
+mod evidence;
 mod join;
 mod lab_fault_control;
 mod new_group;
@@ -21,7 +23,9 @@ use quorate_cli::local_cluster_processes::network_runtime;
 use quorate_server::ServerError;
 
 use self::backup::{BackupArgs, RestoreArgs};
+use self::byzantine_group::Role;
 use self::certs::CertsArgs;
+use self::evidence::EvidenceArgs;
 use self::join::JoinArgs;
 use self::serve::ServeArgs;
 use self::status::StatusArgs;
@@ -42,6 +46,16 @@ enum Command {
     Up(Box<UpArgs>),
     /// Run one process of a real group
     Serve(ServeArgs),
+    /// Serve clients from a group whose members may lie (experimental)
+    ///
+    /// A gateway is a replica without a vote, to run beside its clients. It applies only blocks
+    /// that a quorum has signed, and answers from its own copy of the store.
+    Gateway(ServeArgs),
+    /// Run a member that lies, in a group that `up --traitor` has made
+    #[command(hide = true)]
+    Traitor(ServeArgs),
+    /// Check with public keys that a member has lied
+    Evidence(EvidenceArgs),
     /// Show the state of the processes of a real group
     Status(StatusArgs),
     /// Add a process to a group that runs
@@ -65,7 +79,10 @@ const EXAMPLES: &[CommandExamples] = &[
         "up",
         [
             ("A key-value store on three processes", "$0 up raft"),
-            ("On five, with persistent data", "$0 up raft --nodes 5 --keep store"),
+            (
+                "On four, of which one lies, with persistent data",
+                "$0 up simplex --traitor p2 --keep s",
+            ),
         ],
     ),
     (
@@ -73,6 +90,20 @@ const EXAMPLES: &[CommandExamples] = &[
         [
             ("Start a process again after a restart", "$0 serve --config store/p0.toml"),
             ("Start it for the first time", "$0 serve --config p0.toml --new"),
+        ],
+    ),
+    (
+        "gateway",
+        [
+            ("The gateway of a group of four members", "$0 gateway --config store/p4.toml"),
+            ("Start it for the first time", "$0 gateway --config p4.toml --new"),
+        ],
+    ),
+    (
+        "evidence",
+        [
+            ("What p0 has against p2", "$0 evidence s/p0/evidence/p2.json --keys s/signing-keys"),
+            ("On another machine", "$0 evidence p2.json --keys public.toml"),
         ],
     ),
     (
@@ -124,7 +155,10 @@ fn main() -> ExitCode {
         let cli = Cli::from_arg_matches(&program().get_matches());
         match &cli.unwrap_or_else(|error| error.exit()).command {
             Command::Up(args) => up::up(args),
-            Command::Serve(args) => serve::serve(args),
+            Command::Serve(args) => serve::serve(args, Role::Member),
+            Command::Gateway(args) => serve::serve(args, Role::Gateway),
+            Command::Traitor(args) => serve::serve(args, Role::Traitor),
+            Command::Evidence(args) => evidence::evidence(args),
             Command::Status(args) => status::status(args),
             Command::Join(args) => join::join(args),
             Command::Backup(args) => backup::backup(args),
@@ -162,6 +196,6 @@ mod tests {
         }
         let others = program.get_subcommands().map(clap::Command::get_name);
         let others: Vec<&str> = others.filter(|name| !STORE.has_command(name)).collect();
-        assert_eq!(others, ["control", "completions", "man"]);
+        assert_eq!(others, ["traitor", "control", "completions", "man"]);
     }
 }

@@ -1,13 +1,16 @@
 //! Creates a new group on disk: a configuration file and a data directory for each process.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use bytesize::ByteSize;
 use quorate_mvcc::Store;
 use quorate_server::{
-    ClientTls, Config, MemberAddresses, ServerError, clear_unused, create_log, create_log_from,
+    ClientTls, Config, MEMBER_SLOTS_MAX, MemberAddresses, PUBLIC_KEYS_FILE, ServerError,
+    clear_unused, create_log, create_log_from, make_keys,
 };
 
+use crate::byzantine_group::{NamedTraitor, SIMPLEX, add_traitors};
 use crate::to_failure;
 use quorate_cli::command_error::CommandError;
 use quorate_cli::local_cluster_processes::{addresses, parse_settings, random_id};
@@ -20,6 +23,9 @@ const MEMBER_SLOTS: u16 = 32;
 pub(super) struct NewClusterSettings<'a> {
     pub(super) protocol: &'a str,
     pub(super) nodes: u16,
+    /// For simplex, the number of gateways, 1 by default, and the members that lie.
+    pub(super) gateways: Option<u16>,
+    pub(super) traitors: &'a [NamedTraitor],
     pub(super) f: Option<u16>,
     pub(super) port: Option<u16>,
     pub(super) quota: Option<ByteSize>,
@@ -28,10 +34,10 @@ pub(super) struct NewClusterSettings<'a> {
     pub(super) clients: Option<ClientTls>,
 }
 
-/// Checks that the group size is between 1 and 64.
-pub(super) fn check_nodes(nodes: u16) -> Result<(), CommandError> {
-    match nodes {
-        1..=64 => Ok(()),
+/// Returns the number of members, from 1 to 64. By default the protocol tolerates one fault.
+pub(super) fn group_size(protocol: &str, nodes: Option<u16>) -> Result<u16, CommandError> {
+    match nodes.unwrap_or(if protocol == SIMPLEX { 4 } else { 3 }) {
+        nodes @ 1..=64 => Ok(nodes),
         _ => Err(CommandError::usage("a group has between 1 and 64 processes: --nodes 3")),
     }
 }
@@ -50,6 +56,29 @@ pub(super) fn client_address(config: &Config) -> String {
 }
 
 impl NewClusterSettings<'_> {
+    /// Checks the options that only simplex has, and returns the number of gateways.
+    fn checked_gateways(&self) -> Result<u16, CommandError> {
+        let (nodes, gateways) = (self.nodes, self.gateways.unwrap_or(1));
+        let numbers: BTreeSet<u16> = self.traitors.iter().map(|(number, _)| *number).collect();
+        let refusal = match () {
+            () if self.protocol != SIMPLEX && self.gateways.is_none() && numbers.is_empty() => {
+                return Ok(0);
+            }
+            () if self.protocol != SIMPLEX => format!(
+                "{} tolerates crashes only: --traitor and --gateways need simplex",
+                self.protocol
+            ),
+            () if gateways == 0 || nodes.saturating_add(gateways) > MEMBER_SLOTS_MAX => {
+                "a group on simplex has a gateway at least, and 64 processes at most".into()
+            }
+            () if numbers.last() >= Some(&nodes) || numbers.len() < self.traitors.len() => {
+                format!("--traitor names each of the members p0 to p{} once at most", nodes - 1)
+            }
+            () => return Ok(gateways),
+        };
+        Err(CommandError::usage(refusal))
+    }
+
     /// Creates the group in `folder` with a new cluster ID. Every process starts from `store`, or
     /// empty.
     pub(super) fn create(
@@ -58,12 +87,21 @@ impl NewClusterSettings<'_> {
         store: Option<&Store>,
     ) -> Result<Vec<(Config, PathBuf)>, CommandError> {
         let set = parse_settings(self.set)?;
-        let members = addresses(self.nodes, self.port)?.into_iter();
-        let members: Vec<MemberAddresses> =
+        let gateways = self.checked_gateways()?;
+        let members = addresses(self.nodes + gateways, self.port)?.into_iter();
+        let mut members: Vec<MemberAddresses> =
             members.map(|at| MemberAddresses { peers: at.peers, clients: at.clients }).collect();
         let cluster = random_id()?;
-        let can_change = self.protocol != "multi-paxos";
-        let configs = (0..self.nodes).map(|number| {
+        // Clients find the first gateway at the port that is given.
+        members.rotate_left(gateways.into());
+        let keys = (gateways > 0).then(|| PathBuf::from("signing-keys"));
+        if let Some(keys) = keys.as_ref().map(|keys| folder.join(keys)) {
+            // These would be the keys of a group whose creation was interrupted.
+            let _ = std::fs::remove_file(keys.join(PUBLIC_KEYS_FILE));
+            make_keys(&keys, cluster, self.nodes, gateways).map_err(|error| to_failure(&error))?;
+        }
+        let can_change = self.protocol.starts_with("raft");
+        let configs = (0..self.nodes + gateways).map(|number| {
             let config = Config {
                 protocol: self.protocol.into(),
                 process: format!("p{number}"),
@@ -74,6 +112,8 @@ impl NewClusterSettings<'_> {
                 election: "1s".into(),
                 quota: self.quota,
                 certificates: None,
+                keys: keys.clone(),
+                traitor: None,
                 version: None,
                 fail_sync: None,
                 corrupt_state: None,
@@ -88,7 +128,8 @@ impl NewClusterSettings<'_> {
             };
             Ok((config, config_path(folder, number)))
         });
-        let configs = configs.collect::<Result<Vec<_>, CommandError>>()?;
+        let mut configs = configs.collect::<Result<Vec<_>, CommandError>>()?;
+        add_traitors(&mut configs, self.nodes, self.traitors, folder)?;
         initialise(&configs, folder, store).map_err(|error| to_failure(&error))?;
         Ok(configs)
     }

@@ -1,4 +1,4 @@
-//! The command `serve`: runs one process of a group.
+//! The commands `serve` and `gateway`: run one process of a group.
 
 use std::backtrace::Backtrace;
 use std::path::{Path, PathBuf};
@@ -8,8 +8,10 @@ use quorate_cli::local_cluster_processes::init_logging;
 use quorate_server::{Config, STATE_THREADS, create_log, listen, start_member};
 use tokio::signal::unix::{SignalKind, signal};
 
+use crate::byzantine_group::Role;
 use crate::{network_runtime, to_failure};
 use quorate_cli::command_error::{CommandError, exit};
+use quorate_cli::executables::name;
 
 /// The command-line options of `serve`, which runs one member of the store's cluster.
 #[derive(Args, Debug)]
@@ -26,11 +28,18 @@ pub(crate) struct ServeArgs {
 }
 
 /// Runs one process until it receives SIGTERM or SIGINT, or its disk fails.
-pub(crate) fn serve(args: &ServeArgs) -> Result<u8, CommandError> {
+pub(crate) fn serve(args: &ServeArgs, role: Role) -> Result<u8, CommandError> {
     init_logging();
     let config = Config::read(&args.config).map_err(|cause| to_failure(&cause))?;
     let folder = args.config.parent().unwrap_or(Path::new("."));
     let settings = config.settings(folder).map_err(|cause| to_failure(&cause))?;
+    let configured = Role::of(&config, folder);
+    if configured != role {
+        let what = ["a member", "a gateway", "a traitor"][configured as usize];
+        let (file, command) = (args.config.display(), configured.command());
+        let text = format!("{file} is the file of {what}: {} {command} --config {file}", name());
+        return Err(CommandError::usage(text));
+    }
     exit_on_state_thread_panic();
     let own = usize::from(settings.me);
     // Bind the addresses before locking the data directory: `up` relies on that order.

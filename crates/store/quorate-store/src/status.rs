@@ -1,20 +1,34 @@
 //! The command `status`: queries the processes of a group and reports their state and alarms.
 
 use std::fmt::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::Args;
 use quorate_etcd_api::proto::etcdserverpb::cluster_client::ClusterClient;
 use quorate_etcd_api::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use quorate_etcd_api::proto::etcdserverpb::{HashKvRequest, MemberListRequest, StatusRequest};
+use quorate_replication::PublicKeys;
 use quorate_server::{Config, MEMBER_SLOTS_MAX, member_id};
 use serde_json::json;
+use tokio::time::timeout;
 
+use crate::byzantine_group::{evidence, public_keys};
 use crate::endpoint::{LoginArgs, MemberEndpoint, TlsArgs};
 use crate::new_group::config_path;
 use crate::{network_runtime, to_failure};
 use quorate_cli::command_error::{CommandError, exit};
+use quorate_cli::executables::name;
 use quorate_cli::output::OutputFormat;
+
+const CONVICTED: &str = "convicted";
+const MEMBER: &str = "member";
+const GATEWAY: &str = "gateway";
+/// The time for one query in all. The timeout of a request ends when its answer begins.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
+/// The number of one process's warnings that are shown, and of the characters in each.
+const WARNINGS_MAX: usize = 32;
+const TEXT_MAX: usize = 400;
 
 /// The command-line options of `status`, which reports the state and alarms of a cluster's members.
 #[derive(Args, Debug)]
@@ -58,14 +72,18 @@ pub(super) struct MemberStatus {
     is_full: bool,
     /// The member's warnings about a stall or a slow disk.
     warnings: Vec<String>,
+    /// Its part in a group whose members may lie, where nobody leads.
+    part: Option<&'static str>,
 }
 
 impl MemberStatus {
-    /// Returns "leader", "follower", or "alone" if the member knows no leader.
+    /// Returns its part, such as "leader" or "follower", or "alone" if it hears from no quorum.
     fn role(&self) -> &'static str {
-        match self.leader {
-            0 => "alone",
-            leader if leader == self.id => "leader",
+        match (self.leader, self.part) {
+            (_, Some(CONVICTED)) => CONVICTED,
+            (0, _) => "alone",
+            (_, Some(part)) => part,
+            (leader, _) if leader == self.id => "leader",
             _ => "follower",
         }
     }
@@ -73,13 +91,23 @@ impl MemberStatus {
 
 /// Runs `status`. The exit code is nonzero if a process does not respond or an alarm is active.
 pub(crate) fn status(args: &StatusArgs) -> Result<u8, CommandError> {
+    let group = args.group.as_deref().map(configurations).transpose()?;
+    let last = group.as_ref().and_then(|(configs, folder)| Some((configs.last()?, folder)));
+    let keys = last.map_or(Ok(None), |(config, folder)| public_keys(config, folder))?;
     let endpoints = match &args.group {
+        // A traitor could give a false list of members.
+        Some(at) if keys.is_some() => configured_endpoints(at)?,
         Some(at) => network_runtime()?.block_on(current_endpoints(configured_endpoints(at)?)),
         None => args.endpoints.iter().map(|at| args.tls.endpoint(at)).collect(),
     };
-    let lines = network_runtime()?.block_on(query_all(&endpoints, &args.login));
+    let members = keys.as_ref().map_or(0, |keys| keys.members.len());
+    let mut lines = network_runtime()?.block_on(query_all(&endpoints, members, &args.login));
     let all = lines.iter().all(|line| line.status.is_ok());
-    let alarms = alarms(&lines);
+    let mut convictions = Vec::new();
+    if let (Some((configs, folder)), Some(keys)) = (&group, &keys) {
+        convictions = judge_members(&mut lines, configs, keys, folder);
+    }
+    let alarms = [convictions, alarms(&lines)].concat();
     let text = match args.format {
         OutputFormat::Text => table(&lines) + &alarms.concat() + &warnings(&lines),
         OutputFormat::Json => format!("{:#}\n", json(&lines, &alarms)),
@@ -88,19 +116,66 @@ pub(crate) fn status(args: &StatusArgs) -> Result<u8, CommandError> {
     Ok(if all && alarms.is_empty() { exit::AS_EXPECTED } else { exit::NOT_AS_EXPECTED })
 }
 
+/// Reads a configuration file, or those of a group's directory. Returns them with their directory.
+fn configurations(at: &Path) -> Result<(Vec<Config>, &Path), CommandError> {
+    let read = |file: &Path| Config::read(file).map_err(|error| to_failure(&error));
+    if !at.is_dir() {
+        return Ok((vec![read(at)?], at.parent().unwrap_or(Path::new("."))));
+    }
+    let files = (0..MEMBER_SLOTS_MAX).map(|number| config_path(at, number));
+    let mut files: Vec<PathBuf> = files.filter(|file| file.exists()).collect();
+    let last = read(&files.pop().unwrap_or_else(|| config_path(at, 0)))?;
+    Ok((files.iter().flat_map(|file| read(file)).chain([last]).collect(), at))
+}
+
 /// Returns the client endpoints listed in a configuration file, or in the newest one of a group's
 /// directory.
-pub(super) fn configured_endpoints(
-    at: &std::path::Path,
-) -> Result<Vec<MemberEndpoint>, CommandError> {
+pub(super) fn configured_endpoints(at: &Path) -> Result<Vec<MemberEndpoint>, CommandError> {
     // The member that joined last lists the most members.
-    let last =
-        (0..MEMBER_SLOTS_MAX).map(|number| config_path(at, number)).rfind(|file| file.exists());
-    let file = if at.is_dir() { last.unwrap_or_else(|| config_path(at, 0)) } else { at.into() };
-    let config = Config::read(&file).map_err(|error| to_failure(&error))?;
-    let mut all = MemberEndpoint::all(&config, file.parent().unwrap_or(std::path::Path::new(".")));
-    all.retain(|address| !address.address.is_empty());
-    Ok(all)
+    let (configs, folder) = configurations(at)?;
+    let all = configs.last().into_iter().flat_map(|config| MemberEndpoint::all(config, folder));
+    Ok(all.filter(|endpoint| !endpoint.address.is_empty()).collect())
+}
+
+/// Gives each process of a group whose members may lie its part, and returns an alarm for each
+/// member that is convicted. Only evidence that is checked here counts: what one process says of
+/// another stays a warning in its name.
+pub(super) fn judge_members(
+    lines: &mut [EndpointStatus],
+    configs: &[Config],
+    keys: &PublicKeys,
+    folder: &Path,
+) -> Vec<String> {
+    let convicted = evidence(configs, keys, folder);
+    let addresses = configs.last().map_or(&[][..], |config| &config.members);
+    for line in lines {
+        let number = addresses.iter().position(|known| known.clients == line.endpoint);
+        let (Some(number), Ok(status)) = (number, &mut line.status) else { continue };
+        status.part = Some(match convicted.iter().any(|(it, _)| it.member().index() == number) {
+            true => CONVICTED,
+            false if number < keys.members.len() => MEMBER,
+            false => GATEWAY,
+        });
+        status.id = member_id(u64::from_be_bytes(keys.cluster), number as u16);
+        let is_explained =
+            status.part == Some(CONVICTED) || convicted.len() > keys.voters().f.into();
+        status.corrupt.retain(|id| *id == status.id && !is_explained);
+        status.is_full &= status.part == Some(GATEWAY);
+        status.hash.take_if(|_| status.part == Some(CONVICTED));
+        for (evidence, _) in &convicted {
+            let known = format!("{} is {CONVICTED}", evidence.member());
+            status.warnings.retain(|warning| !warning.starts_with(&known));
+        }
+    }
+    let public = configs.iter().find_map(|it| it.keys.as_ref()).map(|keys| folder.join(keys));
+    let alarm = |(evidence, file): &(quorate_replication::Evidence, PathBuf)| {
+        let (file, keys) = (file.display(), public.as_deref().unwrap_or(folder).display());
+        format!("ALARM: {evidence}. To check that:\n  {} evidence {file} --keys {keys}\n", name())
+    };
+    let too_many = "ALARM: more members have lied than the group tolerates. Its processes may have \
+                    applied different commands, and serve no more\n";
+    let too_many = (convicted.len() > keys.voters().f.into()).then(|| too_many.into());
+    convicted.iter().map(alarm).chain(too_many).collect()
 }
 
 /// Returns the client endpoints of the current members in order of number, according to the first
@@ -132,28 +207,41 @@ async fn current_endpoints(endpoints: Vec<MemberEndpoint>) -> Vec<MemberEndpoint
 /// Runs `query` against all endpoints concurrently.
 async fn query_each<T: Send + 'static, F: Future<Output = Result<T, String>> + Send + 'static>(
     endpoints: &[MemberEndpoint],
-    query: impl Fn(MemberEndpoint) -> F,
+    query: impl Fn(usize, MemberEndpoint) -> F,
 ) -> Vec<Result<T, String>> {
-    let tasks: Vec<_> = endpoints.iter().cloned().map(|at| tokio::spawn(query(at))).collect();
+    let spawn = |(at, endpoint)| tokio::spawn(timeout(QUERY_TIMEOUT, query(at, endpoint)));
+    let tasks: Vec<_> = endpoints.iter().cloned().enumerate().map(spawn).collect();
     let mut all = Vec::new();
     for one in tasks {
-        all.push(one.await.unwrap_or_else(|error| Err(error.to_string())));
+        all.push(match one.await {
+            Ok(Ok(answer)) => answer.map_err(|why| printable(&why)),
+            Ok(Err(_)) => Err("does not finish its answer".into()),
+            Err(error) => Err(error.to_string()),
+        });
     }
     all
 }
 
+/// Returns the text of another process as one short line, which cannot pass for an alarm.
+fn printable(text: &str) -> String {
+    let words = text.split(|it: char| it.is_control() || it.is_whitespace());
+    words.filter(|it| !it.is_empty()).collect::<Vec<_>>().join(" ").chars().take(TEXT_MAX).collect()
+}
+
 /// Queries the status of all endpoints, then their hashes at a common revision. The hashes may
-/// require a login.
+/// require a login. The first `untrusted` endpoints get no password, and no say in the revision.
 pub(super) async fn query_all(
     endpoints: &[MemberEndpoint],
+    untrusted: usize,
     login: &LoginArgs,
 ) -> Vec<EndpointStatus> {
-    let mut all = query_each(endpoints, query_status).await;
-    let revisions = || all.iter().flatten().map(|member| member.revision);
+    let mut all = query_each(endpoints, |_, endpoint| query_status(endpoint)).await;
+    let revisions = || all.iter().skip(untrusted).flatten().map(|member| member.revision);
     let (min, max) = (revisions().min().unwrap_or(0), revisions().max().unwrap_or(0));
     // Revision 0, the current one, can be hashed even if it is the compaction revision.
-    let revision = if min == max { 0 } else { min };
-    let hashes = query_each(endpoints, |endpoint| hash(endpoint, login.clone(), revision)).await;
+    let revision = if min == max { 0 } else { min.max(1) };
+    let login = |at| if at < untrusted { LoginArgs::default() } else { login.clone() };
+    let hashes = query_each(endpoints, |at, endpoint| hash(endpoint, login(at), revision)).await;
     for (member, hash) in all.iter_mut().zip(hashes) {
         if let Ok(member) = member {
             member.hash = hash.ok();
@@ -201,7 +289,14 @@ async fn query_status(endpoint: MemberEndpoint) -> Result<MemberStatus, String> 
         bytes: status.db_size,
         corrupt: status.errors.iter().filter_map(corrupt).collect(),
         is_full: status.errors.iter().any(|error| error.contains(" alarm:NOSPACE")),
-        warnings: status.errors.iter().filter(is_warning).cloned().collect(),
+        warnings: status
+            .errors
+            .iter()
+            .filter(is_warning)
+            .take(WARNINGS_MAX)
+            .map(|it| printable(it))
+            .collect(),
+        part: None,
     })
 }
 
@@ -215,7 +310,9 @@ fn warnings(lines: &[EndpointStatus]) -> String {
 /// Returns one line for each alarm: diverged states, or an exceeded quota.
 fn alarms(lines: &[EndpointStatus]) -> Vec<String> {
     let member = || lines.iter().filter_map(|line| Some((line, line.status.as_ref().ok()?)));
-    let mut hashes = member().filter_map(|(line, member)| Some((&line.endpoint, member.hash?)));
+    // A member that may lie is not believed. The group compares its states by itself.
+    let believed = member().filter(|(_, member)| member.part != Some(MEMBER));
+    let mut hashes = believed.filter_map(|(line, member)| Some((&line.endpoint, member.hash?)));
     let mut alarms = Vec::new();
     if let Some((first, hash)) = hashes.next()
         && let Some((other, another)) = hashes.find(|(_, another)| *another != hash)
@@ -246,7 +343,7 @@ fn alarms(lines: &[EndpointStatus]) -> Vec<String> {
 fn table(lines: &[EndpointStatus]) -> String {
     let width = lines.iter().map(|line| line.endpoint.len()).max().unwrap_or(0).max(8);
     let mut text = format!(
-        "{:width$}  {:8}  {:>6}  {:>9}  {:>9}  {:>10}  {:>9}\n",
+        "{:width$}  {:9}  {:>6}  {:>9}  {:>9}  {:>10}  {:>9}\n",
         "endpoint", "part", "term", "index", "revision", "hash", "bytes"
     );
     for line in lines {
@@ -256,7 +353,7 @@ fn table(lines: &[EndpointStatus]) -> String {
                 let hash = member.hash.map_or("-".into(), |hash| hash.to_string());
                 writeln!(
                     text,
-                    "{:width$}  {role:8}  {:>6}  {:>9}  {:>9}  {hash:>10}  {:>9}",
+                    "{:width$}  {role:9}  {:>6}  {:>9}  {:>9}  {hash:>10}  {:>9}",
                     line.endpoint, member.term, member.index, member.revision, member.bytes
                 )
             }
@@ -285,4 +382,15 @@ pub(super) fn json(lines: &[EndpointStatus], alarms: &[String]) -> serde_json::V
     let alarms: Vec<&str> = alarms.iter().map(|alarm| alarm.trim_end()).collect();
     let processes: Vec<_> = all.collect();
     json!({ "schema": "quorate/status", "version": 1, "alarms": alarms, "processes": processes })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_cannot_begin_a_line_of_the_report() {
+        assert_eq!(printable("busy\r\nALARM:    p0\x1b[2K"), "busy ALARM: p0 [2K");
+        assert_eq!(printable(&"a".repeat(9_000)).len(), TEXT_MAX);
+    }
 }

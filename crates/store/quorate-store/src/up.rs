@@ -8,8 +8,9 @@ use quorate_wal::durable_files::create_dir_all;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
+use crate::byzantine_group::{Role, public_keys, twin_path};
 use crate::endpoint::{LoginArgs, MemberEndpoint};
-use crate::new_group::{self, check_nodes, client_address, config_path};
+use crate::new_group::{self, client_address, config_path, group_size};
 use crate::status::{EndpointStatus, query_all};
 use crate::up_args::UpArgs;
 use crate::{network_runtime, to_failure};
@@ -29,7 +30,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs `up`: starts a group, and stops it on SIGINT or SIGTERM.
 pub(crate) fn up(args: &UpArgs) -> Result<u8, CommandError> {
-    check_nodes(args.nodes)?;
+    let nodes = group_size(&args.protocol, args.nodes)?;
     let temporary = match &args.keep {
         Some(_) => None,
         None => Some(tempfile::Builder::new().prefix("quorate-").tempdir().map_err(system_error)?),
@@ -40,21 +41,27 @@ pub(crate) fn up(args: &UpArgs) -> Result<u8, CommandError> {
         (None, None) => return Err(CommandError::internal("there is no folder")),
     };
     args.service(0, ServiceConfig::default()).options().map_err(|error| to_failure(&error))?;
-    let mut configs = configs(args, &folder)?;
+    let mut configs = configs(args, nodes, &folder)?;
     refuse_running(&configs, &folder)?;
     for (config, at) in &mut configs {
         let number = config.process.trim_start_matches('p').parse().unwrap_or_default();
+        if *at == twin_path(&folder, number) {
+            continue;
+        }
         let service = args.service(number, config.service.clone());
         if service != config.service {
             config.service = service;
             config.write(at).map_err(|error| to_failure(&error))?;
         }
     }
-    let mut group = SupervisedCluster { processes: Vec::new() };
+    let mut group = SupervisedCluster { processes: Vec::new(), roles: Vec::new() };
     for (config, at) in &configs {
-        let mut running = LocalNodeProcess::new(config.process.clone(), at.clone());
-        running.start("serve", &folder)?;
+        let name = at.file_stem().unwrap_or_default().to_string_lossy().into();
+        let (mut running, role) =
+            (LocalNodeProcess::new(name, at.clone()), Role::of(config, &folder));
+        running.start(role.command(), &folder)?;
         group.processes.push(running);
+        group.roles.push((role, config.traitor.clone()));
     }
     let endpoints =
         configs.iter().map(|(config, _)| MemberEndpoint::own(config, &folder)).collect();
@@ -64,14 +71,20 @@ pub(crate) fn up(args: &UpArgs) -> Result<u8, CommandError> {
 }
 
 /// Returns the group's configurations with their paths, creating the group if it does not exist.
-fn configs(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>, CommandError> {
+fn configs(
+    args: &UpArgs,
+    nodes: u16,
+    folder: &Path,
+) -> Result<Vec<(Config, PathBuf)>, CommandError> {
     create_dir_all(folder).map_err(system_error)?;
     if config_path(folder, 0).exists() {
-        return load_existing(args, folder);
+        return load_existing(args, nodes, folder);
     }
     let group = new_group::NewClusterSettings {
         protocol: &args.protocol,
-        nodes: args.nodes,
+        nodes,
+        gateways: args.gateways,
+        traitors: &args.traitor,
         f: args.f,
         port: args.port,
         quota: args.quota,
@@ -105,14 +118,17 @@ fn refuse_running(configs: &[(Config, PathBuf)], folder: &Path) -> Result<(), Co
 
 /// Loads the configurations of an existing group, checks them against the options, and updates the
 /// quota.
-fn load_existing(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>, CommandError> {
-    let read = |number: u16| {
-        let at = config_path(folder, number);
-        Config::read(&at).map(|config| (config, at)).map_err(|error| to_failure(&error))
-    };
-    let first = read(0)?;
-    let n = first.0.members.len() as u16;
-    if first.0.protocol != args.protocol || n != args.nodes {
+fn load_existing(
+    args: &UpArgs,
+    nodes: u16,
+    folder: &Path,
+) -> Result<Vec<(Config, PathBuf)>, CommandError> {
+    let read =
+        |at: PathBuf| Config::read(&at).map(|it| (it, at)).map_err(|error| to_failure(&error));
+    let first = read(config_path(folder, 0))?;
+    let (listed, keys) = (first.0.members.len() as u16, public_keys(&first.0, folder)?);
+    let n = keys.as_ref().map_or(listed, |keys| keys.voters().n);
+    if first.0.protocol != args.protocol || n != nodes {
         return Err(CommandError::usage(format!(
             "{} has a group of {n} processes of {}: {} up {} --nodes {n} --keep {}",
             folder.display(),
@@ -122,18 +138,33 @@ fn load_existing(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>,
             folder.display()
         )));
     }
-    let at = client_address(&first.0);
+    let gateway = first.0.members.get(usize::from(n)).map(|gateway| gateway.clients.clone());
+    let (who, at) =
+        gateway.map_or_else(|| ("p0", client_address(&first.0)), |at| ("the gateway", at));
     if args.port.is_some_and(|port| !at.ends_with(&format!(":{port}"))) {
         return Err(CommandError::usage(format!(
-            "the group in {} has its addresses, and p0 serves clients at {at}: leave out --port",
+            "the group in {} has its addresses, and {who} serves clients at {at}: leave out \
+             --port",
             folder.display()
         )));
     }
     // More members may have joined since the group was created.
-    let others =
-        (1..MEMBER_SLOTS_MAX).filter(|number| *number < n || config_path(folder, *number).exists());
-    let all = std::iter::once(Ok(first)).chain(others.map(read));
+    let others = (1..MEMBER_SLOTS_MAX).map(|number| (number < listed, config_path(folder, number)));
+    let twins = (0..n).map(|number| (false, twin_path(folder, number)));
+    let others = others.chain(twins).filter(|(is_listed, at)| *is_listed || at.exists());
+    let all = std::iter::once(Ok(first)).chain(others.map(|(_, at)| read(at)));
     let mut all = all.collect::<Result<Vec<_>, _>>()?;
+    let is_so = |(number, strategy): &(u16, quorate_server::TraitorStrategy)| {
+        let config = all.get(usize::from(*number)).filter(|_| *number < n);
+        config.is_some_and(|(config, _)| config.traitor.as_deref() == Some(strategy.name()))
+    };
+    if !args.traitor.iter().all(is_so) || args.gateways.is_some_and(|given| given != listed - n) {
+        return Err(CommandError::usage(format!(
+            "the group in {} keeps the traitors and gateways with which it was made: leave out \
+             --traitor and --gateways, or name another folder",
+            folder.display()
+        )));
+    }
     if args.quota.is_some() {
         for (config, at) in &mut all {
             config.quota = args.quota;
@@ -162,6 +193,8 @@ fn dir_size(folder: &Path) -> u64 {
 /// The child processes of a running group.
 struct SupervisedCluster {
     processes: Vec<LocalNodeProcess>,
+    /// The role of each process, and how it lies.
+    roles: Vec<(Role, Option<String>)>,
 }
 
 impl SupervisedCluster {
@@ -192,15 +225,16 @@ impl SupervisedCluster {
                 _ = term.recv() => break,
                 () = sleep(POLL_INTERVAL) => {}
             }
-            for running in &mut self.processes {
+            for (running, (role, _)) in self.processes.iter_mut().zip(&self.roles) {
                 let pid = running.pid();
                 if let Some(status) = running.poll_exit() {
                     let again = running.config.display();
                     quorate_cli::output::print(&format!(
-                        "{} (process {pid}) has ended: {status}. To start it again:\n  {} serve \
+                        "{} (process {pid}) has ended: {status}. To start it again:\n  {} {} \
                          --config {again}\n",
                         running.name,
-                        name()
+                        name(),
+                        role.command()
                     ))?;
                 }
             }
@@ -224,6 +258,7 @@ impl SupervisedCluster {
                 if let Some(status) = running.poll_exit() {
                     if status.success() {
                         self.processes.remove(at);
+                        self.roles.remove(at);
                         endpoints.remove(at);
                         continue;
                     }
@@ -234,13 +269,15 @@ impl SupervisedCluster {
                     });
                 }
             }
-            let lines = query_all(endpoints, &LoginArgs::default()).await;
+            let lines = query_all(endpoints, 0, &LoginArgs::default()).await;
             // Unrelated processes may respond at these addresses until the group's own have bound
             // them.
+            let is_ready = |(line, (role, _)): (&EndpointStatus, &(Role, _))| {
+                let needs_quorum = *role != Role::Traitor && !self.has_too_many_traitors();
+                line.status.as_ref().is_ok_and(|member| member.leader != 0 || !needs_quorum)
+            };
             if self.processes.iter().all(|one| holds_data_dir(one, folder))
-                && lines
-                    .iter()
-                    .all(|line| line.status.as_ref().is_ok_and(|member| member.leader != 0))
+                && lines.iter().zip(&self.roles).all(is_ready)
             {
                 return Ok(lines);
             }
@@ -256,6 +293,18 @@ impl SupervisedCluster {
             }
             sleep(POLL_INTERVAL).await;
         }
+    }
+
+    /// Returns the number of members and of those among them that lie. Twins count as one.
+    fn members_and_traitors(&self) -> (usize, usize) {
+        let all = self.processes.iter().zip(&self.roles).filter(|(it, _)| !it.name.contains('-'));
+        let count = |role| all.clone().filter(|(_, (its, _))| *its == role).count();
+        (count(Role::Member) + count(Role::Traitor), count(Role::Traitor))
+    }
+
+    fn has_too_many_traitors(&self) -> bool {
+        let (members, traitors) = self.members_and_traitors();
+        3 * traitors >= members
     }
 
     /// Formats the message that `up` prints once the cluster is ready: its processes, and
@@ -274,25 +323,36 @@ impl SupervisedCluster {
             elapsed.as_secs_f64(),
             folder.display()
         );
-        let mut leader = 0;
-        for (running, line) in self.processes.iter().zip(lines) {
+        let has_gateway = self.roles.iter().any(|(role, _)| *role == Role::Gateway);
+        let width = self.processes.iter().map(|it| it.name.len()).fold(4, usize::max);
+        let (mut kill, mut endpoints) = (String::new(), Vec::new());
+        for ((running, line), (role, lies)) in self.processes.iter().zip(lines).zip(&self.roles) {
             let is_leader = line.status.as_ref().is_ok_and(|member| member.leader == member.id);
-            if is_leader {
-                leader = running.pid();
+            let part = match role {
+                Role::Traitor => format!("traitor   {}", lies.as_deref().unwrap_or_default()),
+                Role::Member if has_gateway => "member".into(),
+                Role::Member if is_leader => format!("leader    clients at {}", line.endpoint),
+                Role::Member => format!("follower  clients at {}", line.endpoint),
+                Role::Gateway => format!("gateway   clients at {}", line.endpoint),
+            };
+            text += &format!("  {:width$} process {:<8} {part}\n", running.name, running.pid());
+            endpoints.extend((!has_gateway || *role == Role::Gateway).then_some(&*line.endpoint));
+            if is_leader && !has_gateway {
+                kill = format!("kill -9 {}\n  ", running.pid());
             }
-            let role = if is_leader { "leader" } else { "follower" };
-            text += &format!(
-                "  {:4} process {:<8} {role:9} clients at {}\n",
-                running.name,
-                running.pid(),
-                line.endpoint
-            );
         }
-        let all: Vec<&str> = lines.iter().map(|line| line.endpoint.as_str()).collect();
-        let all = all.join(",") + &args.environment();
+        if has_gateway {
+            let (members, traitors) = self.members_and_traitors();
+            let f = (members - 1) / 3;
+            text +=
+                &format!("\nThis is experimental. Of its {members} members, {f} may lie or crash");
+            text +=
+                if traitors > f { ", and more do: expect it to stop or fork.\n" } else { ".\n" };
+        }
+        let all = endpoints.join(",") + &args.environment();
         text += &format!(
             "\nTo use it, in another terminal:\n\n  export ETCDCTL_API=3 \
-             ETCDCTL_ENDPOINTS={all}\n  etcdctl put greeting hello\n  kill -9 {leader}\n  \
+             ETCDCTL_ENDPOINTS={all}\n  etcdctl put greeting hello\n  {kill}\
              etcdctl get greeting\n  {} status {}\n\nCtrl-C ends all of it",
             name(),
             folder.display()

@@ -8,27 +8,41 @@ use clap::builder::PossibleValuesParser;
 use quorate_replication::STORE_PROTOCOLS;
 use quorate_server::{ClientTls, ServiceConfig};
 
+use crate::byzantine_group::{NamedTraitor, parse_traitor};
 use quorate_cli::command_error::CommandError;
 use quorate_cli::local_cluster_processes::system_error;
 
 /// The command-line options of `up`, which starts a local cluster of the replicated store.
 #[derive(Args, Debug)]
 pub(crate) struct UpArgs {
-    /// The protocol that replicates the store
+    /// The protocol
     ///
-    /// With any other protocol of the catalogue, `quorate up` makes one decision.
+    /// These replicate a store. With any other protocol of the catalogue, `quorate up` makes one
+    /// decision.
     #[arg(value_parser = PossibleValuesParser::new(STORE_PROTOCOLS))]
     pub(super) protocol: String,
-    /// Number of processes
-    #[arg(short = 'n', long, value_name = "N", default_value_t = 3)]
-    pub(super) nodes: u16,
-    /// Largest number of faulty processes [default: fewer than half]
+    /// Number of members [default: 3; 4 for simplex]
+    #[arg(short = 'n', long, value_name = "N")]
+    pub(super) nodes: Option<u16>,
+    /// With simplex (experimental), let a member lie: p2, or p2=silent
+    ///
+    /// It can be worst (the default: all of the others but twins), silent, two-proposals,
+    /// conflicting-votes, censor, replay, forge, false-snapshots, false-answers, garbage, flood or
+    /// twins.
+    #[arg(long, value_name = "P[=HOW]", value_parser = parse_traitor, value_delimiter = ',')]
+    pub(super) traitor: Vec<NamedTraitor>,
+    /// With simplex, the number of gateways [default: 1]
+    #[arg(long, value_name = "N")]
+    pub(super) gateways: Option<u16>,
+    /// Largest number of faulty processes [default: as many as can be]
     #[arg(short, value_name = "F")]
     pub(super) f: Option<u16>,
     /// Keep the data in this folder; if it has some, continue with it
     #[arg(long, value_name = "DIR")]
     pub(super) keep: Option<PathBuf>,
-    /// Port at which clients reach p0; p1 is ten higher, and so on [default: free ports]
+    /// Port at which clients reach p0, or the gateway [default: free ports]
+    ///
+    /// That of the next process is ten higher.
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     pub(super) port: Option<u16>,
     /// Largest size of the store, as in 500MiB; at most 8GiB [default: 2GiB]
@@ -37,7 +51,7 @@ pub(crate) struct UpArgs {
     /// Port of p0 for probes and metrics; p1 is ten higher, and so on
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..64_900))]
     metrics_port: Option<u16>,
-    /// Interval of progress notifications to idle watchers that request them [default: 10m]
+    /// Interval of progress notifications to idle watchers [default: 10m]
     #[arg(long, value_name = "TIME")]
     watch_progress_interval: Option<String>,
     /// Compact automatically, and keep the history of this time, as in 1h
@@ -49,7 +63,9 @@ pub(crate) struct UpArgs {
     /// Private key of the server certificate
     #[arg(long, value_name = "FILE", requires = "cert_file")]
     pub(super) key_file: Option<PathBuf>,
-    /// Require client certificates signed by this CA; the common name is the user
+    /// Require client certificates signed by this CA
+    ///
+    /// The common name of a certificate is the user.
     #[arg(long, value_name = "FILE", requires = "cert_file")]
     pub(super) trusted_ca_file: Option<PathBuf>,
     /// Set a parameter of the protocol; `quorate explain PROTOCOL` lists them

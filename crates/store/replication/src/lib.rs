@@ -1,5 +1,5 @@
-//! Adapts the catalogue's replicated-log protocols (Raft and Multi-Paxos) to drive the key-value
-//! store.
+//! Adapts the catalogue's replicated-log protocols (Raft, Multi-Paxos and Simplex) to drive the
+//! key-value store.
 //!
 //! A log entry holds a [`LogCommand`]: the bytes of a store command, with the member that received
 //! it and a token by which that member finds the waiting client.
@@ -13,10 +13,14 @@
 //! ```
 
 mod command;
+mod evidence;
+mod keys;
 #[cfg(test)]
 mod large_command_election_tests;
 mod protocol_dispatch;
+mod simplex;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_kernel::{Domain, Group, Process, Protocol, RecordOf, Setup};
@@ -27,6 +31,8 @@ use quorate_protocols::log::raft::{
 };
 
 pub use self::command::LogCommand;
+pub use self::evidence::{Evidence, EvidenceCollector, SignedVote};
+pub use self::keys::{PublicKey, PublicKeys, SigningKeys};
 pub use self::protocol_dispatch::{STORE_PROTOCOLS, StoreProtocolVisitor, visit_store};
 
 /// The real duration of one protocol tick.
@@ -157,6 +163,35 @@ pub trait LogProtocol: Protocol<Problem = ReplicatedLog<LogCommand>> {
 
     /// True if the protocol supports membership changes.
     const HAS_MEMBERSHIP_CHANGES: bool;
+
+    /// True if members may lie. Only such a protocol overrides the functions below.
+    const IS_BYZANTINE: bool = false;
+
+    /// Returns the configuration with the keys by which this process signs and checks.
+    ///
+    /// # Errors
+    /// If keys are needed and missing, or given and useless.
+    fn with_keys(
+        config: Self::Config,
+        keys: Option<Arc<SigningKeys>>,
+    ) -> Result<Self::Config, String> {
+        keys.map_or(Ok(config), |_| Err("only simplex signs its votes: omit `keys`".into()))
+    }
+
+    /// Returns the message that offers the latest snapshot. It is the same at all correct members.
+    fn snapshot_offer(_stable: &Self::Stable) -> Option<Self::Message> {
+        None
+    }
+
+    /// Returns the votes in a message from `from`, without checking their signatures.
+    fn signed_votes(_from: Process, _message: &Self::Message) -> Vec<SignedVote> {
+        Vec::new()
+    }
+
+    /// Returns true if this process has seen two final blocks that conflict.
+    fn is_forked(&self) -> bool {
+        false
+    }
 }
 
 /// Converts the heartbeat interval and election timeout to protocol parameters in ticks, and

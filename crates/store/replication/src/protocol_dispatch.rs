@@ -3,6 +3,7 @@
 pub use quorate_protocols::log::STORE_PROTOCOLS;
 use quorate_protocols::log::multi_paxos::MultiPaxos;
 use quorate_protocols::log::raft::Raft;
+use quorate_protocols::log::simplex::Simplex;
 
 use crate::{LogCommand, LogProtocol};
 
@@ -22,6 +23,7 @@ pub fn visit_store<V: StoreProtocolVisitor>(name: &str, visitor: V) -> Option<V:
             visitor.visit::<Raft<LogCommand>>()
         }
         "multi-paxos" => visitor.visit::<MultiPaxos<LogCommand>>(),
+        "simplex" => visitor.visit::<Simplex<LogCommand>>(),
         _ => return None,
     })
 }

@@ -57,6 +57,17 @@ pub trait Application<P: Protocol>: 'static {
         Vec::new()
     }
 
+    /// Looks at a protocol message before the protocol does. Returns false to withhold it.
+    fn admits(&mut self, from: Process, message: &P::Message) -> bool {
+        let _ = (from, message);
+        true
+    }
+
+    /// Returns the next withheld protocol message that [`Application::on_message`] has released.
+    fn poll_released(&mut self) -> Option<(Process, P::Message)> {
+        None
+    }
+
     /// Returns the next message for another process's application, if any.
     fn poll_message(&mut self) -> Option<(Process, Bytes)> {
         None

@@ -37,6 +37,11 @@ pub enum NodeEvent<A> {
 pub trait MessageSink {
     /// Sends an encoded message to the peer `to`, without blocking.
     fn send(&mut self, to: Process, message: Bytes);
+
+    /// Takes back a message of the peer `from`, with the time that the node needed to handle it.
+    fn handled(&mut self, from: Process, message: Bytes, cost: Duration) {
+        let _ = (from, message, cost);
+    }
 }
 
 /// A monotonic clock that converts real time to ticks.
@@ -128,8 +133,13 @@ where
         while let Some(event) = next {
             match event {
                 Some(NodeEvent::Message(from, message)) => {
-                    if node.receive(from, &message, clock.now()).is_err() {
-                        tracing::warn!(%from, "received an undecodable message");
+                    let received = Instant::now();
+                    let is_bad = node.receive(from, &message, clock.now()).is_err();
+                    links.handled(from, message, received.elapsed());
+                    // A traitor must not fill the disk with warnings.
+                    if is_bad && node.undecodable().is_power_of_two() {
+                        let so_far = node.undecodable();
+                        tracing::warn!(%from, so_far, "received an undecodable message");
                     }
                 }
                 Some(NodeEvent::Request(request)) => node.request(request, clock.now()),

@@ -17,7 +17,7 @@ mod trace_recording;
 
 pub use application::{Application, BacklogStatus, PassThroughApplication, SnapshotStream};
 pub use event_loop::{MessageSink, NodeEvent, StopReason, TickClock, run};
-pub use node::{Node, ProcessSetup};
+pub use node::{Envelope, Node, ProcessSetup};
 pub use peer_log_handshake::handshake_hooks;
 pub use peer_log_registry::{LogIdAndLength, LogOwner, PeerLogMismatch, PeerLogRegistry};
 pub use randomness::RuntimeRandomness;

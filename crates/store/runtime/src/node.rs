@@ -26,6 +26,7 @@ use crate::randomness::RuntimeRandomness;
 use crate::storage::{RecoveredStorage, RecoveryError, Storage, put};
 use crate::trace_recording::TraceRecording;
 use checkpoints::CheckpointState;
+pub use messages::Envelope;
 use snapshot_transfer::SnapshotTransfers;
 
 /// Size of the prefix of every message between nodes: the batch count of the sender's log.
@@ -356,9 +357,8 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
             self.application.on_durable(state, &self.stable);
         }
         while let Some((to, payload)) = self.application.poll_message() {
-            let batches = self.storage.logs().own().batches.to_le_bytes();
-            let bytes = [&batches[..], &[APPLICATION], &payload].concat();
-            send(to, bytes.into());
+            let batches = self.storage.logs().own().batches;
+            send(to, Envelope { batches, is_protocol: false, payload: &payload }.bytes());
         }
         self.stepped = false;
         for _ in 0..self.self_messages.len() {

@@ -2,15 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bytesize::ByteSize;
 use quorate_kernel::Group;
-use quorate_replication::ElectionTiming;
+use quorate_replication::{ElectionTiming, SigningKeys};
 use quorate_transport::certs::client_api::ServerTlsFiles;
 use quorate_wal::durable_files::write_file;
 use serde::{Deserialize, Serialize};
 
 use crate::certs::security;
+use crate::keys;
 use crate::peer_admission::VERSIONS;
 use crate::service_config::ServiceConfig;
 use crate::settings::{ServerError, Settings, parse_duration};
@@ -30,7 +32,8 @@ pub struct Config {
     pub cluster: String,
     /// The data directory, relative to this file.
     pub data: PathBuf,
-    /// Interval between the leader's heartbeats. Defaults to 100ms.
+    /// Interval between the leader's heartbeats; for simplex, the timeout of a view. Defaults to
+    /// 100ms.
     #[serde(default = "heartbeat", alias = "beat")]
     pub heartbeat: String,
     /// Minimum election timeout, at least twice `heartbeat`. Defaults to 1s.
@@ -44,6 +47,12 @@ pub struct Config {
     /// machine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificates: Option<PathBuf>,
+    /// For simplex, the directory with `public.toml` and this process's secret key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keys: Option<PathBuf>,
+    /// How this member lies, in a group that `up --traitor` has made. `serve` refuses it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub traitor: Option<String>,
     /// The highest cluster version that this member agrees to. Defaults to the newest that the
     /// binary supports. Pin it during a rolling upgrade, until the new binary has proved itself on
     /// all members.
@@ -121,6 +130,9 @@ pub struct MemberAddresses {
 /// The maximum number of member slots, since a set of processes is a 64-bit mask.
 pub const MEMBER_SLOTS_MAX: u16 = 64;
 
+/// The largest request in a group with traitors, in bytes. It must fit into one batch.
+const SIGNED_REQUEST_MAX: usize = 3 << 20;
+
 fn heartbeat() -> String {
     "100ms".into()
 }
@@ -168,6 +180,41 @@ impl Config {
         Ok(timing)
     }
 
+    /// Loads the keys of process `me`, if there are any, and checks what they rule out.
+    fn signing_keys(
+        &self,
+        folder: &Path,
+        cluster: u64,
+        me: u16,
+    ) -> Result<Option<Arc<SigningKeys>>, ServerError> {
+        let invalid = |text: String| Err(ServerError::Settings(text));
+        let Some(at) = &self.keys else {
+            return self
+                .traitor
+                .as_ref()
+                .map_or(Ok(None), |_| invalid("a traitor needs `keys`".into()));
+        };
+        let keys = keys::load(&folder.join(at), cluster, me, self.members.len() as u16)?;
+        let Group { n, f } = keys.public.voters();
+        if self.f.is_some_and(|given| given != f) {
+            return invalid(format!("with {n} members that may lie, f is {f}: leave it out"));
+        }
+        if self.service.options()?.max_request_bytes > SIGNED_REQUEST_MAX {
+            return invalid("with simplex, max_request_size is at most 3MiB".into());
+        }
+        Ok(Some(keys.into()))
+    }
+
+    /// Checks that only a build with debug assertions damages a member on purpose.
+    fn check_injected_faults(&self) -> Result<(), ServerError> {
+        if !cfg!(debug_assertions) && (self.corrupt_state.is_some() || self.fail_sync.is_some()) {
+            let text = "`corrupt_state` and `fail_sync` damage a member on purpose, and only a \
+                        build with debug assertions has them: take them out";
+            return Err(ServerError::Settings(text.into()));
+        }
+        Ok(())
+    }
+
     /// Validates the configuration, and resolves its paths against `folder`.
     ///
     /// # Errors
@@ -206,11 +253,8 @@ impl Config {
         if !(VERSIONS.oldest..=VERSIONS.newest).contains(&version) {
             return invalid(format!("version is {version}, and this program knows {VERSIONS}"));
         }
-        if !cfg!(debug_assertions) && (self.corrupt_state.is_some() || self.fail_sync.is_some()) {
-            let text = "`corrupt_state` and `fail_sync` damage a member on purpose, and only a \
-                        build with debug assertions has them: take them out";
-            return invalid(text.into());
-        }
+        self.check_injected_faults()?;
+        let traitor = self.traitor.as_deref().map(str::parse).transpose();
         let certificates = self.certificates.as_ref().map(|at| folder.join(at));
         Ok(Settings {
             version,
@@ -232,6 +276,8 @@ impl Config {
             parameters: self.set.clone().into_iter().collect(),
             timing: self.timing()?,
             security: security(certificates.as_deref(), me, cluster)?,
+            keys: self.signing_keys(folder, cluster, me)?,
+            traitor: traitor.map_err(ServerError::Settings)?,
             client_files: self.clients.as_ref().map(|clients| clients.files(folder)),
             options: self.service.options()?,
             listen_metrics: self.service.listen_metrics.clone(),

@@ -15,19 +15,23 @@ use quorate_kernel::{Process, Randomness};
 use quorate_mvcc::Quota;
 use quorate_replication::{LogProtocol, TICK};
 use quorate_runtime::{
-    Application, MessageSink, Node, NodeEvent, PeerLogRegistry, ProcessSetup, RecoveryError,
-    RuntimeRandomness, StopReason, Storage, TickClock, run,
+    Application, Envelope, MessageSink, Node, NodeEvent, PeerLogRegistry, ProcessSetup,
+    RecoveryError, RuntimeRandomness, StopReason, Storage, TickClock, run,
 };
 use quorate_wal::LockedDirectory;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use self::instrumented_disk::InstrumentedDisk;
 use crate::data_dir;
+use crate::evidence_files::stored_evidence;
 use crate::kv::{InitialMembers, KvRequest, KvStateMachine};
+use crate::peer_rate_limit::PeerRateLimit;
+use crate::retransmission_filter::RetransmissionFilter;
 use crate::settings::{ServerError, Settings, member_id};
 use crate::shared_state::MemberSharedState;
+use crate::traitor::Traitor;
 
 /// The name of the consensus thread.
 pub(crate) const CONSENSUS_THREAD: &str = "consensus";
@@ -38,13 +42,57 @@ const FLUSH_TIMEOUT: Duration = Duration::from_millis(200);
 /// The minimum log growth in bytes before a snapshot is written.
 const LOG_GROWTH_MIN: usize = 32 << 20;
 
-/// Sends the node's messages over the transport's links.
-struct TransportSink(Arc<quorate_transport::PeerLinks>);
+/// Sends the node's messages over the transport's links, or a traitor's lies in their place.
+struct TransportSink {
+    links: Arc<quorate_transport::PeerLinks>,
+    traitor: Option<Traitor>,
+    limit: PeerRateLimit,
+    /// Only Simplex has this. The leaders of the other protocols know what is in flight.
+    filter: Option<RetransmissionFilter>,
+}
+
+impl TransportSink {
+    fn new(
+        links: Arc<quorate_transport::PeerLinks>,
+        settings: &Settings,
+    ) -> Result<Self, ServerError> {
+        let voters = settings.keys.as_ref().map(|keys| keys.public.voters());
+        Ok(Self {
+            links,
+            traitor: traitor(settings)?,
+            limit: PeerRateLimit::new(voters.map_or(0, |voters| voters.f)),
+            filter: voters.map(|_| RetransmissionFilter::default()),
+        })
+    }
+}
 
 impl MessageSink for TransportSink {
     fn send(&mut self, to: Process, message: Bytes) {
+        if let Some(filter) = &mut self.filter
+            && let Some(Envelope { is_protocol: true, payload, .. }) = Envelope::read(&message)
+            && let Some(link) = self.links.counters(to.0)
+            && !filter.passes(to, payload, link.queued_bytes.get(), Instant::now())
+        {
+            return;
+        }
         // The protocols tolerate message loss, so an unsendable message is dropped.
-        let _ = self.0.send(to.0, message);
+        let send = |message| drop(self.links.send(to.0, message));
+        match &mut self.traitor {
+            None => send(message),
+            Some(traitor) => traitor.tamper(to, &message).into_iter().for_each(send),
+        }
+    }
+
+    /// A message takes room in its sender's receive window until it is dropped. So keeping it slows
+    /// down that peer alone, and loses nothing.
+    fn handled(&mut self, from: Process, message: Bytes, cost: Duration) {
+        let wait = self.limit.charge(from, cost, Instant::now());
+        if !wait.is_zero() {
+            tokio::spawn(async move {
+                sleep(wait).await;
+                drop(message);
+            });
+        }
     }
 }
 
@@ -107,21 +155,16 @@ pub(crate) fn spawn_consensus<L: LogProtocol>(
         if !settings.parameters.iter().any(|(key, _)| key == "snapshot") {
             found.storage.set_min_log_growth(LOG_GROWTH_MIN);
         }
-        let member = member_id(settings.cluster, settings.me);
-        if settings.quota_bytes > Quota::BYTES_MAX {
-            tracing::warn!("the quota is taken as 8 GiB: no store can be larger");
-        }
-        let kv = kv.with_quota(Quota { bytes: settings.quota_bytes, member });
-        let kv = kv.with_initial_members(initial_members(&settings));
+        let (kv, sink) = (configured(kv, &settings), &mut TransportSink::new(links, &settings)?);
         let randomness =
             RuntimeRandomness::from_entropy(settings.cluster).map_err(ServerError::System)?;
         let mut node = Node::new(setup, found, randomness, kv).map_err(failed)?;
         let ended = runtime.block_on(async {
-            let (clock, sink) = (TickClock::new(TICK), &mut TransportSink(links));
+            let clock = TickClock::new(TICK);
             let ended =
                 run(&mut node, &mut events, sink, clock, |node, _| publish_status(node, &shared));
             let ended = ended.await;
-            let _ = timeout(FLUSH_TIMEOUT, sink.0.flushed()).await;
+            let _ = timeout(FLUSH_TIMEOUT, sink.links.flushed()).await;
             ended
         });
         Ok(ended)
@@ -131,6 +174,27 @@ pub(crate) fn spawn_consensus<L: LogProtocol>(
     let (logs, runtime) =
         is_ready.recv().map_err(|_| ServerError::Panicked("the event loop"))??;
     Ok((ConsensusThread { thread, start, runtime }, logs))
+}
+
+/// Gives the state machine its quota, its initial members and its keys.
+fn configured<L: LogProtocol>(kv: KvStateMachine<L>, settings: &Settings) -> KvStateMachine<L> {
+    let member = member_id(settings.cluster, settings.me);
+    if settings.quota_bytes > Quota::BYTES_MAX {
+        tracing::warn!("the quota is taken as 8 GiB: no store can be larger");
+    }
+    let kv = kv.with_quota(Quota { bytes: settings.quota_bytes, member });
+    let kv = kv.with_initial_members(initial_members(settings));
+    match &settings.keys {
+        Some(keys) => kv.with_keys(keys.clone(), &stored_evidence(&settings.data, &keys.public)),
+        None => kv,
+    }
+}
+
+/// Returns the traitor that this member is configured to be, if any.
+pub(crate) fn traitor(settings: &Settings) -> Result<Option<Traitor>, ServerError> {
+    let (Some(strategy), Some(keys)) = (settings.traitor, &settings.keys) else { return Ok(None) };
+    let random = RuntimeRandomness::from_entropy(settings.cluster).map_err(ServerError::System)?;
+    Ok(Some(Traitor::new(strategy, keys.clone(), random)))
 }
 
 /// Returns the initial member list, if membership can change.

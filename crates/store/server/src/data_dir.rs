@@ -29,6 +29,7 @@ pub(crate) fn config<L: LogProtocol>(settings: &Settings) -> Result<L::Config, S
             L::configure_dynamic(protocol, (*group, *initial_count), *election_timing, parameters)
         }
     };
+    let config = config.and_then(|config| L::with_keys(config, settings.keys.clone()));
     config.map_err(ServerError::Settings)
 }
 
@@ -55,6 +56,9 @@ pub(crate) fn owner(settings: &Settings) -> Result<LogOwner, ServerError> {
 pub(crate) fn open(settings: &Settings) -> Result<LockedDirectory, ServerError> {
     let opened = LockedDirectory::open(&log_dir(settings))
         .map_err(|error| recovery_failure(settings, error))?;
+    if let Some(keys) = &settings.keys {
+        crate::keys::bind_to_log(&settings.data, &keys.public, !has_log(settings))?;
+    }
     Ok(match high_water_file(&settings.data) {
         Some(high_water_file) => opened.with_high_water_file(&high_water_file),
         None => opened,
@@ -109,9 +113,9 @@ impl StoreProtocolVisitor for CreateLogVisitor<'_> {
         let mut bootstrapped = found.stable.clone();
         bootstrapped.apply(&record);
         let (index, applied) = L::compacted(&bootstrapped);
-        found
-            .initialise_with(&record, &StoreSnapshot::new(store, index, applied), CHUNK_BYTES)
-            .map_err(ServerError::Disk)
+        let votes = L::IS_BYZANTINE.then(Default::default);
+        let snapshot = StoreSnapshot::new(store, index, applied, votes.as_ref());
+        found.initialise_with(&record, &snapshot, CHUNK_BYTES).map_err(ServerError::Disk)
     }
 }
 

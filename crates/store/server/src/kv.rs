@@ -1,14 +1,18 @@
 //! The key-value store as the state machine of a replicated log.
 
 pub(crate) mod apply_queue;
+pub(crate) mod byzantine;
 mod command_forwarding;
 mod corruption_check;
+pub(crate) mod expiry_votes;
 mod leases;
 pub(crate) mod membership;
 mod peer_coordination;
 mod pending_requests;
+mod permissions;
 mod reads;
 pub(crate) mod snapshot;
+pub(crate) mod state_transfer;
 mod writes;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -18,22 +22,26 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_etcd_api::{LeaseTtl, ProposalOutcome, Unavailable};
+use quorate_kernel::engine::decode;
 use quorate_kernel::{Process, RecordOf};
-use quorate_mvcc::{Quota, Store};
+use quorate_mvcc::Quota;
 use quorate_problems::{LogOutput, LogRequest};
 use quorate_replication::{LogCommand, LogProtocol};
 use quorate_runtime::{Application, BacklogStatus, SnapshotStream};
 use tokio::sync::oneshot::Sender;
 
 use self::apply_queue::ApplyQueue;
+use self::byzantine::ByzantineState;
 use self::command_forwarding::{ForwardBuffer, ForwardDeduplicator};
 use self::corruption_check::CorruptionCheck;
+use self::expiry_votes::ExpiryVotes;
 use self::leases::LeaseTracker;
 use self::membership::MembershipTracker;
 pub use self::peer_coordination::InitialMembers;
 use self::pending_requests::{BarrierWaiter, HeldReply, PendingWrite};
 use self::snapshot::{
-    CHECKPOINTS_VERSION, CHUNK_BYTES, CHUNKS_VERSION, PartialSnapshot, StoreSnapshot,
+    CHECKPOINTS_VERSION, CHUNK_BYTES, CHUNKS_VERSION, LoadedSnapshot, PartialSnapshot,
+    StoreSnapshot,
 };
 use crate::shared_state::MemberSharedState;
 use crate::shared_state::leadership::LeadershipTracker;
@@ -48,6 +56,7 @@ const LEASE: u8 = 4;
 const LEASE_TIME: u8 = 5;
 const REMOVED: u8 = 6;
 const CLAIM: u8 = 7;
+const BYZANTINE: u8 = 8;
 
 /// A request from the client API or a timer task to the key-value state machine.
 #[derive(Debug)]
@@ -67,6 +76,8 @@ pub enum KvRequest {
     TransferLeadership(Option<Process>, Sender<Result<(), Unavailable>>),
     /// Compares a hash of part of the store with the other members, to detect corruption.
     Compare,
+    /// Submits an entry as it is. Only a [`Traitor`](crate::Traitor) does that.
+    Submit(LogCommand),
 }
 
 /// The key-value store of one member, driven by the log protocol `L`.
@@ -102,6 +113,9 @@ pub struct KvStateMachine<L> {
     read_requests: u64,
     read_pending: bool,
     leases: LeaseTracker,
+    /// The votes on leases, and the rest of what is needed only if members may lie.
+    expiry_votes: ExpiryVotes,
+    byzantine: Option<ByzantineState>,
     /// The storage quota in this member's configuration, which it proposes for the store when it
     /// leads.
     quota: Quota,
@@ -122,7 +136,7 @@ pub struct KvStateMachine<L> {
     received_snapshot: bool,
     /// Received snapshots that await installation, by applied count; at most as many as there are
     /// processes.
-    staged_snapshots: BTreeMap<u64, Store>,
+    staged_snapshots: BTreeMap<u64, LoadedSnapshot>,
     /// Partly received snapshots, by sender.
     incoming: BTreeMap<Process, PartialSnapshot>,
     term: u64,
@@ -155,6 +169,8 @@ impl<L: LogProtocol> KvStateMachine<L> {
             read_requests: 0,
             read_pending: false,
             leases: LeaseTracker::numbered_from(token),
+            expiry_votes: ExpiryVotes::default(),
+            byzantine: None,
             quota: Quota::default(),
             membership: MembershipTracker::new(me, n),
             initial_members: None,
@@ -175,7 +191,7 @@ impl<L: LogProtocol> KvStateMachine<L> {
     }
 
     /// Sets how much work may go into applying commands between two commits, in bytes-equivalent
-    /// units ([`Store::work`]). Tests use a small budget to force a backlog.
+    /// units ([`quorate_mvcc::Store::work`]). Tests use a small budget to force a backlog.
     #[must_use]
     pub fn with_apply_budget(mut self, work: u64) -> Self {
         self.queue.budget = work.max(1);
@@ -191,7 +207,9 @@ impl<L: LogProtocol> KvStateMachine<L> {
     /// index, to the store. It was produced in `term`.
     fn apply_output(&mut self, output: LogOutput<LogCommand>, term: u64) {
         match output {
-            LogOutput::Command { slot, payload, .. } => self.apply_command(slot, payload),
+            LogOutput::Command { slot, client, payload, .. } => {
+                self.apply_command(slot, client, payload);
+            }
             LogOutput::Noop { slot } => {
                 // A new leader's term begins: commands forwarded to earlier leaders may be lost.
                 self.abandon_writes(|write| write.forwarded.is_some_and(|before| before < term));
@@ -222,6 +240,11 @@ impl<L: LogProtocol> KvStateMachine<L> {
         }
     }
 
+    /// Returns the cluster version. No older program can be in a group with traitors.
+    fn version(&self) -> u16 {
+        if L::IS_BYZANTINE { CHUNKS_VERSION } else { self.shared.store().version() }
+    }
+
     /// Records that `slot`, the next of the log, is applied.
     fn advance_applied(&mut self, slot: u64) {
         assert_eq!(slot, self.applied + 1, "the log is applied in order, and without a gap");
@@ -244,6 +267,7 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
                 let next = chosen.or_else(|| self.membership.next_voter());
                 if let Some(next) = next.filter(|next| *next != self.me)
                     && self.leader == Some(self.me)
+                    && !L::IS_BYZANTINE
                 {
                     self.outbox.push_back((next, Bytes::from_static(&[LEAD])));
                 }
@@ -254,11 +278,12 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
                 self.broadcast_claim();
                 None
             }
+            KvRequest::Submit(entry) => Some(LogRequest::Write(entry)),
         }
     }
 
     fn apply(&mut self, output: LogOutput<LogCommand>, state: Option<&L>, _: &L::Stable) {
-        self.term = state.map_or(0, |state| u64::from(state.round()));
+        self.term = if L::IS_BYZANTINE { 1 } else { state.map_or(0, |it| it.round().into()) };
         // Apply these at once: the snapshot for their compaction is taken in the same step.
         let is_urgent = matches!(output, LogOutput::Installed { .. } | LogOutput::Reset { .. });
         match output {
@@ -280,10 +305,12 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
 
     fn work(&mut self) {
         self.work_on_backlog();
+        self.byzantine.iter_mut().for_each(|state| state.transfer.work());
     }
 
     fn backlog(&self) -> BacklogStatus {
-        self.queue.backlog()
+        let is_uploading = self.byzantine.as_ref().is_some_and(|state| state.transfer.has_work());
+        if is_uploading { BacklogStatus::Ready } else { self.queue.backlog() }
     }
 
     fn flush(&mut self) {
@@ -291,7 +318,7 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
     }
 
     fn is_congested(&self) -> bool {
-        self.queue.is_congested()
+        self.queue.is_congested() || self.byzantine.as_ref().is_some_and(|it| it.is_behind)
     }
 
     fn is_sole_voter(&self) -> bool {
@@ -300,6 +327,7 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
 
     fn on_durable(&mut self, state: &L, stable: &L::Stable) {
         self.booting = false;
+        self.apply_synced();
         self.queue.reset_budget();
         self.held.drain(..).for_each(HeldReply::send);
         self.read_pending = false;
@@ -309,10 +337,13 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
         self.outbox.extend(self.leader.zip(payload));
         self.outbox.extend(self.leases.take_messages(self.leader));
         self.shared.publish_revision(self.revision);
-        self.leader = state.leader();
-        self.term = state.round().into();
+        if L::IS_BYZANTINE {
+            self.after_byzantine_commit(state);
+        } else {
+            (self.term, self.leader) = (state.round().into(), state.leader());
+            self.leadership.observe(self.term, self.leader);
+        }
         self.leader_term = self.term;
-        self.leadership.observe(self.term, self.leader);
         let bytes = self.shared.store().bytes();
         let mut known = self.shared.lock();
         known.bytes = bytes;
@@ -333,7 +364,6 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
     fn on_message(&mut self, from: Process, payload: &[u8]) -> Vec<LogRequest<LogCommand>> {
         self.membership.heard_from(from);
         match payload.split_first() {
-            Some((&REMOVED, [])) => self.removed = true,
             // Older binaries use a different hash, so their claims get no answer.
             Some((&kind @ (CLAIM | OLD_CLAIM), claim)) => {
                 if self.has_left(from) {
@@ -345,6 +375,9 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
                 self.outbox.extend(payload.map(|payload| (from, payload.into())));
             }
             Some((&ANSWER, answer)) => self.on_claim_answer(from, answer),
+            // The other messages are believed on the word of one member.
+            _ if L::IS_BYZANTINE => self.on_peer_message(from, payload),
+            Some((&REMOVED, [])) => self.removed = true,
             Some((&LEAD, [])) => return vec![LogRequest::Lead],
             Some((&LEASE, payload)) if self.leader == Some(self.me) => {
                 let questions = self.leases.queries(from, payload);
@@ -362,17 +395,27 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
         Vec::new()
     }
 
+    fn admits(&mut self, from: Process, message: &L::Message) -> bool {
+        self.screen(from, message)
+    }
+
+    fn poll_released(&mut self) -> Option<(Process, L::Message)> {
+        let (from, offer) = self.byzantine.as_mut()?.released.pop_front()?;
+        Some((from, decode(&offer.0, self.n, None).ok()?))
+    }
+
     fn poll_message(&mut self) -> Option<(Process, Bytes)> {
         self.outbox.pop_front()
     }
 
     fn chunk_bytes(&self) -> usize {
-        if self.shared.store().version() < CHUNKS_VERSION { usize::MAX } else { CHUNK_BYTES }
+        if self.version() < CHUNKS_VERSION { usize::MAX } else { CHUNK_BYTES }
     }
 
     fn load_chunk(&mut self, from: Process, chunk: &[u8]) -> bool {
-        let new = || PartialSnapshot::new(&self.shared.store());
-        self.incoming.entry(from).or_insert_with(new).push(chunk)
+        let new = || PartialSnapshot::new(&self.shared.store(), L::IS_BYZANTINE);
+        let is_trusted = from == self.me || !L::IS_BYZANTINE;
+        is_trusted && self.incoming.entry(from).or_insert_with(new).push(chunk)
     }
 
     fn abandon_snapshot(&mut self, from: Process) {
@@ -384,12 +427,11 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
         if bytes.is_empty() && self.incoming.is_empty() {
             return dropped == 0;
         }
-        let Some((index, applied, store)) = self.finish_snapshot(self.me, bytes) else {
-            return false;
-        };
-        self.snapshot = Some(StoreSnapshot::new(&store, index, applied));
-        self.replace_store(applied, store);
-        applied >= dropped
+        let Some(loaded) = self.finish_snapshot(self.me, bytes) else { return false };
+        self.await_snapshot(stable, (loaded.applied, loaded.index));
+        self.replace_store(loaded);
+        self.capture_snapshot();
+        self.applied >= dropped
     }
 
     fn compacts_log(&self, record: &RecordOf<L>) -> bool {
@@ -398,7 +440,7 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
 
     fn on_compaction(&mut self, stable: &L::Stable) {
         let (index, slots) = L::compacted(stable);
-        (self.snapshot_due, self.snapshot) = (Some((slots, index)), None);
+        self.await_snapshot(stable, (slots, index));
         if self.applied == slots {
             self.capture_snapshot();
         }
@@ -412,11 +454,11 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
     /// Returns whether the snapshot must replace the log at once: if it came from another member,
     /// or it is due and the cluster version cannot read a background checkpoint.
     fn replaces_log(&self, is_due: bool) -> bool {
-        self.received_snapshot || is_due && self.shared.store().version() < CHECKPOINTS_VERSION
+        self.received_snapshot || is_due && self.version() < CHECKPOINTS_VERSION
     }
 
     fn needs_snapshot(&self, message: &L::Message) -> bool {
-        L::carried_snapshot(message).is_some()
+        !L::IS_BYZANTINE && L::carried_snapshot(message).is_some()
     }
 
     fn may_send_snapshot(&self) -> bool {
@@ -424,13 +466,11 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
     }
 
     fn accept_snapshot(&mut self, from: Process, message: &L::Message, bytes: Bytes) -> bool {
-        let Some((index, applied, bytes)) = self.finish_snapshot(from, &bytes) else {
-            return false;
-        };
-        if L::carried_snapshot(message) != Some((index, applied)) {
+        let Some(loaded) = self.finish_snapshot(from, &bytes) else { return false };
+        if L::carried_snapshot(message) != Some((loaded.index, loaded.applied)) {
             return false;
         }
-        self.staged_snapshots.insert(applied, bytes);
+        self.staged_snapshots.insert(loaded.applied, loaded);
         if self.staged_snapshots.len() > usize::from(self.n) {
             self.staged_snapshots.pop_first();
         }

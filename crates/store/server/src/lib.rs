@@ -1,27 +1,35 @@
-//! The server: one member of the replicated key-value store, driven by Raft or Multi-Paxos over
-//! real sockets and disks.
+//! The server: one member of the replicated key-value store, driven by Raft, Multi-Paxos or Simplex
+//! over real sockets and disks.
 
 mod certs;
 mod config;
 mod consensus_thread;
 mod data_dir;
+mod evidence_files;
 mod heap_trim;
+mod keys;
 mod kv;
 mod member_list_sync;
 mod membership_changes;
 mod metrics;
 mod node_handle;
 mod peer_admission;
+mod peer_rate_limit;
+mod retransmission_filter;
 mod serve;
 mod service_config;
 mod settings;
 mod shared_state;
 mod startup_admission;
+mod traitor;
+mod traitor_strategy;
 mod value_spill_file;
 
 pub use certs::{make_certificates, make_client_certificates};
 pub use config::{ClientTls, Config, MEMBER_SLOTS_MAX, MemberAddresses};
 pub use data_dir::{clear_unused, create_log, create_log_from, has_log, running_pid};
+pub use evidence_files::{evidence_file, stored_evidence};
+pub use keys::{PUBLIC_KEYS_FILE, make_keys, read_public_keys};
 pub use kv::{InitialMembers, KvRequest, KvStateMachine};
 pub use node_handle::NodeHandle;
 pub use peer_admission::VERSIONS;
@@ -31,6 +39,8 @@ pub use service_config::ServiceConfig;
 pub use settings::{ServerError, Settings, member_id};
 pub use shared_state::leadership::LeadershipCounts;
 pub use shared_state::{MemberSharedState, NodeStatus};
+pub use traitor::Traitor;
+pub use traitor_strategy::TraitorStrategy;
 
 /// The names of the threads that change the state of a member. If one of them panics, an invariant
 /// is false, and the process must end at once.

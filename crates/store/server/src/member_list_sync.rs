@@ -89,7 +89,7 @@ pub(crate) async fn follow_member_list(
 /// On the leader, proposes a higher cluster version if all members support it.
 async fn raise_version(handle: &NodeHandle, admission: &PeerAdmission) {
     let known = handle.shared.status();
-    if known.leader != Some(handle.me) {
+    if known.leader != Some(handle.me) || handle.keys.is_some() {
         return;
     }
     let members = (known.voters | known.learners) & !bit(Process(handle.me));

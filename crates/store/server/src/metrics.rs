@@ -121,6 +121,14 @@ impl MemberMetrics {
         let members = known.voters | known.learners;
         for at in (0..self.n).filter(|at| members >> at & 1 == 1) {
             let Some(link) = self.links.counters(at) else { continue };
+            let (name, convicted) = (format!("p{at}"), known.convicted >> at & 1);
+            let peer = [("peer", name.as_str())];
+            scrape.gauge(
+                "quorate_peer_convicted",
+                "Whether it is proved to lie.",
+                &peer,
+                convicted,
+            );
             for (name, help, count) in [
                 ("quorate_peer_sent_bytes_total", "Bytes sent.", &link.sent_bytes),
                 ("quorate_peer_received_bytes_total", "Bytes received.", &link.received_bytes),
@@ -128,7 +136,7 @@ impl MemberMetrics {
                 ("quorate_peer_dropped_total", "Messages dropped.", &link.dropped_messages),
                 ("quorate_peer_dialled_total", "Connections made.", &link.dialled),
             ] {
-                scrape.counter(name, help, &[("peer", &format!("p{at}"))], count.get());
+                scrape.counter(name, help, &peer, count.get());
             }
         }
     }

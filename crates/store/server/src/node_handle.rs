@@ -12,6 +12,7 @@ use quorate_etcd_api::{
 };
 use quorate_kernel::Process;
 use quorate_mvcc::Store;
+use quorate_replication::SigningKeys;
 use quorate_runtime::NodeEvent;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
@@ -53,6 +54,8 @@ pub struct NodeHandle {
     pub(crate) request_timeout: Duration,
     /// True if membership changes are enabled.
     pub(crate) can_change: bool,
+    /// The keys of this process, if members may lie.
+    pub(crate) keys: Option<Arc<SigningKeys>>,
     pub(crate) lease_seconds_min: i64,
     pub(crate) options: Options,
     pub(crate) metrics: Arc<dyn MetricsSource>,
@@ -167,12 +170,20 @@ impl Replica for NodeHandle {
     /// Asks the leader for a lease's TTL, renewing it if `renew` is set. Retries until the timeout,
     /// since the leader may change and messages may be lost.
     async fn lease(&self, id: i64, renew: bool) -> Result<Option<LeaseTtl>, Unavailable> {
+        let retry_interval = match &self.keys {
+            // Its votes to end leases would wait behind the queries.
+            Some(keys) if keys.public.is_member(keys.me) => return Err(Unavailable::NotGateway),
+            Some(_) if self.shared.status().corrupt => return Err(Unavailable::Corrupt),
+            // The query is a command, which the protocol itself repeats.
+            Some(_) => self.request_timeout,
+            None => RETRY_INTERVAL,
+        };
         let asked = async {
             loop {
                 let (to, answer) = oneshot::channel();
                 let request = NodeEvent::Request(KvRequest::Lease(id, renew, to));
                 self.events.send(request).await.map_err(|_| Unavailable::Stopped)?;
-                match timeout(RETRY_INTERVAL, answer).await {
+                match timeout(retry_interval, answer).await {
                     Ok(Ok(time)) => return Ok(time),
                     // The query was dropped because no leader is known.
                     Ok(Err(_)) => sleep(NO_LEADER_DELAY).await,
@@ -204,7 +215,7 @@ impl Replica for NodeHandle {
             size: known.bytes,
             size_used: known.bytes,
             version: VERSION,
-            learner: known.voters >> self.me & 1 == 0 && known.commits > 0,
+            learner: known.voters >> self.me & 1 == 0 && known.commits > 0 && self.keys.is_none(),
             corrupt: known.corrupt,
             awaits_leader: known.leadership.leaders == 0,
         }
@@ -218,6 +229,10 @@ impl Replica for NodeHandle {
 
     /// Returns the store's member list, or the configured members until that exists.
     fn members(&self) -> Vec<Member> {
+        // Clients find further endpoints in this list, and must not be led to a traitor.
+        if self.keys.is_some() {
+            return self.members.get(usize::from(self.me)).into_iter().cloned().collect();
+        }
         let store = self.shared.store();
         if store.members().is_empty() {
             return self.members.to_vec();
@@ -237,7 +252,9 @@ impl Replica for NodeHandle {
     }
 
     fn warnings(&self) -> Vec<String> {
-        self.shared.stalls.warnings(Instant::now().into_std())
+        let mut all = self.shared.stalls.warnings(Instant::now().into_std());
+        all.extend(self.shared.evidence().iter().map(ToString::to_string));
+        all
     }
 
     fn temp_dir(&self) -> PathBuf {

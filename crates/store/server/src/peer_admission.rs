@@ -34,6 +34,8 @@ pub(crate) struct PeerAdmission {
     logs: Arc<dyn HandshakeHooks>,
     shared: Arc<MemberSharedState>,
     own: ClusterVersionRange,
+    /// The number of processes that vote, if the others are gateways.
+    pub(crate) voters: Option<u16>,
     /// The newest cluster version that each process supports; 0 until it has connected.
     newest: Vec<AtomicU16>,
     /// The round-trip times of pings to each process.
@@ -52,7 +54,7 @@ impl PeerAdmission {
         let own = ClusterVersionRange { newest, ..VERSIONS };
         let newest = (0..n).map(|_| AtomicU16::new(0)).collect();
         let round_trips = (0..n).map(|_| Histogram::default()).collect();
-        Self { logs, shared, own, newest, round_trips }
+        Self { logs, shared, own, voters: None, newest, round_trips }
     }
 
     /// Returns the newest version that this member and all `others` are known to support, if it is
@@ -81,6 +83,10 @@ impl HandshakeHooks for PeerAdmission {
     fn check_peer_log(&self, from: u16, log: LogIdAndLength) -> Result<(), HandshakeRefusal> {
         // A removed member's vote may be needed until the protocol has applied the removal.
         let known = self.shared.status();
+        // A gateway has promised nothing, so it may come back with an empty log.
+        if self.voters.is_some_and(|voters| from >= voters) {
+            return Ok(());
+        }
         let members = known.voters | known.learners;
         let in_configuration = members == 0 || members & bit(Process(from)) != 0;
         if !in_configuration && self.shared.store().members().has_removed(from) {

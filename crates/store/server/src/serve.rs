@@ -20,8 +20,9 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{sleep, timeout};
 
 use crate::certs::certificates;
-use crate::consensus_thread::{ConsensusStartSignal, spawn_consensus};
+use crate::consensus_thread::{ConsensusStartSignal, spawn_consensus, traitor};
 use crate::data_dir;
+use crate::evidence_files::store_evidence;
 use crate::kv::KvRequest;
 use crate::member_list_sync;
 use crate::metrics::MemberMetrics;
@@ -31,6 +32,7 @@ use crate::service_config::{monitoring, within_file_limit};
 use crate::settings::{ServerError, Settings, member_id};
 use crate::shared_state::MemberSharedState;
 use crate::startup_admission::{admitted, refused};
+use crate::traitor::Traitor;
 use crate::value_spill_file::ValueSpillFile;
 
 /// Capacity of the event loop's input channel.
@@ -40,6 +42,10 @@ const READER_CAPACITY: usize = 1 << 16;
 /// Capacity of the channel that carries received peer messages from the transport to the event
 /// loop.
 const ARRIVAL_CAPACITY: usize = 1 << 8;
+/// Where members may lie: the largest message in bytes, which is a block with its signatures, and
+/// the number of one peer's messages that may wait for the event loop.
+const SIGNED_MESSAGE_MAX: usize = 9 << 20;
+const RECEIVE_WINDOW: u32 = 16;
 /// The number of corruption check rounds per minimum election timeout.
 const CHECKS_PER_ELECTION: u32 = 4;
 /// Interval between checks for expired leases.
@@ -82,7 +88,10 @@ impl RunningMember {
     /// Transfers leadership if this member leads, waiting at most `TRANSFER_TIMEOUT`.
     async fn step_down(&self) {
         let leads = self.handle.shared.status().leader == Some(self.handle.me);
-        if !leads || self.handle.shared.status().voters.count_ones() < 2 {
+        if !leads
+            || self.handle.keys.is_some()
+            || self.handle.shared.status().voters.count_ones() < 2
+        {
             return;
         }
         let _ = timeout(TRANSFER_TIMEOUT, self.handle.transfer_leadership(None)).await;
@@ -181,7 +190,9 @@ pub fn serve_store<L: LogProtocol>(
     let (consensus, logs) = spawn_consensus::<L>(settings, setup, shared.clone(), (inbox, ends))?;
     let (arrivals, arrived) = mpsc::channel(ARRIVAL_CAPACITY);
     let (n, logs) = (settings.group.n, handshake_hooks(logs));
-    let hooks = Arc::new(PeerAdmission::new(logs, shared.clone(), n, settings.version));
+    let mut hooks = PeerAdmission::new(logs, shared.clone(), n, settings.version);
+    hooks.voters = settings.keys.as_ref().map(|keys| keys.public.voters().n);
+    let hooks = Arc::new(hooks);
     let links = {
         let _on_consensus_thread = consensus.runtime.enter();
         Arc::new(start_links(settings, peers, arrivals, hooks.clone())?)
@@ -194,11 +205,7 @@ pub fn serve_store<L: LogProtocol>(
     let admission =
         admit(handle.clone(), (links.clone(), settings.timing), consensus.start, refusal.clone());
     let admission = tokio::spawn(admission);
-    tokio::spawn(probe_leader(handle.clone(), settings.timing.election));
-    tokio::spawn(tick_leases(handle.clone()));
-    tokio::spawn(watch_event_loop(handle.clone()));
-    let every = settings.timing.election / CHECKS_PER_ELECTION;
-    tokio::spawn(check_corruption(handle.clone(), every, settings.corrupt_state.clone()));
+    spawn_periodic_tasks(&handle, settings)?;
     let followed = (links.clone(), hooks);
     let data = settings.data.clone();
     tokio::spawn(member_list_sync::follow_member_list(
@@ -231,6 +238,31 @@ pub fn serve_store<L: LogProtocol>(
     })
 }
 
+fn spawn_periodic_tasks(handle: &NodeHandle, settings: &Settings) -> Result<(), ServerError> {
+    match &settings.keys {
+        Some(keys) => tokio::spawn(store_evidence(handle.clone(), keys.clone())),
+        None => tokio::spawn(probe_leader(handle.clone(), settings.timing.election)),
+    };
+    tokio::spawn(tick_leases(handle.clone()));
+    tokio::spawn(watch_event_loop(handle.clone()));
+    let every = settings.timing.election / CHECKS_PER_ELECTION;
+    tokio::spawn(check_corruption(handle.clone(), every, settings.corrupt_state.clone()));
+    if let Some(traitor) = traitor(settings)? {
+        tokio::spawn(tick_traitor(handle.clone(), traitor));
+    }
+    Ok(())
+}
+
+/// Lets a traitor act of its own accord.
+async fn tick_traitor(handle: NodeHandle, mut traitor: Traitor) {
+    while !handle.events.is_closed() {
+        sleep(LEASE_TICK).await;
+        if let Some(entry) = traitor.tick(&handle.shared) {
+            let _ = handle.events.send(NodeEvent::Request(KvRequest::Submit(entry))).await;
+        }
+    }
+}
+
 /// Starts the event loop once the peers admit this member, and stops it if one refuses it later.
 async fn admit(
     handle: NodeHandle,
@@ -239,10 +271,11 @@ async fn admit(
     refusal: Arc<OnceLock<HandshakeRefusal>>,
 ) {
     let mut waiting = None;
-    let why = match admitted(&links, handle.me, timing.election).await {
+    let voters = handle.keys.as_ref().map(|keys| keys.public.voters());
+    let why = match admitted(&links, handle.me, voters, timing.election).await {
         Ok(()) => {
             let _ = start.send(links.clone());
-            refused(&links).await
+            refused(&links, voters).await
         }
         Err(why) => {
             waiting = Some(start);
@@ -265,7 +298,7 @@ fn start_links(
     hooks: Arc<PeerAdmission>,
 ) -> Result<quorate_transport::PeerLinks, ServerError> {
     let (me, peers) = (settings.me, member_list_sync::known_addresses(settings));
-    let wire = quorate_transport::Settings {
+    let mut wire = quorate_transport::Settings {
         cluster: settings.cluster,
         fingerprint: fingerprint(settings),
         hooks: Some(hooks),
@@ -276,13 +309,19 @@ fn start_links(
             settings.security.clone(),
         )
     };
+    if settings.keys.is_some() {
+        (wire.message_max, wire.receive_window) = (SIGNED_MESSAGE_MAX, Some(RECEIVE_WINDOW));
+    }
     quorate_transport::PeerLinks::start(wire, listener, arrivals).map_err(ServerError::Links)
 }
 
 /// Hashes (FNV-1a) the settings that all members must share in order to connect.
 fn fingerprint(settings: &Settings) -> u64 {
     let Settings { protocol, parameters, group, .. } = settings;
-    let text = format!("{protocol} {} {} {parameters:?}", group.n, group.f);
+    let mut text = format!("{protocol} {} {} {parameters:?}", group.n, group.f);
+    if let Some(keys) = &settings.keys {
+        text += &toml::to_string(&keys.public).unwrap_or_default();
+    }
     text.bytes().fold(0xcbf2_9ce4_8422_2325, |sum, byte| {
         (sum ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
     })
@@ -406,9 +445,17 @@ fn handle(
         me: settings.me,
         members: Arc::new(members.collect()),
         request_timeout: REQUEST_TIMEOUT + 2 * settings.timing.election,
+        keys: settings.keys.clone(),
         can_change: settings.initial_members.is_some(),
         lease_seconds_min: lease_seconds_min(settings.timing.election),
-        options: settings.options,
+        options: quorate_etcd_api::Options {
+            // Where members may lie, only a gateway may ask for a compaction.
+            retention: settings
+                .options
+                .retention
+                .filter(|_| settings.keys.is_none() || settings.is_gateway()),
+            ..settings.options
+        },
         metrics: Arc::new(MemberMetrics {
             shared: shared.clone(),
             links: links.clone(),

@@ -2,15 +2,18 @@
 
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_etcd_api::Options;
 use quorate_kernel::Group;
-use quorate_replication::ElectionTiming;
+use quorate_replication::{ElectionTiming, SigningKeys};
 use quorate_runtime::RecoveryError;
 use quorate_transport::PeerSecurity;
 use quorate_transport::certs::client_api::ServerTlsFiles;
 use quorate_transport::protocol::handshake::HandshakeRefusal;
+
+use crate::traitor_strategy::TraitorStrategy;
 
 /// The validated settings of one member of the store: its identity, addresses, data directory,
 /// protocol and limits.
@@ -50,12 +53,23 @@ pub struct Settings {
     pub timing: ElectionTiming,
     /// How connections between members are secured: mutual TLS, or plain TCP on loopback.
     pub security: PeerSecurity,
+    /// The keys by which this process signs and checks, if members may lie.
+    pub keys: Option<Arc<SigningKeys>>,
+    /// How this member lies, for a lesson or a test.
+    pub traitor: Option<TraitorStrategy>,
     /// The TLS files of the client API; `None` without TLS.
     pub client_files: Option<ServerTlsFiles>,
     /// The limits and intervals of the client API.
     pub options: Options,
     /// The extra address for health probes and metrics, if any.
     pub listen_metrics: Option<String>,
+}
+
+impl Settings {
+    /// Returns true if this process is a gateway: a replica without a vote.
+    pub fn is_gateway(&self) -> bool {
+        self.keys.as_ref().is_some_and(|keys| !keys.public.is_member(keys.me))
+    }
 }
 
 /// The reason why a member fails to start, or has stopped.

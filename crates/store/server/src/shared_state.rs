@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorate_etcd_api::Histogram;
 use quorate_mvcc::Store;
+use quorate_replication::Evidence;
 use tokio::sync::watch;
 
 use self::leadership::LeadershipCounts;
@@ -48,6 +49,8 @@ pub struct NodeStatus {
     pub corrupt: bool,
     /// Bit mask of the processes with a corruption alarm.
     pub alarmed: u64,
+    /// Bit mask of the members against which this node has evidence.
+    pub convicted: u64,
     /// Bit mask of the processes that vote in the current configuration.
     pub voters: u64,
     /// Bit mask of the processes that are non-voting learners in the current configuration.
@@ -72,6 +75,7 @@ pub struct MemberSharedState {
     pub(crate) stalls: StallDetector,
     revision: watch::Sender<i64>,
     status: Mutex<NodeStatus>,
+    evidence: Mutex<Vec<Evidence>>,
     /// The durations of the log's syncs.
     pub(crate) syncs: Histogram,
     /// The number of proposals in flight; `failed` counts those that failed.
@@ -147,6 +151,15 @@ impl MemberSharedState {
     pub(crate) fn track_proposal(&self) -> PendingProposalGuard<'_> {
         self.pending.fetch_add(1, Relaxed);
         PendingProposalGuard(self)
+    }
+
+    /// Returns the evidence against each member that is convicted.
+    pub fn evidence(&self) -> Vec<Evidence> {
+        self.evidence.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(crate) fn set_evidence(&self, all: Vec<Evidence>) {
+        *self.evidence.lock().unwrap_or_else(PoisonError::into_inner) = all;
     }
 
     /// Returns the node's status as of its last commit.

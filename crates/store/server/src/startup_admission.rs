@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_kernel::Group;
 use quorate_transport::protocol::handshake::HandshakeRefusal;
 use quorate_transport::{DialOutcome, PeerLinks};
 use tokio::time::{Instant, timeout_at};
@@ -23,18 +24,34 @@ enum StartupAdmissionVerdict {
     Refused(HandshakeRefusal),
 }
 
+/// Returns a refusal that `counts`, if it can be believed. Where members may lie, `voters` is their
+/// group, and more than f of them must refuse.
+fn refusal(
+    answers: &[DialOutcome],
+    voters: Option<Group>,
+    counts: impl Fn(&HandshakeRefusal) -> bool,
+) -> Option<HandshakeRefusal> {
+    let (n, f) = voters.map_or((answers.len(), 0), |voters| (voters.size(), voters.f.into()));
+    let refusals = answers.iter().take(n).filter_map(|answer| match answer {
+        DialOutcome::Refused(why) => Some(*why),
+        _ => None,
+    });
+    refusals.filter(counts).nth(f)
+}
+
 /// Combines the outcomes of dialling each peer into a verdict on whether this starting process may
 /// participate, ignoring entry `me`.
-fn verdict_of(answers: &[DialOutcome], me: usize) -> StartupAdmissionVerdict {
+fn verdict_of(
+    answers: &[DialOutcome],
+    me: usize,
+    voters: Option<Group>,
+) -> StartupAdmissionVerdict {
     let others = || {
         let others = answers.iter().enumerate().filter(|(at, _)| *at != me);
         others.map(|(_, answer)| answer).filter(|answer| **answer != DialOutcome::NoAddress)
     };
     let all = 1 + others().count();
-    let refused = others().find_map(|answer| match answer {
-        DialOutcome::Refused(why) if why.is_final() => Some(*why),
-        _ => None,
-    });
+    let refused = refusal(answers, voters, |why| why.is_final());
     let accepted = others().filter(|answer| **answer == DialOutcome::Accepted).count();
     match refused {
         Some(why) => StartupAdmissionVerdict::Refused(why),
@@ -56,12 +73,13 @@ fn verdict_of(answers: &[DialOutcome], me: usize) -> StartupAdmissionVerdict {
 pub(crate) async fn admitted(
     links: &Arc<PeerLinks>,
     me: u16,
+    voters: Option<Group>,
     grace: Duration,
 ) -> Result<(), HandshakeRefusal> {
     let mut answers = links.dial_outcomes();
     let mut until = None;
     loop {
-        let verdict = verdict_of(&answers.borrow_and_update(), me.into());
+        let verdict = verdict_of(&answers.borrow_and_update(), me.into(), voters);
         match verdict {
             StartupAdmissionVerdict::Admitted => return Ok(()),
             StartupAdmissionVerdict::Refused(why) => return Err(why),
@@ -79,16 +97,13 @@ pub(crate) async fn admitted(
 /// Waits until a peer reports that this process's log was rolled back, or that this process was
 /// removed from the cluster. After admission, such a report can come from a peer that was
 /// unreachable at startup.
-pub(crate) async fn refused(links: &Arc<PeerLinks>) -> HandshakeRefusal {
+pub(crate) async fn refused(links: &Arc<PeerLinks>, voters: Option<Group>) -> HandshakeRefusal {
     let mut answers = links.dial_outcomes();
     loop {
-        let older = |answer: &DialOutcome| match answer {
-            DialOutcome::Refused(
-                why @ (HandshakeRefusal::OlderLog { .. } | HandshakeRefusal::Removed { .. }),
-            ) => Some(*why),
-            _ => None,
+        let is_older = |why: &HandshakeRefusal| {
+            matches!(why, HandshakeRefusal::OlderLog { .. } | HandshakeRefusal::Removed { .. })
         };
-        if let Some(why) = answers.borrow_and_update().iter().find_map(older) {
+        if let Some(why) = refusal(&answers.borrow_and_update(), voters, is_older) {
             return why;
         }
         if answers.changed().await.is_err() {
@@ -125,7 +140,19 @@ mod tests {
             (&[me, Accepted, Unreachable, NoAddress, NoAddress], StartupAdmissionVerdict::Admitted),
             (&[me, Unreachable, Unreachable, NoAddress], StartupAdmissionVerdict::NoAnswer),
         ] {
-            assert_eq!(verdict_of(answers, 0), expected, "{answers:?}");
+            assert_eq!(verdict_of(answers, 0, None), expected, "{answers:?}");
         }
+    }
+
+    /// Four members and a gateway: neither a traitor nor the gateway can keep p0 from running.
+    #[test]
+    fn where_members_may_lie_one_refusal_is_not_enough() {
+        let voters = Some(Group { n: 4, f: 1 });
+        let older = HandshakeRefusal::OlderLog { from: 0, has: 1, had: 2 };
+        let by_one = [Open, Accepted, Refused(older), Accepted, Refused(older)];
+        assert_eq!(verdict_of(&by_one, 0, voters), StartupAdmissionVerdict::Admitted);
+        assert_eq!(refusal(&by_one, voters, |_| true), None);
+        let by_two = [Open, Refused(older), Refused(older), Accepted, Accepted];
+        assert_eq!(verdict_of(&by_two, 0, voters), StartupAdmissionVerdict::Refused(older));
     }
 }

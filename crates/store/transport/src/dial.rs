@@ -44,7 +44,9 @@ pub(crate) async fn maintain_connection(shared: Arc<SharedLinkState>, to: u16) {
                 shared.set_dial_outcome(to, DialOutcome::Accepted);
                 peer.set_last_error(None);
                 shared.set_connected(|connected| connected[usize::from(to)].to = true);
-                tracing::info!("p{} is connected to p{to}", shared.own.from);
+                if peer.log.allows() {
+                    tracing::info!("p{} is connected to p{to}", shared.own.from);
+                }
                 let ended = link.run(&shared, to).await;
                 peer.outbox.close();
                 shared.set_connected(|connected| connected[usize::from(to)].to = false);

@@ -38,6 +38,7 @@ mod dial;
 mod inbox;
 mod links;
 mod listener;
+mod log_limit;
 mod outbox;
 mod peer_authentication;
 pub mod protocol;

@@ -12,6 +12,7 @@ use crate::counters::{ListenerCounters, PeerCounters};
 use crate::dial;
 use crate::inbox::ReceivedMessage;
 use crate::listener;
+use crate::log_limit::LogLimit;
 use crate::protocol::error::Error;
 use crate::protocol::handshake::{ClusterVersionRange, Hello, LogIdAndLength};
 use crate::settings::Settings;
@@ -72,6 +73,7 @@ impl PeerLinks {
             unauthenticated: UnauthenticatedConnections::default(),
             listener_counters: ListenerCounters::default(),
             last_listener_error: LastConnectionError::default(),
+            listener_log: LogLimit::new(),
             settings,
         });
         let mut tasks = JoinSet::new();

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Notify;
 use tokio::sync::mpsc::error::TrySendError;
+use tokio::sync::{Notify, OwnedSemaphorePermit};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at, sleep, timeout};
 
@@ -23,6 +23,20 @@ use crate::shared_link_state::{PeerState, SharedLinkState};
 
 /// Delay after a failed `accept`, which usually means that file descriptors ran out.
 const ACCEPT_WAIT: Duration = Duration::from_millis(50);
+/// The bytes of a message that count as one more message in the receive window.
+const WINDOW_BYTES: usize = 256 << 10;
+
+/// A message that takes room in its sender's receive window until it is dropped.
+struct WindowedMessage {
+    bytes: Bytes,
+    _room: OwnedSemaphorePermit,
+}
+
+impl AsRef<[u8]> for WindowedMessage {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
 
 /// Accepts connections until the task is cancelled.
 pub(crate) async fn accept_loop(shared: Arc<SharedLinkState>, listener: TcpListener) {
@@ -32,7 +46,8 @@ pub(crate) async fn accept_loop(shared: Arc<SharedLinkState>, listener: TcpListe
             accepted = listener.accept() => match accepted {
                 Ok((tcp, address)) => {
                     shared.listener_counters.incoming.add(1);
-                    let evict = shared.unauthenticated.enter(shared.settings.unauthenticated_max);
+                    let max = shared.settings.unauthenticated_max;
+                    let evict = shared.unauthenticated.enter(address.ip(), max);
                     connections.spawn(serve_connection(shared.clone(), tcp, address, evict));
                 }
                 Err(error) => {
@@ -127,7 +142,9 @@ impl IncomingConnection {
             connected[at].from = true;
             peer.inbox.open(self.hello.incarnation)
         });
-        tracing::info!("p{from} is connected to p{}", shared.own.from);
+        if peer.log.allows() {
+            tracing::info!("p{from} is connected to p{}", shared.own.from);
+        }
         let receiver = ReceiveLoop {
             shared,
             peer,
@@ -146,7 +163,9 @@ impl IncomingConnection {
                 connected[at].from = false;
             }
         });
-        shared.log_incoming_closed(from, &ended);
+        if peer.log.allows() {
+            shared.log_incoming_closed(from, &ended);
+        }
     }
 }
 
@@ -208,27 +227,40 @@ impl ReceiveLoop<'_> {
         }
     }
 
-    /// Delivers a message, waiting for space in the channel. Reading pauses meanwhile, which
-    /// applies backpressure to the sender, but keepalives continue.
-    async fn deliver(&mut self, message: (u64, Bytes)) -> Result<(), DisconnectReason> {
+    /// Delivers a message, waiting for space in the receive window and in the channel.
+    async fn deliver(&mut self, mut message: (u64, Bytes)) -> Result<(), DisconnectReason> {
         let (shared, peer) = (self.shared, self.peer);
+        if let Some(window) = shared.settings.receive_window {
+            let size = (1 + message.1.len() / WINDOW_BYTES).min(window as usize) as u32;
+            let room = self.wait_for(peer.window.clone().acquire_many_owned(size)).await?;
+            message.1 = Bytes::from_owner(WindowedMessage { bytes: message.1, _room: room });
+        }
         let permit = match shared.arrivals.try_reserve() {
             Ok(permit) => permit,
             Err(TrySendError::Closed(())) => return Err(DisconnectReason::ReceiverDropped),
             Err(TrySendError::Full(())) => {
                 self.acknowledge().await?;
-                let mut permit = std::pin::pin!(shared.arrivals.reserve());
-                loop {
-                    tokio::select! {
-                        permit = &mut permit => {
-                            break permit.map_err(|_| DisconnectReason::ReceiverDropped)?;
-                        }
-                        _ = self.keepalives.tick() => self.write(FrameKind::Keepalive, &[]).await?,
-                    }
-                }
+                self.wait_for(shared.arrivals.reserve()).await?
             }
         };
         peer.inbox.deliver(self.session, message, permit)
+    }
+
+    /// Waits for room. Reading pauses meanwhile, which applies backpressure to the sender, but
+    /// keepalives continue.
+    async fn wait_for<T, E>(
+        &mut self,
+        room: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, DisconnectReason> {
+        let mut room = std::pin::pin!(room);
+        loop {
+            tokio::select! {
+                biased;
+                room = &mut room => return room.map_err(|_| DisconnectReason::ReceiverDropped),
+                _ = self.keepalives.tick() => {}
+            }
+            self.write(FrameKind::Keepalive, &[]).await?;
+        }
     }
 
     /// Sends a cumulative acknowledgement if the link is reliable and new messages have arrived.

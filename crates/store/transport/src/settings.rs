@@ -63,6 +63,10 @@ pub struct Settings {
     pub queue_messages: usize,
     /// Maximum size of a sent or received message in bytes.
     pub message_max: usize,
+    /// The number of one peer's messages that the receiver may hold before reading from that peer
+    /// pauses. Each 256 KiB of a message count as one more, and a larger message comes alone. Set
+    /// it if a peer may flood the receiver, and must not crowd out the others.
+    pub receive_window: Option<u32>,
     /// Idle time after which a keepalive frame is sent.
     pub keepalive: Duration,
     /// Time without any received frame after which a connection is closed. Must exceed `keepalive`.
@@ -108,6 +112,7 @@ impl Settings {
             queue_bytes: 64 << 20,
             queue_messages: 1 << 16,
             message_max: 3 << 30,
+            receive_window: None,
             keepalive: Duration::from_secs(1),
             idle_timeout: Duration::from_secs(5),
             handshake_timeout: Duration::from_secs(5),

@@ -3,10 +3,11 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Semaphore, mpsc, watch};
 
 use crate::counters::{ListenerCounters, PeerCounters};
 use crate::inbox::{PeerInbox, ReceivedMessage};
+use crate::log_limit::LogLimit;
 use crate::outbox::PeerOutbox;
 use crate::protocol::error::DisconnectReason;
 use crate::protocol::handshake::{ClusterVersionRange, HandshakeRefusal, Hello};
@@ -43,7 +44,10 @@ pub enum DialOutcome {
 pub(crate) struct PeerState {
     pub(crate) outbox: PeerOutbox,
     pub(crate) inbox: PeerInbox,
+    /// What is left of the receive window, if there is one.
+    pub(crate) window: Arc<Semaphore>,
     pub(crate) counters: Arc<PeerCounters>,
+    pub(crate) log: LogLimit,
     last_error: LastConnectionError,
 }
 
@@ -71,7 +75,9 @@ impl PeerState {
         Self {
             outbox: PeerOutbox::new(number, settings, counters.clone()),
             inbox: PeerInbox::new(number, settings.delivery, counters.clone()),
+            window: Semaphore::new(settings.receive_window.unwrap_or(0) as usize).into(),
             counters,
+            log: LogLimit::new(),
             last_error: LastConnectionError::default(),
         }
     }
@@ -102,6 +108,7 @@ pub(crate) struct SharedLinkState {
     pub(crate) unauthenticated: UnauthenticatedConnections,
     pub(crate) listener_counters: ListenerCounters,
     pub(crate) last_listener_error: LastConnectionError,
+    pub(crate) listener_log: LogLimit,
 }
 
 impl SharedLinkState {
@@ -169,7 +176,7 @@ impl SharedLinkState {
     /// level.
     pub(crate) fn log_outgoing_closed(&self, to: u16, reason: &DisconnectReason) {
         let (me, why) = (self.own.from, reason.to_string());
-        if self.peer(to).set_last_error(Some(why.clone())) {
+        if self.peer(to).set_last_error(Some(why.clone())) && self.peer(to).log.allows() {
             tracing::warn!("p{me} is not connected to p{to}: {why}");
         } else {
             tracing::debug!("p{me} is not connected to p{to}: {why}");
@@ -195,7 +202,7 @@ impl SharedLinkState {
         }
         let me = self.own.from;
         let why = reason.to_string();
-        if self.last_listener_error.set(Some(why.clone())) {
+        if self.last_listener_error.set(Some(why.clone())) && self.listener_log.allows() {
             tracing::warn!("p{me} rejected a connection from {address}: {why}");
         } else {
             tracing::debug!("p{me} rejected a connection from {address}: {why}");

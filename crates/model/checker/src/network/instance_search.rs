@@ -156,7 +156,8 @@ impl SearchScope {
             Faults::None | Faults::Byzantine => 0,
             _ => model.faulty_max,
         };
-        let restarts = u8::from(model.restarts);
+        // The exhaustive search has no crashes beside traitors.
+        let restarts = u8::from(model.restarts && model.faults != Faults::Byzantine);
         // Bit flips that the code corrects need not be searched.
         let corrected = u32::from(model.flips_max) <= model.protection.corrects();
         let flips = if corrected { 0 } else { model.flips_max.min(200) as u8 };

@@ -178,7 +178,12 @@ fn rule_coverage(descriptor: &ProtocolDescriptor) -> Vec<(&'static str, bool)> {
                 continue;
             }
             let Ok(instance) = instance(descriptor, group, conditions, &[], &[]) else { continue };
-            let result = sweep(&instance, 60, EVENT_BUDGET / 4, true);
+            // With too many traitors, a log gathers thousands of blocks that never become final.
+            // Hashing all of them after each step takes minutes.
+            let grows = claim.faults == Faults::Byzantine
+                && claim.requirement == "log-agreement"
+                && !(descriptor.bound.admits)(group);
+            let result = sweep(&instance, 60, EVENT_BUDGET / 4, !grows);
             assert_eq!(result.determinism_error, None, "{} {group:?}", descriptor.name);
             fired |= result.stats.cited;
         }

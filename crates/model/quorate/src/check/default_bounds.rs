@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use quorate_checker::network::{DEFAULT_TIMEOUTS, SearchScope};
 use quorate_kernel::any::is_no_panic;
-use quorate_kernel::{DefaultSearch, Process, Timing};
+use quorate_kernel::{DefaultSearch, Faults, Process, Timing};
 
 use super::portfolio::{Portfolio, PortfolioCoverage};
 use super::search_args::{ResolveQuestionFn, SearchArgs, reproduce_command};
@@ -359,10 +359,11 @@ fn has_count_bounds(bounds: &SearchBounds) -> bool {
 fn bounds(args: &CheckArgs, experiment: &ExperimentConfig) -> SearchBounds {
     let search = &experiment.descriptor.search;
     let restarts = experiment.timed.as_ref().is_some_and(|timed| timed.conditions.restarts);
+    let restarts = restarts && experiment.faults != Faults::Byzantine;
     let crashes = experiment.group.f.clamp(1, 100) as u8;
     SearchBounds {
         max_timeouts: Some(search.timers),
-        max_lies: search.lies,
+        max_lies: search.lies.filter(|_| experiment.faults == Faults::Byzantine),
         max_crashes: restarts.then_some(crashes),
         ..args.bounds.clone()
     }
@@ -393,7 +394,8 @@ fn with_default_bounds(question: &Question, experiment: &ExperimentConfig) -> Qu
         let of = |p: Process| *search_args.get(p.index()).unwrap_or(&last);
         narrow.inputs = Some(group.processes().map(of).collect());
     }
-    if search.only_last_is_byzantine && experiment.traitors.is_empty() && group.f == 1 {
+    let has_one_traitor = experiment.faults == Faults::Byzantine && group.f == 1;
+    if search.only_last_is_byzantine && experiment.traitors.is_empty() && has_one_traitor {
         narrow.traitor = vec![format!("p{}", group.n - 1)];
     }
     let is_specified = |key: &str| experiment.settings.iter().any(|(name, _)| name == key);

@@ -1,7 +1,7 @@
 //! Describes the bounds of a message-passing search as text for the report.
 
 use quorate_checker::network::{NetworkSearchOptions, SearchFindings};
-use quorate_kernel::{Links, Timing};
+use quorate_kernel::{Faults, Links, Timing};
 
 use super::byzantine_adversary;
 use crate::input::experiment::ExperimentConfig;
@@ -59,6 +59,10 @@ pub(crate) fn scope_text(
         };
         all.push(crashes);
         all.push(plural(scope.restarts.into(), "restart"));
+    }
+    let may_restart = experiment.timed.as_ref().is_some_and(|timed| timed.conditions.restarts);
+    if may_restart && experiment.faults == Faults::Byzantine && found.counterexamples.is_empty() {
+        all.push("no restart".into());
     }
     if let Some(rounds) = scope.rounds.filter(|_| found.cut_off.rounds) {
         all.push(format!("up to round {rounds}"));

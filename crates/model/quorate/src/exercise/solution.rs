@@ -192,8 +192,10 @@ impl ExerciseSolution {
             json!({"run": run.arguments, "scenario": run.scenario, "page": page})
         };
         let runs: Vec<Json> = self.runs.iter().map(run).collect();
+        // The author's word comes without a command that checks it.
+        let is_proved = self.is_impossible && !self.command.is_empty();
         Ok(json!({
-            "proof": self.is_impossible, "text": self.headline, "runs": runs,
+            "proof": is_proved, "text": self.headline, "runs": runs,
             "command": self.command,
         }))
     }

@@ -378,6 +378,11 @@ pub(crate) fn read_faults(
     if needed.contains(&Faults::GeneralOmission) {
         needed.retain(|kind| *kind != Faults::Omission);
     }
+    // In a protocol that is made for both, correct processes restart beside the traitors.
+    let has_traitors = given == Some(Faults::Byzantine) || needed.contains(&Faults::Byzantine);
+    if has_traitors && descriptor.restarts && descriptor.faults == Faults::Byzantine {
+        needed.retain(|kind| *kind != Faults::Crash);
+    }
     needed.sort();
     needed.dedup();
     if let [first, .., last] = needed.as_slice() {

@@ -106,6 +106,15 @@ pub(crate) fn is_timed(question: &Question, descriptor: &ProtocolDescriptor) -> 
             .any(|t| names_a_message(t))
 }
 
+/// Returns true if processes may restart. Beside worse faults than crashes they do so only in a
+/// protocol that is made for both.
+fn has_restarts(question: &Question, descriptor: &ProtocolDescriptor, faults: Faults) -> bool {
+    match faults <= Faults::Crash {
+        true => descriptor.restarts || !question.restart.is_empty(),
+        false => descriptor.restarts && descriptor.faults == faults,
+    }
+}
+
 /// Parses the timing, link and fault options of a timed experiment.
 pub(crate) fn read_timed(
     question: &Question,
@@ -129,8 +138,7 @@ pub(crate) fn read_timed(
     let mut conditions = SystemModel::of(group, timing, links, faults);
     conditions.fifo = question.fifo || descriptor.fifo;
     conditions.delay_ticks = most;
-    conditions.restarts =
-        faults <= Faults::Crash && (descriptor.restarts || !question.restart.is_empty());
+    conditions.restarts = has_restarts(question, descriptor, faults);
     let fault_events = read_fault_events(question, group)?;
     let loses_records = |(_, fault_event): &(u64, FaultEvent)| match fault_event {
         FaultEvent::Crash { lost_records, .. } => *lost_records > 0,

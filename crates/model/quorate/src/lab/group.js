@@ -20,8 +20,9 @@ export async function attach() {
   const lines = element("ol", {});
   const said = element("p", { role: "status", class: "bad" });
   const title = element("h2", { id: "group-title" });
+  const evidence = element("pre", { role: "status", class: "bad", hidden: "" });
   const box = element("main", { id: "group", "aria-labelledby": "group-title" }, title, frame,
-    said, element("h2", {}, "What happened"),
+    evidence, said, element("h2", {}, "What happened"),
     element("div", { id: "happened", role: "log", tabindex: "0" }, lines));
   $("main").replaceWith(box);
   let before = [];
@@ -37,8 +38,11 @@ export async function attach() {
   };
   for (;;) {
     try {
-      const { protocol, processes } = await (await fetch("/group")).json();
+      const { protocol, processes, alarms } = await (await fetch("/group")).json();
       title.textContent = `A running group of ${processes.length} processes: ${protocol}`;
+      const found = (alarms ?? []).join("");
+      if (evidence.textContent !== found) evidence.textContent = found;
+      evidence.hidden = found === "";
       const focus = document.activeElement?.dataset.order;
       frame.replaceChildren(draw(processes, before, order));
       if (focus) frame.querySelector(`[data-order="${focus}"]`)?.focus();
@@ -61,12 +65,16 @@ function draw(processes, before, order) {
       return element("td", { class: isNew ? "changed" : undefined }, String(value ?? "-"));
     });
     const cut = one.cut ? ["heal", "Heal"] : ["cut", "Cut off"];
-    const orders = [...ACTIONS[one.life], cut].map(([verb, text]) =>
+    // Where members may lie, clients write only at a gateway.
+    const isMember = ["member", "convicted"].includes(one.said?.part);
+    const offered = [...ACTIONS[one.life], cut].filter(([verb]) => verb !== "put" || !isMember);
+    const orders = offered.map(([verb, text]) =>
       button(text, () => order(`${verb} ${one.name}`), { "data-order": `${verb} ${one.name}` }));
     const leads = one.said?.part === "leader";
     return element("tr", { class: leads ? "current" : one.life === "runs" ? undefined : "out" },
       element("th", { scope: "row" }, one.name),
-      element("td", {}, one.said?.error ?? one.life, one.cut ? ", cut off" : ""),
+      element("td", {}, one.said?.error ?? one.life, one.cut ? ", cut off" : "",
+        one.lies ? `, lies: ${one.lies}` : ""),
       ...said, element("td", {}, element("span", { class: "tools" }, ...orders)));
   });
   return table(undefined, head, rows);
@@ -81,6 +89,9 @@ function changes(before, now) {
   const [was, is] = [before.said ?? {}, now.said ?? {}];
   if (is.part === "leader" && (was.part !== "leader" || was.term !== is.term)) {
     all.push(`${now.name} leads term ${is.term}`);
+  }
+  if (is.part === "convicted" && was.part && was.part !== is.part) {
+    all.push(`${now.name} is convicted`);
   }
   return all;
 }

@@ -399,6 +399,18 @@ const steps = {
     assert.equal(foreign.status, 403);
     await online.close();
   },
+
+  async "shows a group with a traitor, and the evidence against it"() {
+    const data = join(folder, "traitor");
+    await start(["up", "simplex", "--traitor", "p2", "--keep", data], /Ctrl-C/);
+    const online = await browser.newPage();
+    await online.goto(await start(["lab", "--attach", data], /http:\S+/));
+    await online.getByRole("status").getByText("p2 is convicted").waitFor();
+    const convicted = online.locator("#group tr").filter({ hasText: "convicted" });
+    assert.equal(await convicted.locator("th").innerText(), "p2");
+    await isAccessible(online);
+    await online.close();
+  },
 };
 
 for (const [name, step] of Object.entries(steps)) {

@@ -326,3 +326,39 @@ fn stateless_random_choices_at_boot_give_one_initial_state() {
     let searched = result.line("searched all").unwrap_or_default();
     assert!(searched.starts_with("1 distinct states, 1 transitions"), "{result:#?}");
 }
+
+/// The first leader of Simplex lies, and the links keep the order.
+const LYING_LEADER: &str = "check simplex --traitor p0 --max-timeouts 0 --timing asynchronous \
+    --links reliable --fifo --requests-first --require log-agreement";
+
+/// A correct leader follows, and every rule fires but those for repetitions and snapshots.
+#[test]
+fn two_views_of_simplex_are_proved_with_a_lying_leader() {
+    let result = quorate(&format!("{LYING_LEADER} --rounds 3 --max-lies 2 --inputs -,1,-,-"));
+    assert!(result.out.starts_with("proved: all 654,062 states"), "{result:#?}");
+    assert!(result.out.contains("No run executed rules 8, 10."), "{result:#?}");
+}
+
+/// With four lies, one voter gets another block than the one that becomes final.
+#[test]
+fn simplex_is_proved_within_bounds_in_which_its_mutant_forks() {
+    let line = format!("{LYING_LEADER} --rounds 2 --max-lies 4 --inputs -,-,-,-");
+    assert!(quorate(&line).out.starts_with("proved: all 829,914 states"));
+    assert_eq!(quorate(&format!("{line} --mutant wrong-block")).code, 10);
+}
+
+/// The default search names a traitor, which a question about crashes does not have.
+#[test]
+fn a_protocol_against_traitors_can_be_checked_with_crashes_alone() {
+    let result = quorate("check simplex --faults crash --mutant without-2 --quiet");
+    assert!(result.out.starts_with("violated: termination"), "{result:#?}");
+}
+
+/// The group has no quorum until p3 is back.
+#[test]
+fn a_restart_can_be_scripted_beside_a_traitor() {
+    let faults = "--traitor p2=silent --crash p3@6ms --restart p3@100ms --quiet";
+    let result = quorate(&format!("run simplex {faults}"));
+    assert!(result.out.starts_with("holds"), "{result:#?}");
+    assert_eq!(quorate(&format!("run pbft {faults}")).code, 2, "it stores nothing");
+}

@@ -36,6 +36,26 @@ fn a_repeated_policy_finds_the_gaps_of_hotstuff() {
     assert!(report.contains("variation of the question: hotstuff"), "{report}");
 }
 
+/// A correct voter restarts beside a traitor, and votes again in the same view.
+#[test]
+fn a_restart_beside_a_traitor_finds_the_fork_of_a_forgetful_simplex() {
+    let (_, trace) = found("simplex", "forgets-votes", "log-agreement");
+    assert!(trace.iter().any(|line| line["event"] == "restart"));
+}
+
+#[test]
+#[ignore = "slow: a plain check of each mutant"]
+fn every_mutant_of_simplex_is_found_unaided() {
+    let museum = quorate("list --museum --format json").json();
+    let all = museum["pieces"].as_array().expect("there are pieces");
+    let all: Vec<_> = all.iter().filter(|entry| entry["protocol"] == "simplex").collect();
+    assert!(!all.is_empty());
+    for name in all.iter().filter_map(|entry| entry["mutant"].as_str()) {
+        let result = quorate(&format!("check simplex --mutant {name} --quiet"));
+        assert!(result.out.starts_with("violated"), "{name}: {result:#?}");
+    }
+}
+
 /// The traitor gets another process locked in each round. The run must be endless, not only long.
 #[test]
 fn the_livelock_of_tendermint_is_a_cycle() {

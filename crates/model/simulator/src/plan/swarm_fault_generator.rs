@@ -289,8 +289,8 @@ impl FaultPlanGenerator {
         }
     }
 
-    /// Adds restarts to a run's fault schedule so that at most `faulty_max` processes are down at
-    /// its end.
+    /// Adds restarts to a run's fault schedule so that at most `faulty_max` processes are traitors
+    /// or down at its end.
     fn limit_permanent_crashes(&self, plan: &mut RunPlan) {
         let last = |plan: &RunPlan, who: Process, restart: bool| {
             let of = plan.fault_events.iter().filter(|(_, fault_event)| match fault_event {
@@ -300,7 +300,7 @@ impl FaultPlanGenerator {
             });
             of.map(|(at, _)| *at).max()
         };
-        let mut dead = 0;
+        let mut dead = plan.traitors.len() as u16;
         for who in self.group.processes() {
             let (Some(crash), back) = (last(plan, who, false), last(plan, who, true)) else {
                 continue;

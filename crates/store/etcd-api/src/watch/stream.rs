@@ -269,7 +269,8 @@ impl<R: Replica> WatcherStream<R> {
     /// and also when a progress request is pending and the queue is empty.
     ///
     /// # Errors
-    /// Fails if the stream must end: at shutdown, or when a required leader is missing.
+    /// Fails if the stream must end: at shutdown, when a required leader is missing, or when the
+    /// state is corrupt.
     fn mark_due(&mut self, changed: &PendingWatchChanges) -> Result<(), Unavailable> {
         if changed.is_stopped {
             return Err(Unavailable::Stopped);
@@ -277,6 +278,9 @@ impl<R: Replica> WatcherStream<R> {
         let is_tick = std::mem::replace(&mut self.ticks, changed.ticks) != changed.ticks;
         if is_tick && self.lacks_leader() {
             return Err(Unavailable::NoLeader);
+        }
+        if is_tick && self.api.replica.status().corrupt {
+            return Err(Unavailable::Corrupt);
         }
         let checks_all = is_tick || self.progress_requests > 0 && self.due.is_empty();
         let due = &mut self.due;

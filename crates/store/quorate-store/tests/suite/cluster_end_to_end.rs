@@ -41,8 +41,7 @@ impl TestCluster {
         loop {
             let line = self.line();
             let parts: Vec<&str> = line.split_whitespace().collect();
-            if let ["p0" | "p1" | "p2", "process", pid, role, "clients", "at", address] = parts[..]
-            {
+            if let [_, "process", pid, role, "clients", "at", address] = parts[..] {
                 let pid = pid.parse().expect("a number");
                 self.processes.push((pid, role == "leader", address.into()));
             }

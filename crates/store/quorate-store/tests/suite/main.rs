@@ -8,6 +8,7 @@ mod open_file_limit;
 #[allow(dead_code)]
 #[path = "../../../../model/quorate/tests/suite/program.rs"]
 mod program;
+mod traitors;
 mod upgrades;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-store");

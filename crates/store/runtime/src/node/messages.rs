@@ -13,6 +13,32 @@ use crate::application::Application;
 /// While the application is congested, protocol messages above this size in bytes are dropped.
 const SMALL_BYTES: usize = 1 << 10;
 
+/// A message between nodes that is not traced and carries no snapshot.
+#[derive(Clone, Copy, Debug)]
+pub struct Envelope<'a> {
+    /// The number of batches in the sender's log.
+    pub batches: u64,
+    /// True if the payload is a message of the protocol, false if it is one of the application.
+    pub is_protocol: bool,
+    /// The encoded message.
+    pub payload: &'a [u8],
+}
+
+impl<'a> Envelope<'a> {
+    /// Splits the bytes that a node has sent. Returns `None` for any other kind of message.
+    pub fn read(bytes: &'a [u8]) -> Option<Self> {
+        let (batches, rest) = bytes.split_first_chunk::<BATCHES_BYTES>()?;
+        let (&tag @ (MESSAGE | APPLICATION), payload) = rest.split_first()? else { return None };
+        Some(Self { batches: u64::from_le_bytes(*batches), is_protocol: tag == MESSAGE, payload })
+    }
+
+    /// Returns the bytes to send.
+    pub fn bytes(&self) -> Bytes {
+        let tag = if self.is_protocol { MESSAGE } else { APPLICATION };
+        [&self.batches.to_le_bytes()[..], &[tag], self.payload].concat().into()
+    }
+}
+
 impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
     /// Handles bytes from a peer: a protocol message, an application message or a snapshot chunk.
     ///
@@ -32,6 +58,9 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
         let read = match bytes.split_first() {
             Some((&APPLICATION, payload)) => {
                 self.inputs.extend(self.application.on_message(from, payload));
+                while let Some((from, message)) = self.application.poll_released() {
+                    self.step(HandlerEvent::Message(from, message), now);
+                }
                 self.drain_inputs(now);
                 return Ok(());
             }
@@ -48,6 +77,9 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
             _ => self.decode_traced(from, bytes, false),
         };
         let (message, sent) = read.inspect_err(|_| self.undecodable += 1)?;
+        if !self.application.admits(from, &message) {
+            return Ok(());
+        }
         if let Some(recording) = &mut self.recording {
             recording.received(now, from, sent.unwrap_or(0));
         }

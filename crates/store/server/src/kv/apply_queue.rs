@@ -9,6 +9,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use quorate_etcd_api::ProposalOutcome;
+use quorate_kernel::Process;
 use quorate_mvcc::{Command, CommandResult, Error, LONG_WORK, Store};
 use quorate_problems::LogOutput;
 use quorate_replication::{LogCommand, LogProtocol};
@@ -60,13 +61,26 @@ pub(super) struct ApplyQueue {
     /// The number of garbage collection steps since the queue was last idle.
     gc_steps: u64,
     has_garbage: bool,
+    /// True while the last outputs rest on a vote of this member that is not durable yet. If the
+    /// vote were lost in a crash, a traitor could have their block skipped.
+    awaits_sync: bool,
 }
 
 impl Default for ApplyQueue {
     fn default() -> Self {
         let (outputs, bytes, peak_bytes, job, work, gc_steps, has_garbage) = Default::default();
         let budget = APPLY_BUDGET;
-        Self { outputs, bytes, peak_bytes, job, work, budget, gc_steps, has_garbage }
+        Self {
+            outputs,
+            bytes,
+            peak_bytes,
+            job,
+            work,
+            budget,
+            gc_steps,
+            has_garbage,
+            awaits_sync: false,
+        }
     }
 }
 
@@ -107,7 +121,15 @@ impl<L: LogProtocol> KvStateMachine<L> {
         self.queue.bytes += bytes(&output);
         self.queue.peak_bytes = self.queue.peak_bytes.max(self.queue.bytes);
         self.queue.outputs.push_back((output, term));
+        self.queue.awaits_sync = self.needs_gateway();
         self.drain(false);
+    }
+
+    /// Applies the outputs that have waited for the sync, within the work budget.
+    pub(super) fn apply_synced(&mut self) {
+        if std::mem::take(&mut self.queue.awaits_sync) {
+            self.drain(false);
+        }
     }
 
     /// Applies queued protocol outputs to the store until the work budget is used up or, with
@@ -118,9 +140,12 @@ impl<L: LogProtocol> KvStateMachine<L> {
                 let ended = job.thread.join().unwrap_or_else(|why| std::panic::resume_unwind(why));
                 let (store, command, answer) = ended;
                 self.shared.replace(store);
-                self.applied_command(job.slot, &job.entry, Some((&command, answer)));
+                self.applied_command(job.slot, &job.entry, &command, answer);
             }
-            let may = self.queue.job.is_none() && (all || self.queue.work < self.queue.budget);
+            let is_due = self.queue.work < self.queue.budget && !self.queue.awaits_sync;
+            // What follows the snapshot that is due can wait for the sync.
+            let is_needed = all && (self.snapshot_due.is_some() || !self.queue.awaits_sync);
+            let may = self.queue.job.is_none() && (is_needed || is_due);
             let Some((output, term)) = may.then(|| self.queue.outputs.pop_front()).flatten() else {
                 return;
             };
@@ -159,19 +184,33 @@ impl<L: LogProtocol> KvStateMachine<L> {
     /// Applies a command, or starts applying it on another thread if it is expensive.
     ///
     /// # Panics
-    /// If it cannot be decoded, because skipping it would make this member diverge.
-    pub(super) fn apply_command(&mut self, slot: u64, entry: LogCommand) {
+    /// If it cannot be decoded although nobody lies, because skipping it would make this member
+    /// diverge.
+    pub(super) fn apply_command(&mut self, slot: u64, origin: Process, entry: LogCommand) {
         let length = entry.parts().map_or(entry.0.len(), |(.., command)| command.len());
-        if length == 0 {
-            return self.applied_command(slot, &entry, None);
+        let command = if L::IS_BYZANTINE {
+            // An entry that names another origin than its signer must not answer that one's client.
+            if entry.parts().is_none_or(|(named, ..)| named != origin) {
+                return self.advance_applied(slot);
+            }
+            self.admit(origin, slot, &entry)
+        } else {
+            (length > 0).then(|| {
+                Ok(Command::decode_within(&entry.0, entry.0.len() - length).unwrap_or_else(|_| {
+                    panic!(
+                        "command {slot} of the log cannot be decoded. If another member runs a \
+                         newer program, run that here too"
+                    )
+                }))
+            })
+        };
+        match command {
+            Some(Ok(command)) => self.execute(slot, entry, command),
+            refused => self.complete(slot, &entry, refused.and_then(Result::err).map(Err)),
         }
-        let command =
-            Command::decode_within(&entry.0, entry.0.len() - length).unwrap_or_else(|_| {
-                panic!(
-                    "command {slot} of the log cannot be decoded. If another member runs a newer \
-                 program, run that here too"
-                )
-            });
+    }
+
+    fn execute(&mut self, slot: u64, entry: LogCommand, command: Command) {
         let applied = self.shared.change(|store| {
             let work = store.work(&command);
             (work <= LONG_WORK).then(|| (work, store.apply(&command)))
@@ -179,7 +218,7 @@ impl<L: LogProtocol> KvStateMachine<L> {
         match applied {
             Some((work, answer)) => {
                 self.queue.work += work;
-                self.applied_command(slot, &entry, Some((&command, answer)));
+                self.applied_command(slot, &entry, &command, answer);
             }
             None => {
                 let mut store = Store::clone(&self.shared.store());
@@ -202,20 +241,33 @@ impl<L: LogProtocol> KvStateMachine<L> {
         }
     }
 
-    /// Completes an applied command, and replies to its client if this member proposed it.
+    /// Updates the leases after the store has applied a command, and completes it.
     fn applied_command(
         &mut self,
         slot: u64,
         entry: &LogCommand,
-        done: Option<(&Command, Result<CommandResult, Error>)>,
+        command: &Command,
+        answer: Result<CommandResult, Error>,
     ) {
-        let outcome = done.map(|(command, answer)| {
-            let store = self.shared.store();
-            assert!(store.revision() >= self.revision, "the revision of the store never falls");
-            self.leases.applied(command, &answer, &store, self.leader_term);
-            self.revision = store.revision();
-            ProposalOutcome { result: answer, revision: self.revision, term: self.term }
-        });
+        let store = self.shared.store();
+        assert!(store.revision() >= self.revision, "the revision of the store never falls");
+        self.leases.applied(command, &answer, &store, self.leader_term);
+        self.revision = store.revision();
+        if L::IS_BYZANTINE && answer.is_ok() {
+            self.track_expiry_votes(slot, command);
+        }
+        self.complete(slot, entry, Some(answer));
+    }
+
+    /// Counts a slot as applied, and replies to its client if this member proposed it.
+    fn complete(
+        &mut self,
+        slot: u64,
+        entry: &LogCommand,
+        result: Option<Result<CommandResult, Error>>,
+    ) {
+        let (revision, term) = (self.revision, self.term);
+        let outcome = result.map(|result| ProposalOutcome { result, revision, term });
         if let Some((_, token, _)) = entry.parts().filter(|(origin, ..)| *origin == self.me) {
             self.answer(token, outcome);
         }

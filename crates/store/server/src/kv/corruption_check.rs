@@ -5,6 +5,8 @@
 //! whether theirs matches. A member that differs from some peer and does not match a majority stops
 //! serving, since it cannot know who is right. The hash combines checksums computed when changes
 //! are applied, so its cost is independent of the values' size.
+//!
+//! If f members may lie, only the word of f+1 that this state differs counts.
 
 use bytes::Bytes;
 use quorate_kernel::Process;
@@ -137,6 +139,8 @@ pub(crate) struct CorruptionCheck {
     lacks_majority: bool,
     /// The number of peers' answers so far that confirmed this member's store hash.
     matches: u64,
+    /// The number of members that may lie, if any may.
+    traitors: Option<u16>,
 }
 
 impl CorruptionCheck {
@@ -155,6 +159,7 @@ impl CorruptionCheck {
             differ: 0,
             lacks_majority: false,
             matches: 0,
+            traitors: None,
         }
     }
 
@@ -162,6 +167,17 @@ impl CorruptionCheck {
     pub(crate) fn set_members(&mut self, members: u64) {
         self.members = members;
         self.differ &= members;
+    }
+
+    /// Lets only the answers of `members` count, of which `f` may be false.
+    pub(crate) fn tolerate_traitors(&mut self, members: u64, f: u16) {
+        (self.members, self.traitors) = (members, Some(f));
+    }
+
+    /// Returns true if more members have said in this round that they differ than may lie.
+    fn is_disputed(&self) -> bool {
+        let differ = self.answers.iter().filter(|it| **it == HashComparisonResult::Differs);
+        differ.count() > self.traitors.unwrap_or(0).into()
     }
 
     /// Returns each member's answer to the latest hash comparison, including this member's own
@@ -181,7 +197,7 @@ impl CorruptionCheck {
     /// range of changes, to broadcast.
     pub(crate) fn claim(&mut self, store: &Store, applied: u64) -> Vec<u8> {
         self.update_verdict();
-        if self.answers.contains(&HashComparisonResult::Differs) {
+        if self.is_disputed() {
             // Repeat the same range until all match or this process exits.
             self.next = self.last;
         } else if self.next >= store.revision() {
@@ -221,6 +237,7 @@ impl CorruptionCheck {
         self.answers[from.index()] =
             if differs { HashComparisonResult::Differs } else { HashComparisonResult::Same };
         let known = self.differ >> from.0 & 1 == 1;
+        let differs = differs && self.is_disputed();
         if differs {
             (self.differed, self.differ) = (true, self.differ | 1 << from.0);
         }
@@ -236,12 +253,13 @@ impl CorruptionCheck {
     /// After a hash mismatch, decides whether a majority of the members still has this member's
     /// state.
     fn update_verdict(&mut self) {
-        if self.answers.contains(&HashComparisonResult::Differs) {
+        if self.is_disputed() {
             let matches = self
                 .member_answers()
                 .filter(|answer| *answer == HashComparisonResult::Same)
                 .count();
-            self.lacks_majority = 2 * (1 + matches) <= self.member_answers().count();
+            self.lacks_majority =
+                self.traitors.is_some() || 2 * (1 + matches) <= self.member_answers().count();
         }
     }
 

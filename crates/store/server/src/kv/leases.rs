@@ -16,7 +16,7 @@ use tokio::sync::oneshot::Sender;
 use super::{LEASE, LEASE_TIME};
 
 /// The maximum number of leases that one command expires.
-const EXPIRE_BATCH_MAX: usize = 1_000;
+pub(super) const EXPIRE_BATCH_MAX: usize = 1_000;
 /// Delay after which a leader proposes its `SetLessorTerm` command again if it has not been
 /// applied.
 const ANNOUNCE_RETRY: Duration = Duration::from_secs(1);
@@ -35,7 +35,7 @@ pub(crate) struct LeaseQuery {
     from: Process,
     number: u64,
     pub(crate) lease: i64,
-    renew: bool,
+    pub(crate) renew: bool,
 }
 
 impl LeaseQuery {
@@ -185,6 +185,34 @@ impl LeaseTracker {
             }
             _ => {}
         }
+    }
+
+    /// Times all leases of `store` from now on, whoever leads.
+    pub(crate) fn time_all(&mut self, store: &Store) {
+        self.active_lessor = Some((0, Lessor::new(store, self.now)));
+    }
+
+    /// Gives a lease `ttl` seconds again, even if it has expired by this process's clock.
+    pub(crate) fn restart(&mut self, id: i64, ttl: i64) {
+        if let Some((_, lessor)) = &mut self.active_lessor {
+            lessor.remove(id);
+            lessor.renew(id, ttl);
+        }
+    }
+
+    /// Stops timing a lease that no longer exists.
+    pub(crate) fn forget(&mut self, id: i64) {
+        if let Some((_, lessor)) = &mut self.active_lessor {
+            lessor.remove(id);
+        }
+    }
+
+    /// Advances the clock after [`LeaseTracker::time_all`]. Returns expired leases if `is_wanted`.
+    pub(crate) fn expired(&mut self, now: Duration, is_wanted: bool) -> Vec<i64> {
+        self.now = now;
+        self.waiting.retain(|_, to| !to.is_closed());
+        let limit = if is_wanted { EXPIRE_BATCH_MAX } else { 0 };
+        self.active_lessor.as_mut().map(|(_, lessor)| lessor.tick(now, limit)).unwrap_or_default()
     }
 
     /// Stops timing the leases.

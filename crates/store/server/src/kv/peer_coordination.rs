@@ -53,16 +53,19 @@ impl<L: LogProtocol> KvStateMachine<L> {
         self.publish_check_results();
     }
 
-    fn publish_check_results(&self) {
+    pub(super) fn publish_check_results(&self) {
         let mut known = self.shared.lock();
         let (_, corrupt, same) = self.comparison.findings();
-        if corrupt && !known.corrupt {
+        let is_broken = self.byzantine.as_ref().is_some_and(|state| state.is_broken());
+        if is_broken && !known.corrupt {
+            tracing::error!("more than f members have lied: this process does not serve any more");
+        } else if corrupt && !known.corrupt {
             tracing::error!(
                 "no majority has the state of this process: it does not serve any more"
             );
         }
-        (known.corrupt, known.hash_matches, known.alarmed) =
-            (corrupt, same, self.comparison.alarmed());
+        (known.corrupt, known.hash_matches) = (corrupt || is_broken, same);
+        known.alarmed = self.comparison.alarmed() | u64::from(is_broken) << self.me.0;
     }
 
     /// Returns whether `p` was removed from both the member list and the protocol's configuration.

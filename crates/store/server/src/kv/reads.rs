@@ -10,6 +10,7 @@ use quorate_replication::{LogCommand, LogProtocol};
 use quorate_runtime::BacklogStatus;
 use tokio::sync::oneshot::Sender;
 
+use super::expiry_votes::LeaseCommand;
 use super::pending_requests::{BarrierWaiter, HeldReply, ProposalWaiter};
 use super::snapshot::CHUNKS_VERSION;
 use super::{InitialMembers, KvStateMachine};
@@ -20,7 +21,7 @@ const READS_MAX: usize = 1 << 15;
 impl<L: LogProtocol> KvStateMachine<L> {
     pub(super) fn barrier(&mut self, to: BarrierWaiter) -> Option<LogRequest<LogCommand>> {
         if !L::HAS_READ_INDEX {
-            return self.write(&[], ProposalWaiter::Barrier(to));
+            return self.write_barrier(&[], to);
         }
         if self.reads.len() >= READS_MAX {
             // Drop the readers that have gone away.
@@ -39,6 +40,20 @@ impl<L: LogProtocol> KvStateMachine<L> {
         is_new_request.then_some(LogRequest::Read)
     }
 
+    /// Submits a command that changes no key, and completes the barrier once it is applied.
+    fn write_barrier(
+        &mut self,
+        command: &[u8],
+        to: BarrierWaiter,
+    ) -> Option<LogRequest<LogCommand>> {
+        match () {
+            () if self.shared.status().corrupt => to.refuse(Unavailable::Corrupt),
+            () if self.is_overloaded() => to.refuse(Unavailable::TooManyRequests),
+            () => return self.write(command, ProposalWaiter::Barrier(to)),
+        }
+        None
+    }
+
     /// Handles a local client's lease query, which only the leader can answer.
     pub(super) fn query_lease(
         &mut self,
@@ -48,6 +63,10 @@ impl<L: LogProtocol> KvStateMachine<L> {
         // Without a known leader the query is dropped, and the client retries.
         let leader = self.leader?;
         let query = self.leases.register_query(self.me, asked, to);
+        if L::IS_BYZANTINE && query.renew {
+            let renewal = LeaseCommand::Renew(query.lease).bytes();
+            return self.write_barrier(&renewal, BarrierWaiter::Lease(query));
+        }
         if leader == self.me {
             return self.barrier(BarrierWaiter::Lease(query));
         }
@@ -97,6 +116,9 @@ impl<L: LogProtocol> KvStateMachine<L> {
         if self.queue.backlog() == BacklogStatus::Blocked || self.queue.is_congested() {
             return None;
         }
+        if L::IS_BYZANTINE {
+            return self.byzantine_tick(now);
+        }
         let leads = (self.leader == Some(self.me)).then_some(self.leader_term);
         let command = self.leases.tick(now, leads).or_else(|| {
             // Older binaries treat a larger quota as the default.
@@ -113,7 +135,6 @@ impl<L: LogProtocol> KvStateMachine<L> {
             self.membership.change_pending |= change.is_some();
             return change.map(LogRequest::Change);
         };
-        // No client waits for this command.
-        self.write(&command.encode(), ProposalWaiter::Outcome(tokio::sync::oneshot::channel().0))
+        self.write_unawaited(&command.encode())
     }
 }

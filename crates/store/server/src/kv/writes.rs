@@ -8,7 +8,7 @@ use quorate_replication::{LogCommand, LogProtocol};
 use tokio::sync::oneshot::Sender;
 
 use super::KvStateMachine;
-use super::pending_requests::{HeldReply, PendingWrite, ProposalWaiter};
+use super::pending_requests::{BarrierWaiter, HeldReply, PendingWrite, ProposalWaiter};
 
 /// The total size of unapplied local commands above which new ones are rejected.
 const PENDING_BYTES_MAX: usize = 64 << 20;
@@ -41,20 +41,29 @@ impl<L: LogProtocol> KvStateMachine<L> {
         None
     }
 
+    /// Submits a command for which no client waits.
+    pub(super) fn write_unawaited(&mut self, command: &[u8]) -> Option<LogRequest<LogCommand>> {
+        self.write(command, ProposalWaiter::Outcome(tokio::sync::oneshot::channel().0))
+    }
+
+    /// Returns true if so many local commands wait that new ones are rejected.
+    pub(super) fn is_overloaded(&self) -> bool {
+        self.waiting_bytes > PENDING_BYTES_MAX
+    }
+
     pub(super) fn propose(
         &mut self,
         command: &[u8],
         to: Sender<Result<ProposalOutcome, Unavailable>>,
     ) -> Option<LogRequest<LogCommand>> {
-        if self.shared.status().corrupt {
-            let _ = to.send(Err(Unavailable::Corrupt));
-            return None;
-        }
-        if self.waiting_bytes > PENDING_BYTES_MAX {
-            let _ = to.send(Err(Unavailable::TooManyRequests));
-            return None;
-        }
-        self.write(command, ProposalWaiter::Outcome(to))
+        let refusal = match () {
+            () if self.shared.status().corrupt => Unavailable::Corrupt,
+            () if self.needs_gateway() => Unavailable::NotGateway,
+            () if self.is_overloaded() => Unavailable::TooManyRequests,
+            () => return self.write(command, ProposalWaiter::Outcome(to)),
+        };
+        let _ = to.send(Err(refusal));
+        None
     }
 
     /// Replies to the client of the applied local command with sequence number `token`. Earlier
@@ -69,8 +78,11 @@ impl<L: LogProtocol> KvStateMachine<L> {
         while self.writes.front().is_some_and(|one| one.token.wrapping_sub(first) <= offset) {
             let Some(write) = self.writes.pop_front() else { return };
             let known = if write.token == token { outcome.take() } else { None };
-            // An applied later command also satisfies an earlier read barrier.
-            self.resolve(write, known, true);
+            // An applied later command also satisfies an earlier read barrier, but renews no lease.
+            let is_renewal = L::IS_BYZANTINE
+                && matches!(write.waiting, ProposalWaiter::Barrier(BarrierWaiter::Lease(_)));
+            let passed = write.token == token || !is_renewal;
+            self.resolve(write, known, passed);
         }
     }
 

@@ -31,6 +31,21 @@ impl LeadershipTracker {
         self.counts
     }
 
+    /// Records whether a quorum is up, for a protocol without a lasting leader.
+    pub(crate) fn observe_quorum(&mut self, is_up: bool) {
+        match (std::mem::replace(&mut self.leader, is_up.then_some(self.me)), is_up) {
+            (None, true) => {
+                self.counts.leaders += 1;
+                tracing::info!("ready: a quorum of the members is up");
+            }
+            (Some(_), false) => {
+                self.counts.lost += 1;
+                tracing::warn!("{} hears from no quorum of the members", self.me);
+            }
+            _ => {}
+        }
+    }
+
     /// Records the term and leader after a commit, and logs any change.
     pub(crate) fn observe(&mut self, term: u64, leader: Option<Process>) {
         if (term, leader) == (self.term, self.leader) {

@@ -3,6 +3,7 @@
 mod checkpoints;
 mod cluster_simulation;
 mod linearizable_reads;
+mod traitors;
 
 use cluster_simulation::{MEMBERS, PROTOCOLS, Tally, simulate};
 

@@ -69,6 +69,26 @@ async fn every_process_receives_from_every_other_with_its_sender() {
     }
 }
 
+/// p1 floods p0, which keeps what it gets. Its window is then full, and p2 is still heard.
+#[tokio::test]
+async fn a_peer_that_floods_fills_only_its_own_window() {
+    let mut ends = group(3, Reliable, |settings| settings.receive_window = Some(4)).await;
+    for at in 0..100 {
+        send(&ends[1].links, 0, message(at)).await;
+    }
+    let mut held = Vec::new();
+    for _ in 0..4 {
+        held.push(within_timeout("it arrives", ends[0].arrivals.recv()).await.expect("it lives"));
+    }
+    send(&ends[2].links, 0, message(500)).await;
+    for expected in [(2, 500), (1, 4)] {
+        let (from, bytes) =
+            within_timeout("it arrives", ends[0].arrivals.recv()).await.expect("it lives");
+        assert_eq!((from, number(&bytes)), expected);
+        held.pop();
+    }
+}
+
 #[tokio::test]
 async fn long_message_is_fragmented_and_stays_in_order() {
     let mut ends = group(2, Reliable, |_| {}).await;

@@ -82,8 +82,9 @@ fn every_mutant_has_its_documented_effect() {
                         .or_else(|| expect_cost(&report, cost.figure, cost.mutated)),
                 };
                 wrong.extend(complaint.map(|text| format!("{command}: {text}")));
-                let is_shortest =
-                    trial.engine == VerificationMethod::Check && exhibit.violated().is_some();
+                // Only the exhaustive search finds a shortest run.
+                let is_shortest = trial.engine == VerificationMethod::Check
+                    && report.decisive_violation().is_some_and(|it| !it.remark.contains("views"));
                 if let Some(trace) = report.trace.as_ref().filter(|_| is_shortest) {
                     let steps = format_run_steps::lines(&trace.events).replace('\n', "\n    ");
                     let _ = writeln!(runs, "{command}\n    {}\n", steps.trim_end());

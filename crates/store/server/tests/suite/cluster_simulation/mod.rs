@@ -5,7 +5,7 @@
 //! flip a bit, lose or misdirect a write, or ignore a sync. Clients read and write throughout. Then
 //! the faults stop (GST), and all guarantees are checked.
 
-mod client_history;
+pub(crate) mod client_history;
 mod clients;
 mod correctness_checks;
 mod event_loop;

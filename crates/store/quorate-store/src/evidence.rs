@@ -1,0 +1,48 @@
+//! The command `evidence`: checks, with public keys alone, that a member has lied.
+
+use std::io::Read;
+use std::path::PathBuf;
+
+use clap::Args;
+use quorate_cli::command_error::{CommandError, exit};
+use quorate_cli::output::print;
+use quorate_replication::Evidence;
+use quorate_server::read_public_keys;
+
+/// No file of evidence has this many bytes.
+const FILE_BYTES_MAX: u64 = 1 << 16;
+
+/// The command-line options of `evidence`.
+#[derive(Args, Debug)]
+pub(crate) struct EvidenceArgs {
+    /// A file of evidence, as `status` names it
+    file: PathBuf,
+    /// The group's public.toml, or its folder; take a copy that you trust
+    #[arg(long, value_name = "FILE")]
+    keys: PathBuf,
+}
+
+/// Runs `evidence`. The exit code is 0 only if the file convicts a member.
+pub(crate) fn evidence(args: &EvidenceArgs) -> Result<u8, CommandError> {
+    let keys = read_public_keys(&args.keys).map_err(|why| CommandError::file(why.to_string()))?;
+    let (shown, mut text) = (args.file.display(), String::new());
+    std::fs::File::open(&args.file)
+        .and_then(|file| file.take(FILE_BYTES_MAX).read_to_string(&mut text))
+        .map_err(|error| CommandError::file(format!("{shown} cannot be read: {error}")))?;
+    let checked = Evidence::from_json(&text, &keys)
+        .map_err(|why| CommandError::file(format!("{shown} is no file of evidence: {why}")))?;
+    match checked {
+        Ok(evidence) => {
+            let [one, other] = evidence.votes().map(|signed| signed.vote);
+            print(&format!(
+                "{evidence}\n\n  {one:?}\n  {other:?}\n\nBoth votes have its signature. No correct \
+                 member casts both, even across a crash.\n"
+            ))?;
+            Ok(exit::AS_EXPECTED)
+        }
+        Err(why) => {
+            print(&format!("nobody is convicted: {why}\n"))?;
+            Ok(exit::NOT_AS_EXPECTED)
+        }
+    }
+}
