@@ -149,7 +149,7 @@ class Inspection:
             self._visit_instance(thing, use)
 
     def _visit_instance(self, thing: Any, use: Use) -> None:
-        cls = type(thing)
+        cls: type = type(thing)
         if self._is_own_module(cls.__module__) or cls is types.SimpleNamespace:
             self._visit(cls, use)
             self._visit(getattr(thing, "__dict__", None), use)

@@ -5,9 +5,10 @@ from __future__ import annotations
 import collections
 import dataclasses
 import enum
+import functools
 import sys
 import types
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from . import _core
@@ -157,9 +158,19 @@ def has_equality(cls: Any) -> bool:
     return cls.__eq__ is not object.__eq__
 
 
+@functools.lru_cache(maxsize=1024)
 def slots_of(cls: type) -> list[str]:
     members = (member for base in cls.__mro__ for member in vars(base).items())
     return [name for name, member in members if isinstance(member, types.MemberDescriptorType)]
+
+
+def _attributes(thing: Any, slots: list[str]) -> dict[str, Any]:
+    """Returns what an instance holds, in its dictionary and in the slots of its class."""
+    attributes = dict(getattr(thing, "__dict__", ()))
+    for name in slots:
+        if hasattr(thing, name):
+            attributes[name] = getattr(thing, name)
+    return attributes
 
 
 def _standard_form(cls: Any) -> Form | None:
@@ -180,7 +191,7 @@ def _standard_form(cls: Any) -> Form | None:
 
 def _instance_form(example: Any) -> Form:
     """Returns the same for a class of the user. A dataclass is a tuple of its fields."""
-    cls = type(example)
+    cls: Any = type(example)
     is_standard = cls.__module__.partition(".")[0] in sys.stdlib_module_names
     try:
         object.__new__(cls)
@@ -194,10 +205,7 @@ def _instance_form(example: Any) -> Form:
     field_set = set(fields)
 
     def content(thing: Any) -> Any:
-        attributes = dict(getattr(thing, "__dict__", ()))
-        for name in slots:
-            if hasattr(thing, name):
-                attributes[name] = getattr(thing, name)
+        attributes = _attributes(thing, slots)
         return tuple(map(attributes.get, fields)) if attributes.keys() == field_set else attributes
 
     def restore(content: Any) -> Any:
@@ -221,14 +229,18 @@ def new_codec(shared: Iterable[Any]) -> _core.Codec:
     )
 
 
+#: The objects that hold no data of a protocol.
+_ATOMS = (int, str, enum.Enum, type, types.ModuleType, types.FunctionType, types.MethodType)
+
+
 def parts(thing: Any) -> Iterable[Any]:
     """Returns the objects that a container or an instance holds directly."""
-    if isinstance(thing, Mapping):
+    if isinstance(thing, dict | types.MappingProxyType):
         return [*thing.keys(), *thing.values()]
     if isinstance(thing, tuple | list | set | frozenset | collections.deque):
         return thing
-    is_data = not callable(thing) and not isinstance(thing, enum.Enum | types.ModuleType)
-    return getattr(thing, "__dict__", {}).values() if is_data else ()
+    cls: type = type(thing)
+    return () if isinstance(thing, _ATOMS) else _attributes(thing, slots_of(cls)).values()
 
 
 def descendants(thing: Any) -> Iterator[Any]:

@@ -4,7 +4,7 @@ import enum
 from typing import Literal, NamedTuple
 
 import pytest
-from conftest import solution
+from conftest import quorate, solution
 
 import quorate as q
 
@@ -374,3 +374,53 @@ def test_a_fixed_leader_is_elected_until_it_crashes():
 
     assert not q.sweep(Fixed, n=2, f=0, runs=20).violated
     assert q.check(Fixed, n=2, f=1).violated == ["eventual-leadership"]
+
+
+REPLAY = """
+class Replay(q.Rounds):
+    problem, faults, bound = "generals", "byzantine", "n > 2f"
+
+    def rounds(self):
+        return 3
+
+    def start(self, value):
+        self.order = value
+
+    def send(self, round) -> Note | None:
+        if self.me == 0 and round == 1:  # a greeting, signed like an order
+            return Note(self.sign(q.RETREAT))
+        if self.me == 0 and round == 2:
+            return Note(self.sign(self.order))
+        if self.me != 0 and round == 3 and self.order is not None:
+            return Note(self.order)
+
+    def receive(self, round, inbox):
+        signed = {p: it.proof for p, it in inbox.items() if it.proof.signers == (0,)}
+        if self.me == 0:
+            if round == 3:
+                self.decide(self.order)
+        elif round == 2:
+            self.order = signed.get(0)
+        elif round == 3:
+            orders = {proof.body for p, proof in signed.items() if p != 0}
+            self.decide(min(orders) if len(orders) == 1 else q.RETREAT)
+"""
+
+
+@pytest.mark.parametrize(
+    "note",
+    [
+        "class Note(q.Message): FIELD",
+        "class Note(NamedTuple): FIELD",
+        "@dataclass(frozen=True)\nclass Note: FIELD",
+        "@dataclass(frozen=True, slots=True)\nclass Note: FIELD",
+        "@dataclass(slots=True)\nclass Note: FIELD",
+        "@dataclass(frozen=True, slots=True)\nclass Base: FIELD\nclass Note(Base): pass",
+        "@dataclass(frozen=True)\nclass Note:\n    FIELD\n    def __call__(self): pass",
+    ],
+)
+def test_a_traitor_replays_a_signature_from_any_kind_of_class(write, note):
+    """The commander signs a greeting like an order. With slots, traitors did not see it."""
+    imports = "from dataclasses import dataclass\nfrom typing import NamedTuple\n"
+    path = write(imports + note.replace("FIELD", "proof: q.Signed[q.Value]") + REPLAY)
+    assert quorate("check", path, "-q").stdout.startswith("violated: ic2")

@@ -114,7 +114,7 @@ pub enum LogOutput<C: Payload = Value> {
         client: Process,
         /// The sequence number of the applied command among those of the process that proposed it,
         /// from 1.
-        number: u32,
+        number: u64,
         /// The content of the applied command.
         payload: C,
     },
@@ -128,14 +128,14 @@ pub enum LogOutput<C: Payload = Value> {
         /// The last slot that the snapshot includes.
         through: u64,
         /// For each process, the highest command number that the snapshot includes.
-        applied: Vec<(Process, u32)>,
+        applied: Vec<(Process, u64)>,
         /// The membership as of the snapshot, if it includes a membership entry.
         members: Option<Arc<Membership>>,
     },
     /// The process answered a read.
     Answer {
         /// The read's sequence number in this incarnation of the process, from 1.
-        number: u32,
+        number: u64,
         /// The last log slot that the process had applied when it answered the read.
         slot: u64,
         /// The result of the read: the last command that the process had applied, if any.
@@ -147,7 +147,7 @@ pub enum LogOutput<C: Payload = Value> {
         /// The slot of the command in the log, from 1.
         slot: u64,
         /// The command's sequence number among this process's commands, from 1.
-        number: u32,
+        number: u64,
         /// The content of the acknowledged command.
         payload: C,
     },

@@ -227,7 +227,6 @@ impl<L: LogProtocol> KvStateMachine<L> {
                 members.iter().for_each(|members| self.set_members(members));
             }
             LogOutput::Answer { number, .. } => {
-                let number = u64::from(number);
                 while self.reads.front().is_some_and(|(read_requests, _)| *read_requests <= number)
                 {
                     let Some((_, reader)) = self.reads.pop_front() else { break };

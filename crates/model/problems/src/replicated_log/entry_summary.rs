@@ -14,7 +14,7 @@ pub struct EntrySummary {
     /// The process that proposed the commands in the log entry.
     pub client: Process,
     /// The sequence number of the entry's first command, from 1.
-    pub first: u32,
+    pub first: u64,
     /// The number of commands in the entry, which may be 0.
     pub count: u32,
     /// Whether the log entry holds a cluster membership configuration.

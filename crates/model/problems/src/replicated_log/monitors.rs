@@ -31,7 +31,7 @@ pub(super) fn log_agreement<C: Payload>(
         }
     }
     // An installed snapshot must equal the result of applying the slots that it covers.
-    let mut made: BTreeMap<Process, u32> = BTreeMap::new();
+    let mut made: BTreeMap<Process, u64> = BTreeMap::new();
     let mut through = 0;
     for (last, appliers) in &observations.installed {
         while through < *last {

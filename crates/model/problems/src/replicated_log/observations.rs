@@ -16,15 +16,15 @@ use super::{LogOutput, LogRequest, Payload, ReplicatedLog};
 /// numbers beyond it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct AppliedCommandNumbers {
-    pub(super) through: u32,
-    beyond: BTreeSet<u32>,
+    pub(super) through: u64,
+    beyond: BTreeSet<u64>,
 }
 
 impl AppliedCommandNumbers {
     /// Adds a command number. Returns false if it was already present.
-    fn insert(&mut self, number: u32) -> bool {
+    fn insert(&mut self, number: u64) -> bool {
         let new = number > self.through && self.beyond.insert(number);
-        while self.through < u32::MAX && self.beyond.remove(&(self.through + 1)) {
+        while self.through < u64::MAX && self.beyond.remove(&(self.through + 1)) {
             self.through += 1;
         }
         new
@@ -59,7 +59,7 @@ pub struct LogObservations<C: Payload = Value> {
     pub(super) inputs: Vec<Vec<C>>,
     /// For each process, the number of writes submitted to it and the time of the last one. A crash
     /// at that time takes one write off the count, since it may not have been stored.
-    pub(super) accepted: Vec<(u32, u64)>,
+    pub(super) accepted: Vec<(u64, u64)>,
     /// The entries applied in each slot, with the processes that applied them.
     pub(super) slots: BTreeMap<u64, DistinctSlotOutputs<C>>,
     /// The installed snapshots by last included slot, with the processes that installed them.
@@ -76,13 +76,13 @@ pub struct LogObservations<C: Payload = Value> {
     pub(super) leaders: BTreeMap<u32, ProcessSet>,
     /// The writes that have had no response yet, by process and sequence number, each with the
     /// highest log slot of any operation completed at its invocation.
-    pub(super) writes: BTreeMap<(Process, u32), CompletedSlotAtInvocation>,
-    pub(super) reads: BTreeMap<(Process, u32), CompletedSlotAtInvocation>,
+    pub(super) writes: BTreeMap<(Process, u64), CompletedSlotAtInvocation>,
+    pub(super) reads: BTreeMap<(Process, u64), CompletedSlotAtInvocation>,
     /// The slot named in the first `LogOutput::Acknowledged` for each command, by client process
     /// and sequence number.
-    pub(super) acknowledged_slots: BTreeMap<(Process, u32), u64>,
+    pub(super) acknowledged_slots: BTreeMap<(Process, u64), u64>,
     /// The number of reads requested from each process in its current incarnation.
-    read_counts: Vec<u32>,
+    read_counts: Vec<u64>,
     /// The highest log slot of any client operation that has had its response so far.
     responded: u64,
     /// Violations of real-time order, as (process, slot of its operation, highest slot completed at
@@ -92,10 +92,10 @@ pub struct LogObservations<C: Payload = Value> {
     pub(super) answers: BTreeMap<u64, Vec<(Option<C>, ProcessSet)>>,
     /// The acknowledged write of each process with the highest sequence number, as (sequence
     /// number, slot); (0, 0) if there is none.
-    pub(super) acknowledged: Vec<(u32, u64)>,
+    pub(super) acknowledged: Vec<(u64, u64)>,
     /// The first acknowledged write missing from a finished incarnation, as (process, client,
     /// sequence number).
-    pub(super) lost: Option<(Process, Process, u32)>,
+    pub(super) lost: Option<(Process, Process, u64)>,
     pub(super) logs: LogTracker,
     pub(super) changes: MembershipObservations,
 }
@@ -120,7 +120,7 @@ impl<C: Payload> LogObservations<C> {
 
     /// Returns an acknowledged write, as (client, sequence number), that the state of `who` lacks
     /// although it covers the write's slot.
-    pub(super) fn missing_write(&self, who: Process) -> Option<(Process, u32)> {
+    pub(super) fn missing_write(&self, who: Process) -> Option<(Process, u64)> {
         let incarnation = &self.incarnations[who.index()];
         let done = |client: Process| incarnation.done.get(&client).map_or(0, |done| done.through);
         let all = self.acknowledged.iter().enumerate();
@@ -157,14 +157,14 @@ impl<C: Payload> LogObservations<C> {
     }
 
     /// Records that write `number` of process `who` was acknowledged in `slot`.
-    fn acknowledge(&mut self, who: Process, number: u32, slot: u64) {
+    fn acknowledge(&mut self, who: Process, number: u64, slot: u64) {
         let invoked = self.writes.remove(&(who, number));
         self.respond(who, slot, invoked, true);
         let acknowledged = &mut self.acknowledged[who.index()];
         *acknowledged = (*acknowledged).max((number, slot));
     }
 
-    fn answered(&mut self, who: Process, number: u32, slot: u64, value: &Option<C>) {
+    fn answered(&mut self, who: Process, number: u64, slot: u64, value: &Option<C>) {
         let invoked = self.reads.remove(&(who, number));
         self.respond(who, slot, invoked, false);
         let readers = self.answers.entry(slot).or_default();
@@ -182,7 +182,7 @@ impl<C: Payload> LogObservations<C> {
                 self.accepted[who.index()] = (count.saturating_add(1), at);
                 // A write lost before it was stored gets no sequence number. Later writes then have
                 // numbers below their positions here, and are checked as if invoked earlier.
-                let position = self.inputs[who.index()].len() as u32;
+                let position = self.inputs[who.index()].len() as u64;
                 self.writes.insert((who, position), self.responded);
             }
             LogRequest::Read => {
@@ -209,7 +209,7 @@ impl<C: Payload> LogObservations<C> {
             }
             LogOutput::Noop { slot } => (&mut self.slots, *slot),
             LogOutput::Installed { through, applied, members } => {
-                let whole = |number: u32| AppliedCommandNumbers {
+                let whole = |number: u64| AppliedCommandNumbers {
                     through: number,
                     beyond: BTreeSet::new(),
                 };

@@ -22,7 +22,7 @@ pub struct CommandBatch<C: Payload = Value> {
     /// The process that submitted the commands of this batch.
     pub client: Process,
     /// The client's sequence number of the batch's first command, counted from 1.
-    pub first: u32,
+    pub first: u64,
     /// The client's session, or 0 if sessions are not used. A batch without commands requests a new
     /// session to succeed this one.
     pub session: u64,
@@ -85,7 +85,7 @@ pub(crate) fn show<C: Payload>(payloads: &[C], name: &dyn Fn(Value) -> String) -
 #[derive(Clone, Default, Data)]
 #[data(except(Debug))]
 pub struct AppliedCommands {
-    through: Vec<u32>,
+    pub(super) through: Vec<u64>,
 }
 
 impl Debug for AppliedCommands {
@@ -96,12 +96,12 @@ impl Debug for AppliedCommands {
 
 impl AppliedCommands {
     /// Returns the sequence number of the client's last applied command, or 0 if there is none.
-    pub fn last_applied(&self, client: Process) -> u32 {
+    pub fn last_applied(&self, client: Process) -> u64 {
         self.through.get(client.index()).copied().unwrap_or(0)
     }
 
     /// Returns every client with an applied command, and the sequence number of its last one.
-    pub fn iter(&self) -> impl Iterator<Item = (Process, u32)> + '_ {
+    pub fn iter(&self) -> impl Iterator<Item = (Process, u64)> + '_ {
         let all = self.through.iter().enumerate();
         all.map(|(at, number)| (Process(at as u16), *number)).filter(|(_, number)| *number > 0)
     }
@@ -110,17 +110,17 @@ impl AppliedCommands {
     /// one. Duplicates are skipped, and a batch after a gap yields nothing.
     pub(crate) fn record_new<'a, C: Payload>(&mut self, batch: &'a CommandBatch<C>) -> &'a [C] {
         let done = self.last_applied(batch.client);
-        let duplicates = (u64::from(done) + 1).checked_sub(batch.first.into());
+        let duplicates = done.checked_add(1).and_then(|next| next.checked_sub(batch.first));
         let next = duplicates
-            .and_then(|duplicates| batch.payloads.get(duplicates as usize..))
+            .and_then(|duplicates| batch.payloads.get(usize::try_from(duplicates).ok()?..))
             .unwrap_or_default();
-        let next = &next[..next.len().min((u32::MAX - done) as usize)];
+        let next = &next[..(next.len() as u64).min(u64::MAX - done) as usize];
         if !next.is_empty() {
             let at = batch.client.index();
             if self.through.len() <= at {
                 self.through.resize(at + 1, 0);
             }
-            self.through[at] = done + next.len() as u32;
+            self.through[at] = done + next.len() as u64;
         }
         next
     }
@@ -149,7 +149,7 @@ pub(crate) fn apply_batch<'a, C: Payload>(
     let commands = next.iter().enumerate().map(move |(at, payload)| LogOutput::Command {
         slot: slot + at as u64,
         client,
-        number: first + at as u32,
+        number: first + at as u64,
         payload: payload.clone(),
     });
     commands.chain(noop)
@@ -157,10 +157,10 @@ pub(crate) fn apply_batch<'a, C: Payload>(
 
 /// Returns this process's own commands (`own`) from sequence number `number` on, with the number of
 /// the first one returned. `last` is the number of the last command in `own`.
-pub(crate) fn own_commands_from<C>(own: &[C], last: u32, number: u32) -> (u32, &[C]) {
-    let count = (u64::from(last) + 1).saturating_sub(number.into());
-    let own = &own[own.len().saturating_sub(count as usize)..];
-    (last.saturating_sub(own.len() as u32).saturating_add(1), own)
+pub(crate) fn own_commands_from<C>(own: &[C], last: u64, number: u64) -> (u64, &[C]) {
+    let count = last.saturating_add(1).saturating_sub(number).min(own.len() as u64);
+    let own = &own[own.len() - count as usize..];
+    (last.saturating_sub(own.len() as u64).saturating_add(1), own)
 }
 
 /// The forwarded commands that wait at a leader to be proposed. The leader's own commands are read
@@ -193,7 +193,7 @@ impl<C: Payload> ProposalQueue<C> {
             new if new == batch.payloads.len() => {}
             _ => {
                 let payloads = Arc::from(next);
-                batch.first = self.last_queued.last_applied(batch.client) + 1 - next.len() as u32;
+                batch.first = self.last_queued.last_applied(batch.client) - next.len() as u64 + 1;
                 batch.payloads = payloads;
             }
         }
@@ -207,9 +207,10 @@ impl<C: Payload> ProposalQueue<C> {
 
     /// Returns the number of commands that wait to be proposed, including the leader's own up to
     /// sequence number `last`. Forwarded commands count by weight.
-    pub(crate) fn waiting(&self, me: Process, last: u32) -> usize {
+    pub(crate) fn waiting(&self, me: Process, last: u64) -> usize {
         let others: usize = self.batches.iter().map(CommandBatch::weight).sum();
-        others + last.saturating_sub(self.last_queued.last_applied(me)) as usize
+        let own = last.saturating_sub(self.last_queued.last_applied(me));
+        others.saturating_add(usize::try_from(own).unwrap_or(usize::MAX))
     }
 
     /// Drops a client's queued commands, and rewinds its sequence number to its last applied
@@ -237,7 +238,7 @@ impl<C: Payload> ProposalQueue<C> {
         &mut self,
         (me, session): (Process, Option<u64>),
         own: &[C],
-        last: u32,
+        last: u64,
     ) -> Drain<'_, CommandBatch<C>> {
         let (first, own) =
             own_commands_from(own, last, self.last_queued.last_applied(me).saturating_add(1));
@@ -261,7 +262,7 @@ mod tests {
     use super::*;
     use alloc::vec;
 
-    fn batch(client: u16, first: u32, count: u16) -> CommandBatch {
+    fn batch(client: u16, first: u64, count: u16) -> CommandBatch {
         let payloads = (0..count).map(Value).collect();
         CommandBatch { client: Process(client), first, session: 0, payloads }
     }
@@ -279,7 +280,7 @@ mod tests {
             let next = done.record_new(&batch);
             assert_eq!(next.len(), entered, "{count} from {first} after {before}");
             assert_eq!(next, &batch.payloads[usize::from(count) - entered..]);
-            assert_eq!(done.last_applied(Process(1)), before + entered as u32);
+            assert_eq!(done.last_applied(Process(1)), before + entered as u64);
         }
         done.record_new(&batch(4, 1, 1));
         assert_eq!(done.iter().collect::<Vec<_>>(), vec![(Process(1), 6), (Process(4), 1)]);
@@ -287,10 +288,10 @@ mod tests {
 
     #[test]
     fn sequence_numbers_do_not_overflow() {
-        let mut done = AppliedCommands { through: vec![u32::MAX - 1] };
-        for (first, entered) in [(0, 0), (1, 0), (u32::MAX, 1), (u32::MAX, 0), (u32::MAX - 1, 0)] {
+        let mut done = AppliedCommands { through: vec![u64::MAX - 1] };
+        for (first, entered) in [(0, 0), (1, 0), (u64::MAX, 1), (u64::MAX, 0), (u64::MAX - 1, 0)] {
             assert_eq!(done.record_new(&batch(0, first, 3)).len(), entered, "from {first}");
         }
-        assert_eq!(done, AppliedCommands { through: vec![u32::MAX] });
+        assert_eq!(done, AppliedCommands { through: vec![u64::MAX] });
     }
 }

@@ -141,7 +141,12 @@ impl Craq {
         cx.cite(CLEAN);
         for (slot, version) in self.versions.range(self.clean + 1..=through) {
             let ObjectVersion { client, number, value } = version.clone();
-            cx.output(LogOutput::Command { slot: *slot, client, number, payload: value });
+            cx.output(LogOutput::Command {
+                slot: *slot,
+                client,
+                number: number.into(),
+                payload: value,
+            });
         }
         self.clean = through;
         self.versions = self.versions.split_off(&through);
@@ -166,7 +171,7 @@ impl Craq {
 
     fn answer(&self, number: u32, slot: u64, cx: &mut Cx<'_>) {
         let value = self.versions.get(&slot).map(|version| version.value);
-        cx.output(LogOutput::Answer { number, slot, value });
+        cx.output(LogOutput::Answer { number: number.into(), slot, value });
     }
 }
 

@@ -32,7 +32,7 @@ impl CommandEntry {
     /// Returns the summary of this log entry (term, client and sequence number) by which the safety
     /// monitors compare different logs.
     pub(super) fn summary(&self) -> EntrySummary {
-        let first = u32::from(self.number);
+        let first = u64::from(self.number);
         EntrySummary {
             term: self.term,
             client: self.client,

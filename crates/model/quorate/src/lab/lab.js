@@ -131,7 +131,7 @@ async function start(words, options = {}) {
   if (!isScenario) question.fill(plain(words), lesson.isOpen);
   const error = await make(words, { ...named, ...options, isFirst: true });
   tell(error || "", "bad");
-  if (!error && isScenario) question.fill(["run", run().header.protocol]);
+  if (!error && isScenario) question.fill(plain(run().words), lesson.isOpen);
 }
 
 const runAgain = () => {
@@ -181,12 +181,12 @@ async function found(asked, answer) {
   if (line[0] === "sweep") options.title = "a violation";
   if (line[0] !== "run") {
     // If the first search wrote no scenario file, run the quickest command that reproduces it.
-    const soonest = [...(line.length > 0 ? line : asked), "-q", "--trace", SCENARIO];
-    const given = answer.files[SCENARIO] ? answer : await searcher.ask(soonest);
+    const soonest = line.length > 0 ? line : asked;
+    const given = answer.files[SCENARIO] ? answer : await searcher.ask([...soonest, "-q", "--trace", SCENARIO]);
     const scenario = given.files[SCENARIO];
-    if (!scenario) return tell(errorText(given), "bad");
-    options.files = { [SCENARIO]: scenario };
-    line = ["run", SCENARIO];
+    // If no scenario can express the run, the search itself draws it.
+    options.files = scenario && { [SCENARIO]: scenario };
+    line = scenario ? ["run", SCENARIO] : soonest;
   }
   const error = await make(line, options);
   if (error) return tell(error, "bad");

@@ -73,7 +73,11 @@ export function words() {
   ];
 }
 
-export const searchWords = () => [search[0], ...words(), ...search.slice(1)];
+// `check` tries every delay, so it takes no probability of slow messages.
+export function searchWords() {
+  const isDrawn = (word, at, all) => search[0] === "check" && [word, all[at - 1]].includes("--slow");
+  return [search[0], ...words().filter((...each) => !isDrawn(...each)), ...search.slice(1)];
+}
 
 // Fills the form from a command line. Arguments without a field go into "more options", which is
 // expanded unless `isQuiet`.

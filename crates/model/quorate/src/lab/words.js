@@ -42,9 +42,8 @@ export function faults(words) {
 
 // Strips the fault options from a `run` command: they belong to the run, not to the question.
 export function plain(words) {
-  const isChange = (at) => faults(words.slice(at, at + 2)).length > 0;
   if (words[0] !== "run") return words;
-  return words.filter((_, at) => !isChange(at) && !(at > 0 && isChange(at - 1)));
+  return words.filter((word, at) => !FAULTS.has(word) && !FAULTS.has(words[at - 1]));
 }
 
 // Encodes a run as a URL fragment, escaping only the characters that require it.

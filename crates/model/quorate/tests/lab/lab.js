@@ -12,6 +12,8 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
+import { fromHash } from "../../src/lab/words.js";
+
 function skip(why) {
   console.log(`skipped: the lab in a browser: ${why}`);
   process.exit(0);
@@ -273,6 +275,43 @@ const steps = {
     }
     await page.locator("#cards").waitFor();
     await page.emulateMedia({ reducedMotion: "no-preference" });
+  },
+
+  // The link once dropped the word before each fault, so that the inputs became "undefined".
+  async "keeps the question of every scene whose run is changed"() {
+    const question = (words) => {
+      const { stdout, stderr } = spawnSync(program, [...words, "--format", "json"], { encoding: "utf8" });
+      assert.ok(stdout, `quorate ${words.join(" ")}: ${stderr}`);
+      const { protocol, n, f, processes } = JSON.parse(stdout);
+      return { protocol, n, f, inputs: processes.map((it) => it.input) };
+    };
+    // A search need only accept the question here, so it gets hardly any time.
+    await page.evaluate(() => {
+      const post = Worker.prototype.postMessage;
+      Worker.prototype.postMessage = function (message) {
+        const isSearch = message.words?.[0] === "check" && !message.words.includes("--budget");
+        post.call(this, isSearch ? { ...message, words: [...message.words, "--budget", "20ms"] } : message);
+      };
+    });
+    const showsNewRun = async (act) => {
+      await page.locator("#branches").evaluate((list) => list.replaceChildren());
+      await act();
+      await page.locator("#branches button, #answer.bad:visible").first().waitFor({ state: "attached" });
+      assert.equal(await page.locator("#answer.bad").isVisible(), false, await text("#answer"));
+    };
+    for (const { name, story } of chapters) {
+      for (const [scene, { runs: [words] }] of story.entries()) {
+        await page.evaluate((hash) => { location.hash = hash; }, `chapter=${name}&scene=${scene}`);
+        await until(".steps", `${scene + 1} of`);
+        await ready();
+        await showsNewRun(() => page.getByRole("link", { name: "Change this run" }).click());
+        await showsNewRun(() => click("Run"));
+        assert.deepEqual(question(fromHash(new URL(page.url()).hash).words), question(["run", ...words]));
+        await page.click("#find");
+        await page.locator("#find:enabled").waitFor({ timeout: 60_000 });
+        assert.equal(await page.locator("#answer.bad").isVisible(), false, await text("#answer"));
+      }
+    }
   },
 
   async "moves messages, timers and the crown"() {

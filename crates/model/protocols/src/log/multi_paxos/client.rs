@@ -13,7 +13,7 @@ use crate::log::batch::prefix_within_limit;
 impl<C: Payload> MultiPaxos<C> {
     /// Returns the sequence number of the last applied command that this process submitted, or 0 if
     /// there is none.
-    pub(super) fn last_applied_own(&self, cx: &Cx<'_, C>) -> u32 {
+    pub(super) fn last_applied_own(&self, cx: &Cx<'_, C>) -> u64 {
         self.applied_commands.last_applied(cx.me)
     }
 
@@ -38,7 +38,7 @@ impl<C: Payload> MultiPaxos<C> {
 
     /// Forwards as many of this process's commands from sequence number `first` on as fit in one
     /// message, if it follows a known leader.
-    fn forward(&mut self, first: u32, cx: &mut Cx<'_, C>) {
+    fn forward(&mut self, first: u64, cx: &mut Cx<'_, C>) {
         let leader = self.leader_ballot;
         let known = leader != Ballot::default() && leader.proposer != cx.me;
         if !known || self.role != Role::Follower {
@@ -61,7 +61,7 @@ impl<C: Payload> MultiPaxos<C> {
     pub(super) fn on_forward(
         &mut self,
         from: Process,
-        first: u32,
+        first: u64,
         payloads: Arc<[C]>,
         cx: &mut Cx<'_, C>,
     ) {

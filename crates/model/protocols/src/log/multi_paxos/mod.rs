@@ -175,7 +175,7 @@ pub enum Message<C: Payload = Value> {
     /// A follower's report, in this ballot, that it has applied all slots up to the given one.
     Applied(Ballot, u64),
     /// Message that forwards client commands to the leader, with the sequence number of the first.
-    Forward(u32, Arc<[C]>),
+    Forward(u64, Arc<[C]>),
     /// Requests the chosen entries from the given slot on.
     CatchUp(u64),
     /// The reply to `CatchUp`: chosen entries for consecutive slots.

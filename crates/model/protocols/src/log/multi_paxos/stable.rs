@@ -47,7 +47,7 @@ pub struct PersistentState<C: Payload = Value> {
     /// The latest snapshot of the replicated state, which replaces the log slots that it covers.
     pub snapshot: Snapshot,
     /// The sequence number of the last command submitted to this process.
-    pub last_sequence_number: u32,
+    pub last_sequence_number: u64,
     /// This process's commands that the snapshot does not cover, up to `last_sequence_number`.
     pub own_commands: Vec<C>,
 }
@@ -68,7 +68,7 @@ pub enum Record<C: Payload = Value> {
     OwnCommand(C),
     /// Disk record that stores a snapshot that was taken or installed, with the sequence number of
     /// this process's last command in it.
-    Snapshot(Snapshot, u32),
+    Snapshot(Snapshot, u64),
 }
 
 impl<C: Payload> Debug for Record<C> {
@@ -95,7 +95,7 @@ impl<C: Payload> Debug for Record<C> {
 impl<C: Payload> PersistentState<C> {
     /// Returns this process's retained commands from sequence number `number` on, with the number
     /// of the first one returned.
-    pub(super) fn own_commands_from(&self, number: u32) -> (u32, &[C]) {
+    pub(super) fn own_commands_from(&self, number: u64) -> (u64, &[C]) {
         own_commands_from(&self.own_commands, self.last_sequence_number, number)
     }
 
@@ -113,7 +113,7 @@ impl<C: Payload> PersistentState<C> {
 
     /// Stores a snapshot, and drops the log slots and own commands that it covers.
     #[cold]
-    fn compact(&mut self, snapshot: &Snapshot, own: u32) {
+    fn compact(&mut self, snapshot: &Snapshot, own: u64) {
         let kept = self.own_commands_from(own.saturating_add(1)).1.len();
         self.own_commands.drain(..self.own_commands.len() - kept);
         self.log.remove_before(snapshot.through.saturating_add(1));

@@ -247,7 +247,7 @@ impl MinimalMultiPaxos {
             Some(Command { client, number, value }) => LogOutput::Command {
                 slot,
                 client: *client,
-                number: u32::from(*number),
+                number: u64::from(*number),
                 payload: *value,
             },
         });

@@ -12,13 +12,13 @@ use crate::log::batch::prefix_within_limit;
 impl<C: Payload> Raft<C> {
     /// Returns the sequence number of the last command that this process submitted and that is
     /// applied here, or 0 if there is none.
-    pub(super) fn last_applied_own(&self, cx: &Cx<'_, C>) -> u32 {
+    pub(super) fn last_applied_own(&self, cx: &Cx<'_, C>) -> u64 {
         self.applied_commands.last_applied(cx.me)
     }
 
     /// Returns the sequence number of this process's last command that is applied here or has a
     /// reply.
-    fn last_answered(&self, cx: &Cx<'_, C>) -> u32 {
+    fn last_answered(&self, cx: &Cx<'_, C>) -> u64 {
         self.last_applied_own(cx).max(self.last_replied)
     }
 
@@ -65,7 +65,7 @@ impl<C: Payload> Raft<C> {
     /// If another server is known to lead, forwards as many of this process's commands from
     /// sequence number `first` on as fit in one message. If a session is needed and this process
     /// has none, requests one instead.
-    fn forward(&mut self, first: u32, cx: &mut Cx<'_, C>) {
+    fn forward(&mut self, first: u64, cx: &mut Cx<'_, C>) {
         let Some(leader) = self.leader.filter(|leader| *leader != cx.me) else { return };
         let Some(session) = self.session(cx) else { return self.request_session(cx) };
         let (first, own) = cx.stable().own_commands_from(first);
@@ -88,7 +88,7 @@ impl<C: Payload> Raft<C> {
     pub(super) fn on_forward(
         &mut self,
         from: Process,
-        (first, session): (u32, u64),
+        (first, session): (u64, u64),
         payloads: Arc<[C]>,
         cx: &mut Cx<'_, C>,
     ) {
@@ -100,7 +100,7 @@ impl<C: Payload> Raft<C> {
             return;
         }
         let is_leader = matches!(self.role, Role::Leader(_));
-        let last = first.saturating_add(payloads.len() as u32).saturating_sub(1);
+        let last = first.saturating_add(payloads.len() as u64).saturating_sub(1);
         if session > 0
             && !requests_session
             && is_leader

@@ -309,7 +309,7 @@ pub struct Raft<C: Payload = Value> {
     sessions: ClientSessions,
     /// The sequence number of this process's last command that a leader's reply reported as
     /// executed.
-    last_replied: u32,
+    last_replied: u64,
     /// The cluster configuration in effect: the latest one in the log.
     active_config: ActiveClusterConfig,
     reads: ClientReadState,

@@ -221,10 +221,75 @@ impl<C: Payload> Raft<C> {
         self.reads.read_index = None;
         for number in self.reads.answered + 1..=self.reads.covered {
             let (slot, value) = (self.applied_count, self.last_command.clone());
-            cx.output(LogOutput::Answer { number: number as u32, slot, value });
+            cx.output(LogOutput::Answer { number, slot, value });
         }
         self.reads.answered = self.reads.covered;
         self.cancel_retry_if_done(open, cx);
         self.request_read_index(cx);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+    use alloc::vec::Vec;
+
+    use quorate_kernel::{
+        Annotations, Domain, Effects, Group, Protocol, Randomness, Setup, Value, engine,
+    };
+    use quorate_problems::LogRequest;
+
+    use super::super::{AppliedCommands, LogId, PersistentState, Snapshot};
+    use super::*;
+
+    struct Zeros;
+
+    impl Randomness for Zeros {
+        fn choose(&mut self, _: u32) -> u32 {
+            0
+        }
+
+        fn common_coin(&mut self, _: u64) -> bool {
+            false
+        }
+    }
+
+    /// A busy store makes 2^32 requests within days. With counters of 32 bits, the leader then
+    /// appended nothing, and its answers to reads had numbers that nobody waited for.
+    #[test]
+    fn writes_and_reads_go_on_after_2_to_the_32() {
+        let (group, before) = (Group { n: 1, f: 0 }, (1 << 32) - 2);
+        let config = Raft::<Value>::configure(&Setup::of(group, Domain::BINARY)).unwrap();
+        let snapshot = Snapshot {
+            last: LogId { term: 0, index: before },
+            applied_count: before,
+            applied_commands: AppliedCommands { through: vec![before] },
+            ..Snapshot::default()
+        };
+        let mut stable = PersistentState {
+            snapshot: snapshot.into(),
+            last_sequence_number: before,
+            ..PersistentState::default()
+        };
+        let (mut effects, annotations) = (Effects::default(), Annotations::default());
+        let (who, mut random) = ((Process(0), group, &config), Zeros);
+        let mut cx = engine::context(who, &mut stable, &mut effects, &mut random, &annotations);
+        let mut leader = Raft::start(&mut cx);
+        (leader.reads.requested, leader.reads.answered) = (before, before);
+        for _ in 0..10 {
+            leader.on_input(LogRequest::Write(Value(1)), &mut cx);
+            leader.on_input(LogRequest::Read, &mut cx);
+        }
+
+        let (mut writes, mut reads) = (Vec::new(), Vec::new());
+        for output in effects.store(|_| Ok::<_, ()>(())).unwrap().outputs() {
+            match output {
+                LogOutput::Command { number, .. } => writes.push(number),
+                LogOutput::Answer { number, .. } => reads.push(number),
+                _ => {}
+            }
+        }
+        assert_eq!(writes, Vec::from_iter(before + 1..=before + 10));
+        assert_eq!(reads, writes);
     }
 }

@@ -90,7 +90,7 @@ impl<C: Payload> Raft<C> {
 
     /// Caches the result of the client's commands after sequence number `before`. The first of them
     /// was applied in `slot`.
-    pub(super) fn cache_reply(&mut self, client: Process, before: u32, slot: u64) {
+    pub(super) fn cache_reply(&mut self, client: Process, before: u64, slot: u64) {
         let last = self.applied_commands.last_applied(client);
         let session = self.sessions.get(client);
         if session.id > 0 && last > before {
@@ -105,7 +105,7 @@ impl<C: Payload> Raft<C> {
     pub(super) fn reply_if_duplicate(
         &mut self,
         client: Process,
-        (last, session): (u32, u64),
+        (last, session): (u64, u64),
         cx: &mut Cx<'_, C>,
     ) -> bool {
         let known = self.sessions.get(client);
@@ -130,7 +130,7 @@ impl<C: Payload> Raft<C> {
         let (first, own) = cx.stable().own_commands_from(after.max(reply.first));
         let outputs =
             (first..=reply.last).zip(own).map(|(number, payload)| LogOutput::Acknowledged {
-                slot: reply.slot.saturating_add(u64::from(number.saturating_sub(reply.first))),
+                slot: reply.slot.saturating_add(number.saturating_sub(reply.first)),
                 number,
                 payload: payload.clone(),
             });

@@ -82,7 +82,7 @@ impl LogEntry {
         match &self.item {
             EntryPayload::Noop => summary,
             EntryPayload::Command(client, number, _) => {
-                EntrySummary { client: *client, first: u32::from(*number), count: 1, ..summary }
+                EntrySummary { client: *client, first: u64::from(*number), count: 1, ..summary }
             }
             EntryPayload::Members(_) => EntrySummary { members: true, ..summary },
         }
@@ -95,7 +95,7 @@ impl LogEntry {
             EntryPayload::Command(client, number, value) => LogOutput::Command {
                 slot,
                 client: *client,
-                number: u32::from(*number),
+                number: u64::from(*number),
                 payload: *value,
             },
             EntryPayload::Members(members) => {

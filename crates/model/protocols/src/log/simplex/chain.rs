@@ -17,7 +17,7 @@ const BLOCK_WEIGHT_MIN: u64 = 16;
 const FETCHES_MAX: usize = 16;
 
 fn installed<C: Payload>(checkpoint: &Checkpoint) -> LogOutput<C> {
-    let applied = checkpoint.numbers.iter().map(|(origin, last)| (*origin, *last as u32));
+    let applied = checkpoint.numbers.iter().map(|(origin, last)| (*origin, *last));
     LogOutput::Installed { through: checkpoint.slots, applied: applied.collect(), members: None }
 }
 
@@ -90,7 +90,7 @@ impl<C: Payload> Simplex<C> {
             for (at, payload) in batch.commands.iter().cloned().enumerate() {
                 self.applied.slots = self.applied.slots.saturating_add(1);
                 let (slot, number) = (self.applied.slots, batch.first.wrapping_add(at as u64));
-                let (client, number) = (batch.origin, number as u32);
+                let client = batch.origin;
                 cx.output(LogOutput::Command { slot, client, number, payload });
             }
         }

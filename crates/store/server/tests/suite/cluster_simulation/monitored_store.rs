@@ -17,7 +17,7 @@ use super::{SimulatedProtocol, Tally};
 
 /// An applied log entry: its proposer, the proposer's sequence number and the command; `None` for a
 /// no-op or a membership change.
-type AppliedEntry = Option<(Process, u32, LogCommand)>;
+type AppliedEntry = Option<(Process, u64, LogCommand)>;
 
 /// The log entries and store states observed across all members and restarts, which must agree slot
 /// by slot.

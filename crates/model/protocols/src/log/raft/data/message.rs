@@ -124,7 +124,7 @@ pub enum Message<C: Payload = Value> {
     /// session.
     Forward {
         /// The client's sequence number of the first forwarded command.
-        first: u32,
+        first: u64,
         /// The id of the sender's client session, or of its last one if it requests a new session.
         /// It is 0 if sessions are not used or the sender has never had one.
         session: u64,

@@ -112,7 +112,7 @@ pub struct PersistentState<C: Payload = Value> {
     /// The latest snapshot of the state machine, which replaces a prefix of the log.
     pub snapshot: Arc<Snapshot<C>>,
     /// The sequence number of the last command submitted to this process.
-    pub last_sequence_number: u32,
+    pub last_sequence_number: u64,
     /// This process's commands that the snapshot does not cover, up to `last_sequence_number`.
     pub own_commands: Vec<C>,
     /// The number of incarnations that have issued a read or a membership change. It makes request
@@ -141,7 +141,7 @@ pub enum Record<C: Payload = Value> {
     OwnCommand(C),
     /// Disk record that stores the current term, a snapshot that was taken or installed, and the
     /// sequence number of this process's last command in it.
-    Snapshot(u32, Arc<Snapshot<C>>, u32),
+    Snapshot(u32, Arc<Snapshot<C>>, u64),
     /// Disk record that increments the incarnation count, on the first read or membership change
     /// after a start.
     NewIncarnation,
@@ -240,7 +240,7 @@ impl<C: Payload> PersistentState<C> {
 
     /// Returns this process's retained commands from sequence number `number` on, with the number
     /// of the first one returned.
-    pub(in crate::log::raft) fn own_commands_from(&self, number: u32) -> (u32, &[C]) {
+    pub(in crate::log::raft) fn own_commands_from(&self, number: u64) -> (u64, &[C]) {
         own_commands_from(&self.own_commands, self.last_sequence_number, number)
     }
 
@@ -279,7 +279,7 @@ impl<C: Payload> PersistentState<C> {
     /// Stores a snapshot and drops the entries that it covers. Later entries are kept only if the
     /// log contains the snapshot's last entry.
     #[cold]
-    fn compact(&mut self, snapshot: &Arc<Snapshot<C>>, own: u32) {
+    fn compact(&mut self, snapshot: &Arc<Snapshot<C>>, own: u64) {
         let follows = self.log_id(snapshot.last.index) == Some(snapshot.last);
         let covered = snapshot.last.index.saturating_sub(self.snapshot.last.index);
         let covered = if follows { covered as usize } else { self.log.len() };

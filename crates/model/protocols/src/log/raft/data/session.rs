@@ -10,10 +10,10 @@ use quorate_kernel::{Data, Process};
 #[data(except(Debug))]
 pub struct CachedReply {
     /// The client's sequence number of the first command that this cached reply covers.
-    pub(in crate::log::raft) first: u32,
+    pub(in crate::log::raft) first: u64,
     /// The client's sequence number of the last command that this cached reply covers; 0 if there
     /// is none.
-    pub(in crate::log::raft) last: u32,
+    pub(in crate::log::raft) last: u64,
     /// The position in the sequence of applied commands at which the first command of this cached
     /// reply was executed.
     pub(in crate::log::raft) slot: u64,
@@ -26,7 +26,7 @@ impl Debug for CachedReply {
 }
 
 impl CachedReply {
-    pub(in crate::log::raft) fn last(self) -> u32 {
+    pub(in crate::log::raft) fn last(self) -> u64 {
         self.last
     }
 }
