@@ -10,7 +10,7 @@ use cpu_time::ProcessTime;
 
 /// The reference models from the tests of Quorate's checker.
 #[expect(dead_code, reason = "not every model is compared")]
-#[path = "../../../crates/model/checker/tests/suite/models/mod.rs"]
+#[path = "../../../crates/engines/checker/tests/suite/models/mod.rs"]
 mod models;
 mod ours;
 mod paxos;

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use cpu_time::ProcessTime;
 
-#[path = "../../../crates/model/simulator/benches/bare/mod.rs"]
+#[path = "../../../crates/engines/simulator/benches/bare/mod.rs"]
 mod bare;
 #[path = "../../shapes.rs"]
 mod shapes;

@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 use core::marker::PhantomData;
 
-use quorate_ecc::{crc32, secded};
+use quorate_kernel::ecc::{crc32, secded};
 use quorate_kernel::{
     Annotations, Coded, Group, Inbox, Message, Process, RoundInput, RoundOutput, Rounds,
     SigningKey, View, engine,

@@ -119,9 +119,7 @@ mod tests {
     fn no_std_crate_may_not_use_std() {
         let found = messages("crates/model/kernel/src/clock.rs", "use std::time::Instant;\n");
         assert_eq!(found.len(), 2, "{found:?}");
-        assert!(
-            messages("crates/model/quorate/src/clock.rs", "use std::time::Instant;\n").is_empty()
-        );
+        assert!(messages("crates/quorate/src/clock.rs", "use std::time::Instant;\n").is_empty());
         assert!(
             messages("crates/model/kernel/tests/suite/main.rs", "use std::time::Instant;\n")
                 .is_empty()
@@ -132,7 +130,7 @@ mod tests {
     fn no_std_crate_must_declare_it() {
         assert_eq!(messages("crates/model/trace/src/lib.rs", "//! Text.\n").len(), 1);
         assert!(messages("crates/model/trace/src/lib.rs", "//! Text.\n#![no_std]\n").is_empty());
-        assert!(messages("crates/model/checker/src/lib.rs", "//! Text.\n").is_empty());
+        assert!(messages("crates/engines/checker/src/lib.rs", "//! Text.\n").is_empty());
     }
 
     #[test]
@@ -140,21 +138,24 @@ mod tests {
         let path = "crates/model/protocols/src/consensus/sly.rs";
         assert_eq!(messages(path, "use quorate_kernel::engine;\n").len(), 1);
         assert!(
-            messages("crates/model/semantics/src/round.rs", "use quorate_kernel::engine;\n")
-                .is_empty()
+            messages(
+                "crates/engines/simulator/src/semantics/src/round.rs",
+                "use quorate_kernel::engine;\n"
+            )
+            .is_empty()
         );
     }
 
     #[test]
     fn syntax_error_is_reported() {
-        assert_eq!(messages("crates/model/quorate/src/main.rs", "fn main( {}\n").len(), 1);
+        assert_eq!(messages("crates/quorate/src/main.rs", "fn main( {}\n").len(), 1);
     }
 
     #[test]
     fn golden_files_may_be_wide() {
         let wide = format!("// {}\n", "x".repeat(120));
-        assert_eq!(messages("crates/model/quorate/src/main.rs", &wide).len(), 1);
-        assert!(messages("crates/model/quorate/tests/golden/om.rs", &wide).is_empty());
+        assert_eq!(messages("crates/quorate/src/main.rs", &wide).len(), 1);
+        assert!(messages("crates/quorate/tests/golden/om.rs", &wide).is_empty());
     }
 
     #[test]

@@ -30,6 +30,7 @@ pub mod any;
 mod bits;
 mod coded;
 mod data;
+pub mod ecc;
 pub mod engine;
 mod humanise;
 mod lie_space;

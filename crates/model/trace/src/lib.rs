@@ -7,6 +7,8 @@
 
 extern crate alloc;
 
+pub mod validator;
+
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;

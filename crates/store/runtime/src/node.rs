@@ -14,7 +14,7 @@ use quorate_kernel::{
     Annotations, Effects, Group, InputOf, OutputOf, Process, ProcessSet, Protocol, Randomness,
     RecordOf, TimerCommand,
 };
-use quorate_semantics::ByzantineStrategy;
+use quorate_simulator::semantics::ByzantineStrategy;
 use quorate_simulator::{
     ByzantineSenderContext, ChosenLie, LieTraceDetails, choose_lie, lie_choice_for,
 };

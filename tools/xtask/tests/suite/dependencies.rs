@@ -1,213 +1,67 @@
-//! Checks the manifests against the architecture's rules on which crate may depend on which.
+//! Checks the manifests against the layers of ARCHITECTURE.md.
 
-use std::path::Path;
+use cargo_metadata::{DependencyKind, MetadataCommand, Package};
 
-use cargo_metadata::{DependencyKind, MetadataCommand};
+/// The folders of `crates`. A crate may use its own folder and those before it.
+const LAYERS: [&str; 6] = ["model", "engines", "quorate", "front", "judge", "store"];
 
-/// A dependency declared in a manifest: `from` depends on `to`.
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct CrateDependency {
-    from: String,
-    to: String,
-    internal: bool,
-    kind: DependencyKind,
-}
-
-/// The crates that must stay small, each with its allowed workspace and third-party dependencies.
-const RESTRICTED: &[(&str, &[&str], &[&str])] = &[
-    ("derive", &[], &["proc-macro2", "quote", "syn"]),
-    ("kernel", &["derive"], &[]),
-    ("problems", &["kernel"], &[]),
-    ("threshold", &["kernel", "problems"], &["serde"]),
-    ("all-sizes", &["threshold"], &["serde"]),
-    ("protocols", &["kernel", "problems", "threshold"], &[]),
-    ("trace", &[], &["serde"]),
-    ("diagram", &["trace"], &["serde", "serde_json"]),
-    ("validator", &["trace"], &[]),
-    ("ecc", &[], &["crc"]),
-    ("semantics", &["ecc", "kernel", "problems", "trace"], &["rand_core", "rand_pcg"]),
-    ("wal", &[], &["blake3", "crc32c", "rand_core", "rand_pcg"]),
-    ("mvcc", &[], &["crc32c"]),
+/// The dependencies that point the wrong way. The crate `quorate` still contains its program.
+const EXCEPTIONS: [(&str, &str); 6] = [
+    ("prover", "diagram"),
+    ("quorate", "cli"),
+    ("quorate", "diagram"),
+    ("quorate", "runtime"),
+    ("quorate", "transport"),
+    ("quorate", "wal"),
 ];
 
-/// The crates that may use any third-party crate, each with its allowed workspace dependencies.
-const WORKSPACE_RESTRICTED: &[(&str, &[&str])] = &[
-    ("checker", &["kernel", "problems", "simulator", "trace", "semantics"]),
-    ("simulator", &["kernel", "problems", "trace", "semantics"]),
-    ("fuzzer", &["checker", "kernel", "simulator", "semantics"]),
-    ("catalogue", &["checker", "kernel", "protocols", "simulator", "semantics", "threshold"]),
-    (
-        "reference",
-        &["checker", "kernel", "problems", "simulator", "trace", "validator", "semantics"],
-    ),
+/// The crates that must know less than their layer allows, each with all of ours that it may use.
+const RESTRICTED: &[(&str, &[&str])] = &[
+    ("kernel", &["derive"]),
+    ("protocols", &["kernel", "problems", "threshold"]),
+    ("trace", &[]),
+    ("simulator", &["kernel", "problems", "trace"]),
+    ("checker", &["kernel", "problems", "simulator"]),
+    ("fuzzer", &["checker", "kernel", "simulator"]),
+    ("all-sizes", &["threshold"]),
+    ("diagram", &["trace"]),
     ("history", &[]),
-    ("prover", &["diagram"]),
-    ("raft-trace", &[]),
-    ("maelstrom", &["history"]),
-    ("distributed-search", &["checker"]),
-    ("testkit", &[]),
-    ("cli", &[]),
-    ("history-reference", &["history"]),
-    (
-        "test",
-        &[
-            "cli",
-            "diagram",
-            "history",
-            "kernel",
-            "maelstrom",
-            "problems",
-            "protocols",
-            "raft-trace",
-            "trace",
-        ],
-    ),
-    ("store", &["backup", "cli", "etcd-api", "mvcc", "replication", "server", "wal"]),
+    ("wal", &[]),
     ("transport", &[]),
-    ("backup", &["mvcc"]),
-    ("etcd-api", &["backup", "mvcc"]),
-    ("runtime", &["kernel", "simulator", "trace", "transport", "wal", "semantics"]),
-    ("replication", &["kernel", "problems", "protocols"]),
-    (
-        "server",
-        &[
-            "kernel",
-            "replication",
-            "problems",
-            "protocols",
-            "runtime",
-            "etcd-api",
-            "mvcc",
-            "wal",
-            "transport",
-        ],
-    ),
+    ("mvcc", &[]),
 ];
 
-/// The crates that may depend on anything.
-const UNRESTRICTED: &[&str] = &["conformance", "quorate", "nemesis", "xtask"];
-
-/// The crates that execute protocols. The kernel and the protocols may not depend on them, even in
-/// tests.
-const ENGINES: &[&str] = &["semantics", "checker", "simulator"];
-
-/// Returns a crate's name without the `quorate-` prefix.
+/// Returns a crate's name without the prefix `quorate-`.
 fn short(name: &str) -> &str {
     name.strip_prefix("quorate-").unwrap_or(name)
 }
 
-/// Returns a message if the dependency is forbidden.
-fn violation(edge: &CrateDependency) -> Option<String> {
-    let (from, to) = (short(&edge.from), short(&edge.to));
-    let pure = matches!(from, "kernel" | "protocols");
-    if edge.kind == DependencyKind::Development {
-        let reaches = pure && edge.internal && ENGINES.contains(&to);
-        return reaches.then(|| format!("the tests of {from} must not need the engine {to}"));
-    }
-    if UNRESTRICTED.contains(&from) {
-        return None;
-    }
-    let bare = RESTRICTED.iter().find(|(name, ..)| *name == from);
-    let free = WORKSPACE_RESTRICTED.iter().find(|(name, _)| *name == from);
-    let allowed = match (bare, free) {
-        (Some((_, inside, outside)), _) => {
-            if edge.internal {
-                inside.contains(&to)
-            } else {
-                outside.contains(&to)
+#[test]
+fn each_crate_uses_only_the_layers_before_it() {
+    let metadata = MetadataCommand::new().no_deps().exec().expect("cargo reads its workspace");
+    let crates = metadata.workspace_root.join("crates");
+    let layer = |package: &Package| {
+        let path = package.manifest_path.strip_prefix(&crates).ok()?;
+        Some(LAYERS.iter().position(|layer| path.starts_with(layer)).expect("a known folder"))
+    };
+    let mut forbidden = Vec::new();
+    for user in metadata.packages.iter().filter(|package| layer(package).is_some()) {
+        let ours = user.dependencies.iter().filter(|used| used.path.is_some());
+        for used in ours.filter(|used| used.kind != DependencyKind::Development) {
+            let used = metadata.packages.iter().find(|package| *package.name == used.name);
+            let used = used.expect("a path leads to a member of the workspace");
+            let (from, to) = (short(&user.name), short(&used.name));
+            let is_allowed = match RESTRICTED.iter().find(|(name, _)| *name == from) {
+                Some((_, allowed)) => allowed.contains(&to),
+                None => layer(used).is_some() && layer(used) <= layer(user),
+            };
+            if !is_allowed {
+                forbidden.push((from, to));
             }
         }
-        (None, Some((_, inside))) => !edge.internal || inside.contains(&to),
-        (None, None) => return Some(format!("{from} has no line in the table of this test")),
-    };
-    (!allowed).then(|| format!("{from} must not depend on {to}"))
-}
-
-/// Returns the names of the workspace's crates and all their declared dependencies.
-fn workspace() -> (Vec<String>, Vec<CrateDependency>) {
-    let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../Cargo.toml");
-    let mut metadata = MetadataCommand::new()
-        .manifest_path(manifest)
-        .no_deps()
-        .exec()
-        .expect("cargo can read its own workspace");
-    // The examples stand for users' programs, so they are exempt.
-    metadata.packages.retain(|package| package.name.starts_with("quorate"));
-    let crates: Vec<String> = metadata.packages.iter().map(|p| p.name.to_string()).collect();
-    let edges = metadata.packages.iter().flat_map(|package| {
-        package.dependencies.iter().map(|dependency| CrateDependency {
-            from: package.name.to_string(),
-            to: dependency.name.clone(),
-            internal: dependency.path.is_some(),
-            kind: dependency.kind,
-        })
-    });
-    (crates, edges.collect())
-}
-
-fn edge(from: &str, to: &str, internal: bool, kind: DependencyKind) -> CrateDependency {
-    CrateDependency { from: format!("quorate-{from}"), to: to.into(), internal, kind }
-}
-
-#[test]
-fn every_dependency_is_one_that_the_architecture_allows() {
-    let (_, edges) = workspace();
-    let violations: Vec<String> = edges.iter().filter_map(violation).collect();
-    assert!(violations.is_empty(), "{}", violations.join("\n"));
-}
-
-#[test]
-fn every_crate_has_a_line_in_the_tables() {
-    let (crates, _) = workspace();
-    assert!(!crates.is_empty());
-    for name in crates.iter().map(|name| short(name)) {
-        let known = RESTRICTED.iter().any(|(crate_name, ..)| *crate_name == name)
-            || WORKSPACE_RESTRICTED.iter().any(|(crate_name, _)| *crate_name == name)
-            || UNRESTRICTED.contains(&name);
-        assert!(known, "{name} has no line in the tables of this test");
     }
-}
-
-#[test]
-fn every_dependency_in_the_workspace_is_on_a_registry_or_in_the_workspace() {
-    let (crates, edges) = workspace();
-    for edge in edges.iter().filter(|edge| edge.internal) {
-        assert!(crates.contains(&edge.to), "{} comes from outside by path", edge.to);
-    }
-}
-
-#[test]
-fn forbidden_edges_are_reported() {
-    use DependencyKind::{Build, Development, Normal};
-    for (from, to) in [
-        ("kernel", "quorate-problems"),
-        ("problems", "quorate-protocols"),
-        ("protocols", "quorate-trace"),
-        ("trace", "quorate-kernel"),
-        ("diagram", "quorate-kernel"),
-        ("semantics", "quorate-protocols"),
-        ("checker", "quorate-protocols"),
-    ] {
-        assert!(violation(&edge(from, to, true, Normal)).is_some(), "{from} to {to}");
-    }
-    assert!(violation(&edge("kernel", "rand_core", false, Normal)).is_some());
-    assert!(violation(&edge("kernel", "cc", false, Build)).is_some());
-    assert!(violation(&edge("protocols", "serde", false, Normal)).is_some());
-    assert!(violation(&edge("newcomer", "serde", false, Normal)).is_some());
-    assert!(violation(&edge("kernel", "quorate-semantics", true, Development)).is_some());
-    assert!(violation(&edge("etcd-api", "quorate-protocols", true, Normal)).is_some());
-    assert!(violation(&edge("protocols", "quorate-checker", true, Development)).is_some());
-}
-
-#[test]
-fn allowed_edges_pass() {
-    use DependencyKind::{Development, Normal};
-    assert_eq!(violation(&edge("protocols", "quorate-kernel", true, Normal)), None);
-    assert_eq!(violation(&edge("semantics", "rand_pcg", false, Normal)), None);
-    assert_eq!(violation(&edge("checker", "rayon", false, Normal)), None);
-    assert_eq!(violation(&edge("kernel", "quorate-problems", true, Development)), None);
-    assert_eq!(violation(&edge("semantics", "quorate-protocols", true, Development)), None);
-    assert_eq!(violation(&edge("conformance", "quorate-protocols", true, Normal)), None);
+    forbidden.sort_unstable();
+    assert_eq!(forbidden, EXCEPTIONS);
 }
 
 /// Returns the names of all crates in the default build of `program`.

@@ -2,6 +2,7 @@
 
 mod bits;
 mod data;
+mod ecc;
 mod flood_set;
 mod inbox;
 mod lie_space_indices;

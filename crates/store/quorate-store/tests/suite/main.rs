@@ -6,7 +6,7 @@ mod cluster_end_to_end;
 mod members;
 mod open_file_limit;
 #[allow(dead_code)]
-#[path = "../../../../model/quorate/tests/suite/program.rs"]
+#[path = "../../../../quorate/tests/suite/program.rs"]
 mod program;
 mod traitors;
 mod upgrades;

@@ -1,0 +1,178 @@
+//! The input of the model checker for message-passing protocols: the fault model, bounds, initial
+//! configurations and requirements.
+
+use quorate_kernel::any::is_no_panic;
+use quorate_kernel::{Group, InputOf, Links, Mutation, Process, ProcessSet, Protocol, Requirement};
+use quorate_simulator::semantics::BitFlipProtection;
+
+use super::fairness::Fairness;
+use crate::inputs_and_results::SearchBudget;
+
+/// The system model, bounds and reductions for model-checking a message-passing protocol. A verdict
+/// reports all of the bounds.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SearchScope {
+    /// The delivery guarantee of the links.
+    pub links: Links,
+    /// True if a link delivers in the order of sending.
+    pub fifo: bool,
+    /// True if a sent message can be delivered any number of times or never. This captures all
+    /// behaviours of lossy links in far fewer states than counting copies would.
+    pub duplicates: bool,
+    /// True if a message that would have no effect stays in flight until it would have one
+    /// (selective receive). Ignored on FIFO links.
+    pub selective_receive: bool,
+    /// True for partial synchrony: after GST no process crashes, no bit flips, no message is lost,
+    /// and messages are faster than timers. Liveness is then required only after GST.
+    pub has_gst: bool,
+    /// The maximum number of timeouts before GST; `None` for no bound.
+    pub timeouts_max: Option<u8>,
+    /// The maximum number of messages that otherwise reliable links lose, at most [`LOSSES_MAX`].
+    /// Each loss is an explicit event, after which the message need not arrive.
+    pub losses: Option<u8>,
+    /// The maximum number of crash steps in a run.
+    pub crashes: u8,
+    /// The maximum number of processes that may stay down forever.
+    pub faulty_max: u16,
+    /// The maximum number of restarts from stable storage in a run.
+    pub restarts: u8,
+    /// True if a disk may lose its last records in a crash.
+    pub lossy_disks: bool,
+    /// The maximum number of bit flips in a run, in states, delivered messages and stored records
+    /// together.
+    pub flips: u8,
+    /// The error-detecting or error-correcting codes in use. A process that detects an error in its
+    /// state restarts from stable storage; one that detects an error in a record cannot boot.
+    pub protection: BitFlipProtection,
+    /// The maximum number of messages that traitors send in a run; `None` for no bound.
+    pub lies: Option<u16>,
+    /// The number of honest copies (twins) that each Byzantine process runs; 0 if such processes
+    /// send arbitrary messages instead. [`InitialConfig::requests`] lists the extra copies after
+    /// the ordinary processes, grouped by the process that they copy.
+    pub twin_copies: u8,
+    /// Enables partial-order reduction: deliveries that change only the receiver's volatile state
+    /// are deferred until an event depends on them.
+    pub reduce_order: bool,
+    /// True if requests of different processes are independent, in both the protocol and the
+    /// requirements. With `reduce_order`, each run then has the requests of one process only
+    /// (decision 0040).
+    pub per_sender: bool,
+    /// Enables symmetry reduction over permutations of processes and of values, where the protocol
+    /// admits them.
+    pub symmetry: bool,
+    /// The highest round, ballot or phase that a process may enter, as reported by
+    /// [`Protocol::round`]; `None` for no bound.
+    pub rounds: Option<u32>,
+    /// The fairness assumption for infinite runs; `None` disables the search for them.
+    pub fairness: Option<Fairness>,
+    /// The maximum number of times that other processes' timers fire after GST while one timer is
+    /// pending. This bounds relative process speeds (Dwork, Lynch, Stockmeyer 1988); `None` for no
+    /// bound.
+    pub timer_ratio: Option<u8>,
+    /// True if a timer fires only after all messages from its process have arrived. This explores
+    /// fewer runs, but keeps those in which each attempt is received before it is retried.
+    pub timers_await_delivery: bool,
+    /// The mutation (deliberate bug) enabled in the protocol.
+    pub mutation: Mutation,
+}
+
+/// The largest number of processes for which the bound on relative timer speeds is tracked.
+pub const TIMER_RATIO_GROUP_MAX: u16 = 8;
+/// The largest supported bound on how often other processes' timers may fire after GST while one
+/// timer is pending.
+pub const TIMER_RATIO_MAX: u8 = 15;
+
+/// The largest supported bound on the number of lost messages.
+pub const LOSSES_MAX: u8 = 63;
+
+impl SearchScope {
+    /// Returns true if a crash is indistinguishable from taking no more steps: no process restarts,
+    /// and a crashed process's messages need not arrive.
+    pub fn crash_is_silence(&self) -> bool {
+        self.restarts == 0 && self.links != Links::Strong
+    }
+
+    /// Returns search settings with the given links, unordered delivery, and no process faults,
+    /// timeouts or reductions.
+    pub fn of(links: Links) -> Self {
+        Self {
+            links,
+            fifo: false,
+            duplicates: links == Links::Lossy,
+            selective_receive: false,
+            has_gst: false,
+            timeouts_max: Some(0),
+            losses: None,
+            crashes: 0,
+            faulty_max: 0,
+            restarts: 0,
+            lossy_disks: false,
+            flips: 0,
+            protection: BitFlipProtection::default(),
+            lies: None,
+            twin_copies: 0,
+            reduce_order: false,
+            per_sender: false,
+            symmetry: false,
+            rounds: None,
+            fairness: None,
+            timer_ratio: None,
+            timers_await_delivery: false,
+            mutation: Mutation::None,
+        }
+    }
+}
+
+/// The client requests of one process: the number issued at the very start, before any delivery,
+/// and all of them in order with their run-wide numbers.
+pub type RequestQueue<I> = (u16, Vec<(u32, I)>);
+
+/// An initial configuration: the faulty processes and the requests of each process.
+#[derive(Clone, Debug)]
+pub struct InitialConfig<I> {
+    /// The processes that are Byzantine in this initial configuration.
+    pub traitors: ProcessSet,
+    /// The processes that may crash permanently at any time, modelled without a crash step: they
+    /// stop taking steps, and their messages need not arrive.
+    pub crash_stop: ProcessSet,
+    /// The only sender whose multicasts Byzantine processes may lie about; `None` for all senders.
+    pub origin: Option<Process>,
+    /// The queue of client requests of each process.
+    pub requests: Vec<RequestQueue<I>>,
+}
+
+/// A model-checking question for a message-passing protocol: the set of runs, and the requirements
+/// to check.
+pub struct NetworkQuestion<'a, P: Protocol> {
+    /// The number of processes n and the fault threshold f.
+    pub group: Group,
+    /// The protocol's configuration, which is constant during a run.
+    pub config: &'a P::Config,
+    /// The system model, bounds and reductions of the search.
+    pub scope: SearchScope,
+    /// The initial configurations to search from.
+    pub initial_configs: Vec<InitialConfig<InputOf<P>>>,
+    /// The requirements to check; at most 63.
+    pub requirements: Vec<Requirement<P::Problem>>,
+    /// The resource limits, such as time and memory, at which the search stops early.
+    pub budget: SearchBudget,
+    /// If true, states are identified by 128-bit fingerprints instead of 64-bit ones.
+    pub wide_fingerprints: bool,
+}
+
+impl<P: Protocol> NetworkQuestion<'_, P> {
+    /// Returns a bit set with only the requirement that no handler panics, which is checked without
+    /// being requested; 0 if it is absent.
+    pub(crate) fn implicit_requirements(&self) -> u64 {
+        self.requirements.iter().position(|one| is_no_panic(one.name)).map_or(0, |at| 1 << at)
+    }
+}
+
+impl<P: Protocol> std::fmt::Debug for NetworkQuestion<'_, P> {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_struct("NetworkQuestion")
+            .field("group", &self.group)
+            .field("scope", &self.scope)
+            .finish()
+    }
+}

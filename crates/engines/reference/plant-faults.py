@@ -1,0 +1,204 @@
+#!/usr/bin/env python3
+"""Mutation-tests the differential tests: they must find each fault planted in the engines.
+
+Run it from the repository root. All faults go into one build, each behind a switch that the
+environment variable FAULT enables (mutant schemata: Untch, Offutt, Harrold 1993). A fault is found
+if the engines disagree on one of the cases that `cargo test` compares. Arguments select faults by
+number. With `histories` as the first argument, the faults go into the history checker.
+"""
+
+import collections
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+NETWORK = "crates/engines/checker/src/network/"
+SIMULATION = "crates/engines/simulator/src/simulation"
+
+# The ranges of seeds, in the order in which they are tried.
+SEEDS = [(0, 10), (10, 20), (30, 30), (60, 40)] + [(first, 100) for first in range(100, 3000, 100)]
+
+# Each entry: a description, the file, the correct code, and its replacement with the switch ON.
+ENGINE_FAULTS = [
+    ("requests come before any message", NETWORK + "protocol.rs",
+     "up.durable.requests_done < *initial_count\n                    &&",
+     "up.durable.requests_done < *initial_count.max(&u16::from(ON && more)) &&"),
+    ("observers get the time 0", NETWORK + "protocol/requirement_monitoring.rs",
+     "if self.is_standard() { 0 }",
+     "if self.is_standard() || ON { 0 }"),
+    ("a symmetry that fails is used all the same", NETWORK + "protocol/symmetry_tables.rs",
+     "self.must_restart.store(true, Ordering::Relaxed);",
+     "self.must_restart.store(!ON, Ordering::Relaxed);"),
+    ("nobody lies on a network", NETWORK + "successors/unreduced_events.rs",
+     "0..self.tables.state_info(local_state).lies.len()",
+     "0..self.tables.state_info(local_state).lies.len() * usize::from(!ON)"),
+    ("liveness is persistence, not leads-to", NETWORK + "liveness/fair_cycles.rs",
+     "match persistence >> requirement & 1 == 1 {",
+     "match persistence >> requirement & 1 == 1 || ON {"),
+    ("the simulator reorders a FIFO link", SIMULATION + "/event_dispatch.rs",
+     "for due in std::mem::take(&mut self.held) {",
+     "for due in { let mut all = std::mem::take(&mut self.held); if ON { all.reverse() } all } {"),
+    ("messages of a live sender are lost as if it had crashed", SIMULATION + "/event_dispatch.rs",
+     ".incarnation != incarnation;",
+     ".incarnation != incarnation || ON;"),
+    ("the simulator fires cancelled timers", SIMULATION + "/event_dispatch.rs",
+     "|(_, _, set)| *set == generation)",
+     "|(_, _, set)| *set == generation || ON)"),
+    ("a crash within a step sends to all in the simulator", SIMULATION + ".rs",
+     "cut.reached.contains(to) && to != who",
+     "(cut.reached.contains(to) || ON) && to != who"),
+    ("a broadcast on strong links is atomic", NETWORK + "protocol/fault_transitions.rs",
+     "Links::Strong => subsets(all),",
+     "Links::Strong => if ON { vec![all] } else { subsets(all) },"),
+    ("the records of a step are stored atomically", NETWORK + "protocol/fault_transitions.rs",
+     "for stored in 0..=handler.records.len() {",
+     "for stored in (if ON { handler.records.len() } else { 0 })..=handler.records.len() {"),
+    ("a forgetful disk forgets nothing", NETWORK + "protocol/fault_transitions.rs",
+     "if self.question.scope.lossy_disks {",
+     "if self.question.scope.lossy_disks && !ON {"),
+    ("one timeout too many", NETWORK + "successors/unreduced_events.rs",
+     "|max| timers < max)",
+     "|max| timers < max + u8::from(ON))"),
+    ("timers overtake messages after GST", NETWORK + "successors/unreduced_events.rs",
+     "let may = !(usage.after_gst &&",
+     "let may = ON || !(usage.after_gst &&"),
+    ("lossy links never repeat a message", NETWORK + "successors/unreduced_events.rs",
+     "usize::from(!links.duplicates))",
+     "usize::from(!links.duplicates || ON))"),
+    ("a FIFO link never skips a lost message", NETWORK + "successors/unreduced_events.rs",
+     "has_gaps && messages",
+     "has_gaps && !ON && messages"),
+    ("nobody crashes while f are down", NETWORK + "successors/unreduced_events.rs",
+     "u32::from(self.scope.faulty_max) + restarts_left;",
+     "u32::from(self.scope.faulty_max) + restarts_left * u32::from(!ON);"),
+    ("a run is complete while a timer runs", NETWORK + "successors.rs",
+     "&& !pending.requests && !pending.timers;",
+     "&& !pending.requests && (!pending.timers || ON);"),
+    ("a fair run may neglect a request", NETWORK + "liveness/fair_cycles.rs",
+     ".chain(info.request));",
+     ".chain(info.request.filter(|_| !ON)));"),
+    ("runs of probability 0 count", NETWORK + "liveness/fair_cycles.rs",
+     "if self.fairness.probabilistic && self.mark_escaping(states)",
+     "if self.fairness.probabilistic && !ON && self.mark_escaping(states)"),
+    ("general omission spares receivers", "crates/engines/checker/src/adversary_choices.rs",
+     "Faults::GeneralOmission if self.is_faulty(to) =>",
+     "Faults::GeneralOmission if self.is_faulty(to) && !ON =>"),
+    ("a crash in a round reaches everybody", "crates/engines/checker/src/adversary_choices.rs",
+     "add_crash_loss(&mut alternatives, honest);",
+     "if !ON { add_crash_loss(&mut alternatives, honest); }"),
+    ("all processes are alike in rounds", "crates/engines/checker/src/initial_cases.rs",
+     "&& R::are_symmetric(p, q, arena.group, arena.config)",
+     "&& (R::are_symmetric(p, q, arena.group, arena.config) || ON)"),
+    ("every u32 is taken for a round", NETWORK + "liveness/round_normalisation.rs",
+     "is_declared: tables.system().is_round_invariant(),",
+     "is_declared: tables.system().is_round_invariant() || ON,"),
+]
+
+HISTORY = "crates/judge/history/src/"
+
+HISTORY_FAULTS = [
+    ("the appends of one transaction may be in any order", HISTORY + "transactions/versions.rs",
+     "_ if write.rank != unfinished",
+     "_ if !ON && write.rank != unfinished"),
+    ("a read may end in the middle of a transaction", HISTORY + "transactions/versions.rs",
+     "if !write.is_last {",
+     "if !write.is_last && !ON {"),
+    ("a write that failed may be read", HISTORY + "transactions/versions.rs",
+     "self.isolation == Isolation::ReadUncommitted\n            ||",
+     "self.isolation == Isolation::ReadUncommitted || ON\n            ||"),
+    ("a writer without an answer has committed at read uncommitted", HISTORY + "transactions/versions.rs",
+     "if is_dirty && self.isolation",
+     "if is_dirty && !ON && self.isolation"),
+    ("prefix consistency forbids lost updates", HISTORY + "transactions/versions.rs",
+     "if self.isolation >= Isolation::Snapshot &&",
+     "if (self.isolation >= Isolation::Snapshot || ON) &&"),
+    ("a session does not order its transactions", HISTORY + "transactions/constraints.rs",
+     "if one.process != NONE && self",
+     "if one.process != NONE && !ON && self"),
+    ("real time is not transitive", HISTORY + "transactions/constraints.rs",
+     ".chain(now.replace(moment))",
+     ".chain(now.replace(moment).filter(|_| !ON))"),
+    ("two writers of a key may overlap under snapshot isolation", HISTORY + "transactions/constraints.rs",
+     "if others.len() > 1 && self.level",
+     "if others.len() > 1 && !ON && self.level"),
+    ("causality does not follow sessions", HISTORY + "transactions/visibility.rs",
+     ".into_iter().chain(previous) {",
+     ".into_iter().chain(previous.filter(|_| !ON)) {"),
+    ("the answer of an increment is ignored", HISTORY + "models/counter.rs",
+     "Some(Value::Int(sum))) => {",
+     "Some(Value::Int(sum))) if !ON => {"),
+    ("every request to a semaphore is for one permit", HISTORY + "models/locks.rs",
+     "let count = permits(&operation.call.input);",
+     "let count = if ON { 1 } else { permits(&operation.call.input) };"),
+]
+
+# The faults, the crates that get them, the program that compares, and the arguments of its runs.
+Suite = collections.namedtuple("Suite", "faults crates program runs")
+ENGINES = Suite(ENGINE_FAULTS, ["engines/checker", "engines/simulator"], "quorate-reference",
+                [[str(cases), "--first", str(first)] for first, cases in SEEDS])
+HISTORIES = Suite(HISTORY_FAULTS, ["judge/history"], "quorate-history-reference",
+                  [["1000", str(first)] for first in range(0, 40000, 1000)])
+
+SWITCH = """
+fn is_planted(number: usize) -> bool {
+    static FAULT: std::sync::LazyLock<Option<usize>> =
+        std::sync::LazyLock::new(|| std::env::var("FAULT").ok()?.parse().ok());
+    *FAULT == Some(number)
+}
+"""
+
+
+def build(suite, copy):
+    """Copies the sources, plants all faults, and returns the path of the program."""
+    for name in subprocess.check_output(["git", "ls-files"], text=True).splitlines():
+        (copy / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy2(name, copy / name, follow_symlinks=False)
+    for number, (what, name, right, wrong) in enumerate(suite.faults, 1):
+        text = (copy / name).read_text()
+        if text.count(right) != 1:
+            sys.exit(f"fault {number} ({what}): {name} has changed; update this script")
+        (copy / name).write_text(text.replace(right, re.sub(r"\bON\b", f"crate::is_planted({number})", wrong)))
+    for crate in suite.crates:
+        with open(copy / f"crates/{crate}/src/lib.rs", "a") as lib:
+            lib.write(SWITCH)
+    command = ["cargo", "build", "--quiet", "--profile", "test", "--package", suite.program]
+    subprocess.run(command, cwd=copy, check=True)
+    return copy / os.environ.get("CARGO_TARGET_DIR", "target") / "debug" / suite.program
+
+
+def first_disagreement(suite, program, number):
+    """Returns the first disagreement reported with fault `number` on (0 for no fault), or None."""
+    for arguments in suite.runs:
+        command = [program, *arguments]
+        environment = {"FAULT": str(number)}
+        ran = subprocess.run(command, env=environment, capture_output=True, text=True)
+        lines = [line for line in ran.stdout.splitlines() if line.startswith("seed ")]
+        if lines:
+            return lines[0]
+        ran.check_returncode()
+    return None
+
+
+def main():
+    suite = HISTORIES if sys.argv[1:2] == ["histories"] else ENGINES
+    words = sys.argv[2 if suite is HISTORIES else 1:]
+    numbers = [int(word) for word in words] or range(1, len(suite.faults) + 1)
+    missed = 0
+    with tempfile.TemporaryDirectory() as copy:
+        program = build(suite, Path(copy))
+        if line := first_disagreement(suite, program, 0):
+            sys.exit(f"there is a disagreement without any fault: {line}")
+        for number in numbers:
+            line = first_disagreement(suite, program, number)
+            missed += line is None
+            print(f"{number:2} {suite.faults[number - 1][0]}: {(line or 'MISSED').split(':')[0]}", flush=True)
+    print(f"{len(numbers) - missed} of {len(numbers)} faults were found")
+    sys.exit(missed > 0)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,256 @@
+//! Records a run in synchronous rounds as trace events.
+
+use std::fmt::Debug;
+
+use quorate_kernel::{
+    Accusation, Annotations, Fields, Message, Process, ProcessSet, Rule, Value, debug_with_markers,
+    simplify_debug, substitute_names,
+};
+use quorate_trace::{Event, EventKind, MessageFlip, RuleText};
+
+use crate::semantics::message_faults::{MessageFault, MessageInTransit};
+
+/// The display names, such as `attack` and `retreat`, of the values that processes may propose,
+/// indexed by value.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct ValueNames(pub Vec<String>);
+
+impl ValueNames {
+    /// Returns the display name of a proposable value, or its number if it has no name.
+    pub fn of(&self, value: Value) -> String {
+        self.0.get(usize::from(value.0)).cloned().unwrap_or_else(|| value.to_string())
+    }
+}
+
+/// Converts the ids and texts of a protocol's pseudocode rules to the form used in a trace header.
+pub fn header_rules(rules: &[Rule]) -> Vec<RuleText> {
+    rules.iter().map(|rule| RuleText { id: rule.id.into(), text: rule.text.into() }).collect()
+}
+
+/// Collects the trace events of a run in synchronous rounds.
+#[derive(Debug)]
+pub struct RoundTraceRecorder {
+    names: ValueNames,
+    rules: Vec<&'static str>,
+    events: Vec<Event>,
+    /// For each process, the bit set of the protocol rules that fired in its `send` of this round.
+    send_rules: Vec<u64>,
+    /// The messages in transit to each process, as (sender, index of the send event, outcome).
+    arrivals: Vec<Vec<(Process, u32, MessageArrival)>>,
+}
+
+/// The outcome of a sent message at its receiver.
+#[derive(Clone, Copy, Debug)]
+enum MessageArrival {
+    Received,
+    /// The receiver omits to receive the message, or a lossy link loses it.
+    Missed,
+    /// The receiver detects flipped bits in the message and drops it.
+    Damaged,
+}
+
+/// The `cause` that a trace gives for a message that its receiver dropped because it detected
+/// flipped bits.
+pub const DAMAGE: &str = "damage";
+
+impl RoundTraceRecorder {
+    /// Creates a trace recorder for a synchronous run of `n` processes.
+    pub fn new(n: u16, names: ValueNames, rules: &[Rule]) -> Self {
+        let rules = rules.iter().map(|rule| rule.id).collect();
+        let arrivals = vec![Vec::new(); usize::from(n)];
+        Self { names, rules, events: Vec::new(), send_rules: Vec::new(), arrivals }
+    }
+
+    /// Returns the trace events recorded so far.
+    pub fn into_events(self) -> Vec<Event> {
+        self.events
+    }
+
+    pub(crate) fn name(&self, value: Value) -> String {
+        self.names.of(value)
+    }
+
+    fn ids(&self, cited: u64) -> Vec<String> {
+        let fired = self.rules.iter().enumerate().filter(|(at, _)| cited >> at & 1 == 1);
+        fired.map(|(_, id)| id.to_string()).collect()
+    }
+
+    fn push(&mut self, round: u16, process: Process, cited: u64, kind: EventKind) -> u32 {
+        let i = self.events.len() as u32;
+        let rules = self.ids(cited);
+        self.events.push(Event { i, round, at: None, process: process.0, copy: 0, kind, rules });
+        i
+    }
+
+    pub(crate) fn input(&mut self, who: Process, value: &dyn Debug) {
+        let value = substitute_names(&debug_with_markers(value), &|value| self.names.of(value));
+        self.push(0, who, 0, EventKind::Input { value });
+    }
+
+    pub(crate) fn record_send_rules(&mut self, cited: u64) {
+        if self.send_rules.len() == self.arrivals.len() {
+            self.send_rules.clear();
+        }
+        self.send_rules.push(cited);
+    }
+
+    pub(crate) fn crashed(&mut self, round: u16, who: Process, reached: &ProcessSet) {
+        let reached = reached.iter().filter(|p| *p != who).map(|p| p.0).collect();
+        self.push(round, who, 0, EventKind::Crash { reached, within: None, forgotten: 0 });
+    }
+
+    pub(crate) fn flipped<R: Fields>(
+        &mut self,
+        round: u16,
+        who: Process,
+        flipped: &[u32],
+        before: &R,
+        after: Option<&R>,
+    ) {
+        let changed = after.and_then(|after| changed_field(before, after, &|v| self.names.of(v)));
+        for kind in flip_events(flipped, changed) {
+            self.push(round, who, 0, kind);
+        }
+        if after.is_none() {
+            self.crashed(round, who, &ProcessSet::new());
+        }
+    }
+
+    pub(crate) fn record_message<M: Message>(
+        &mut self,
+        round: u16,
+        transit: &MessageInTransit<'_, M>,
+        sent: Option<&M>,
+        missed: bool,
+    ) {
+        let names = self.names.clone();
+        let name = |value| names.of(value);
+        let label = |m: Option<&M>| m.map(|m| m.label(&name)).unwrap_or_default();
+        let (from, to) = (transit.from, transit.to);
+        let cited = self.send_rules.get(from.index()).copied().unwrap_or(0);
+        let Some(message) = sent else {
+            let cause = match transit.edit {
+                _ if transit.sender_crashed => "crash",
+                Some(MessageFault::Lie(..)) => "silence",
+                _ => "omission",
+            };
+            if transit.honest.is_some_and(|honest| honest.messages(to) > 0) {
+                let kind = EventKind::Unsent {
+                    to: to.0,
+                    message: label(transit.honest),
+                    cause: cause.to_string(),
+                };
+                self.push(round, from, 0, kind);
+            }
+            return;
+        };
+        let (mut honest_label, mut lie_index, mut flipped) = (None, None, None);
+        match transit.edit {
+            Some(MessageFault::Lie(_, index)) if Some(message) != transit.honest => {
+                honest_label = Some(label(transit.honest));
+                lie_index = index.map(<[u32]>::to_vec);
+            }
+            Some(MessageFault::Flip(bits)) => {
+                let (bit, also) = (bits[0], bits[1..].to_vec());
+                flipped = Some(MessageFlip { bit, also, before: label(transit.honest) });
+            }
+            _ => {}
+        }
+        let (message, count) = (message.label(&name), message.messages(to));
+        let rules = if honest_label.is_some() { 0 } else { cited };
+        let kind = EventKind::Send {
+            to: to.0,
+            message,
+            honest: honest_label,
+            lie_index,
+            flipped,
+            count,
+            spontaneous: false,
+        };
+        let sent = self.push(round, from, rules, kind);
+        let arrival = match transit.edit {
+            Some(MessageFault::Flip(_)) if missed => MessageArrival::Damaged,
+            _ if missed => MessageArrival::Missed,
+            _ => MessageArrival::Received,
+        };
+        self.arrivals[to.index()].push((from, sent, arrival));
+    }
+
+    pub(crate) fn received<R: Fields>(
+        &mut self,
+        round: u16,
+        who: Process,
+        cited: u64,
+        decided: Option<String>,
+        annotations: &Annotations,
+        state: &R,
+    ) {
+        for (from, sent, arrival) in std::mem::take(&mut self.arrivals[who.index()]) {
+            let from = from.0;
+            let kind = match arrival {
+                MessageArrival::Received => EventKind::Receive { from, sent },
+                MessageArrival::Missed => EventKind::Missed { from, sent },
+                MessageArrival::Damaged => EventKind::Lost { from, sent, cause: DAMAGE.into() },
+            };
+            self.push(round, who, 0, kind);
+        }
+        for Accusation { liar, evidence } in annotations.take_accusations() {
+            let evidence = substitute_names(&evidence, &|value| self.names.of(value));
+            self.push(round, who, cited, EventKind::Expose { liar: liar.0, evidence });
+        }
+        if let Some(value) = decided {
+            self.push(round, who, cited, EventKind::Decide { value });
+        }
+        let fields = fields_of(state, &|value| self.names.of(value));
+        let computed = intermediate_results(annotations, &|value| self.names.of(value));
+        self.push(round, who, cited, EventKind::State { fields, computed });
+    }
+}
+
+/// Returns one event for each of several simultaneous bit flips in a state. The last event carries
+/// the changed field.
+pub fn flip_events(
+    flipped: &[u32],
+    changed: Option<(String, String)>,
+) -> impl Iterator<Item = EventKind> {
+    let (last, (before, after)) = (flipped.len(), changed.unwrap_or_default());
+    (1..).zip(flipped).map(move |(at, bit)| match at == last {
+        true => EventKind::Flip { bit: *bit, before: before.clone(), after: after.clone() },
+        false => EventKind::Flip { bit: *bit, before: String::new(), after: String::new() },
+    })
+}
+
+/// Returns the first field in which two states differ, formatted as `name = value` before and
+/// after.
+pub fn changed_field<S: Fields>(
+    before: &S,
+    after: &S,
+    name: &dyn Fn(Value) -> String,
+) -> Option<(String, String)> {
+    let (old, new) = (fields_of(before, name), fields_of(after, name));
+    let changed = old.iter().zip(&new).find(|(b, a)| b != a);
+    changed.map(|((field, b), (_, a))| (format!("{field} = {b}"), format!("{field} = {a}")))
+}
+
+/// Takes the intermediate values that a handler noted for the trace during a step, as (name,
+/// display text).
+pub fn intermediate_results(
+    annotations: &Annotations,
+    name: &dyn Fn(Value) -> String,
+) -> Vec<(String, String)> {
+    let all = annotations.take_computed().into_iter();
+    all.map(|(field, text)| (field.to_string(), substitute_names(&text, name))).collect()
+}
+
+/// Returns the fields of a process's state as (name, display text), in the order in which a state
+/// table shows them.
+pub fn fields_of<S: Fields>(state: &S, name: &dyn Fn(Value) -> String) -> Vec<(String, String)> {
+    let mut fields = Vec::new();
+    state.fields(&mut |field: &'static str, content: &dyn Debug| {
+        fields.push((
+            field.to_string(),
+            substitute_names(&simplify_debug(&debug_with_markers(content)), name),
+        ));
+    });
+    fields
+}

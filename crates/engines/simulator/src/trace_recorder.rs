@@ -1,0 +1,301 @@
+//! Records a message-passing run as trace events.
+
+use std::fmt::Debug;
+
+use crate::semantics::{ValueNames, changed_field, fields_of, flip_events, intermediate_results};
+use quorate_kernel::{
+    Annotations, Fields, InputOf, Message, OutputOf, Problem, Process, ProcessSet, Protocol, Rule,
+    Stable, humanise, substitute_names,
+};
+use quorate_trace::{CrashPoint, Event, EventKind, MessageFlip};
+
+use crate::byzantine_messages::LieTraceDetails;
+use crate::plan::ByzantineTwin;
+
+/// The maximum number of events in a recorded trace. A longer run is still simulated, but has no
+/// trace.
+pub const RECORDED_MAX: usize = 400_000;
+
+/// Collects the trace events of a message-passing run.
+#[derive(Debug)]
+pub struct TraceRecorder {
+    names: ValueNames,
+    rules: Vec<&'static str>,
+    /// Whether outputs are recorded as decisions, of which each process makes one.
+    decisions: bool,
+    events: Vec<Event>,
+    /// The bit set of the protocol's pseudocode rules that fired in the current step.
+    cited: u64,
+    /// The random choices and coin tosses of the current step, as trace events that are yet to be
+    /// recorded.
+    pub choices: Vec<EventKind>,
+    /// The intermediate values that the handler noted for the trace in the current step, as (name,
+    /// display text).
+    computed: Vec<(String, String)>,
+    /// The last recorded state of each process, so that only changes are recorded.
+    last_state: Vec<Vec<(String, String)>>,
+    /// For each twin (an extra copy of a Byzantine process), the id that it shares and its copy
+    /// number.
+    twins: Vec<(Process, u16)>,
+}
+
+impl TraceRecorder {
+    /// Creates a trace recorder for a run of `n` processes. If `decisions` is true, their outputs
+    /// are recorded as decisions.
+    pub fn new(n: u16, names: ValueNames, rules: &[Rule], decisions: bool) -> Self {
+        let rules = rules.iter().map(|rule| rule.id).collect();
+        let last_state = vec![Vec::new(); usize::from(n)];
+        let (events, choices, computed, twins) = Default::default();
+        Self { names, rules, decisions, events, cited: 0, choices, computed, last_state, twins }
+    }
+
+    /// Extends the trace recorder to cover twins, the extra copies that model Byzantine processes.
+    pub(crate) fn with_twins(mut self, twins: &[ByzantineTwin]) -> Self {
+        for twin in twins {
+            let copy = 1 + self.twins.iter().filter(|(of, _)| *of == twin.of).count() as u16;
+            self.twins.push((twin.of, copy));
+            self.last_state.push(Vec::new());
+        }
+        self
+    }
+
+    /// Returns the process id of the simulated node `who` and its copy number, which is 0 unless
+    /// the node is an extra copy of a Byzantine process (a twin).
+    fn identity(&self, who: Process) -> (Process, u16) {
+        let first = self.last_state.len() - self.twins.len();
+        let twin = who.index().checked_sub(first).and_then(|at| self.twins.get(at));
+        twin.copied().unwrap_or((who, 0))
+    }
+
+    /// Returns the recorded trace events, or `None` if there were more than [`RECORDED_MAX`].
+    pub fn into_events(self) -> Option<Vec<Event>> {
+        (self.events.len() <= RECORDED_MAX).then_some(self.events)
+    }
+
+    fn push(&mut self, at: u64, who: Process, kind: EventKind) -> u32 {
+        let i = self.events.len() as u32;
+        if self.events.len() > RECORDED_MAX {
+            return i;
+        }
+        let rules = self.fired();
+        let (Process(process), copy) = self.identity(who);
+        self.events.push(Event { i, round: 0, at: Some(at), process, copy, kind, rules });
+        i
+    }
+
+    /// Returns the ids of the protocol's pseudocode rules that fired in the current step.
+    pub(crate) fn fired(&self) -> Vec<String> {
+        let fired = self.rules.iter().enumerate().filter(|(index, _)| self.cited >> index & 1 == 1);
+        fired.map(|(_, id)| id.to_string()).collect()
+    }
+
+    /// Takes the events recorded since the last call.
+    pub fn take_events(&mut self) -> Vec<Event> {
+        std::mem::take(&mut self.events)
+    }
+
+    /// Swaps the state of process `who` as last written to the trace with `last_state`, so that
+    /// changes are recorded relative to that.
+    pub(crate) fn swap_last_state(&mut self, who: Process, last_state: &mut Vec<(String, String)>) {
+        std::mem::swap(&mut self.last_state[who.index()], last_state);
+    }
+
+    /// Adds a trace event that no handler caused, such as a delivery or a fault, and that therefore
+    /// lists no protocol rules.
+    pub fn note(&mut self, at: u64, who: Process, kind: EventKind) {
+        self.cited = 0;
+        self.push(at, who, kind);
+    }
+
+    /// Formats a record, timer or request for display.
+    pub fn text(&self, item: &dyn Debug) -> String {
+        humanise(item, &|value| self.names.of(value))
+    }
+
+    /// Formats a message for display.
+    pub fn label<M: Message>(&self, message: &M) -> String {
+        message.label(&|value| self.names.of(value))
+    }
+
+    /// Records that `who` received a message, or a duplicate of one.
+    pub fn received(&mut self, at: u64, who: Process, from: Process, sent: u32, duplicate: bool) {
+        let from = self.identity(from).0.0;
+        let kind = if duplicate {
+            EventKind::Duplicate { from, sent }
+        } else {
+            EventKind::Receive { from, sent }
+        };
+        self.note(at, who, kind);
+    }
+
+    pub(crate) fn lost(&mut self, at: u64, who: Process, from: Process, sent: u32, cause: &str) {
+        let from = self.identity(from).0.0;
+        self.note(at, who, EventKind::Lost { from, sent, cause: cause.into() });
+    }
+
+    pub(crate) fn missed(&mut self, at: u64, who: Process, from: Process, sent: u32) {
+        let from = self.identity(from).0.0;
+        self.note(at, who, EventKind::Missed { from, sent });
+    }
+
+    /// Records that a timer fired.
+    pub fn timer<T: Debug>(&mut self, at: u64, who: Process, timer: &T) {
+        let timer = self.text(timer);
+        self.note(at, who, EventKind::Timer { timer });
+    }
+
+    /// Records that `who` received a request.
+    pub fn request<P: Protocol>(&mut self, at: u64, who: Process, number: u32, input: &InputOf<P>) {
+        let request = self.text(input);
+        self.note(at, who, EventKind::Request { request, number });
+    }
+
+    /// Begins recording a step in the trace, with the rules that fired, its random choices, and any
+    /// violated assumptions or accusations that the handler reported.
+    pub fn step(&mut self, at: u64, who: Process, cited: u64, annotations: &Annotations) {
+        self.cited = cited;
+        for kind in std::mem::take(&mut self.choices) {
+            self.push(at, who, kind);
+        }
+        for assumption in annotations.take_broken_assumptions() {
+            self.push(at, who, EventKind::Broken { assumption });
+        }
+        for note in annotations.take_accusations() {
+            let evidence = substitute_names(&note.evidence, &|value| self.names.of(value));
+            self.push(at, who, EventKind::Expose { liar: note.liar.0, evidence });
+        }
+        self.computed = intermediate_results(annotations, &|value| self.names.of(value));
+    }
+
+    /// Records the records that the step wrote to stable storage.
+    pub fn stored<R: Debug>(&mut self, at: u64, who: Process, records: &[R]) {
+        if !records.is_empty() {
+            let records = records.iter().map(|record| self.text(record)).collect();
+            self.push(at, who, EventKind::Store { records });
+        }
+    }
+
+    /// Records an output of the step.
+    pub fn output<P: Protocol>(&mut self, at: u64, who: Process, output: &OutputOf<P>) {
+        let value = P::Problem::show(output, &|value| self.names.of(value));
+        let is_decision = self.decisions && !P::Problem::is_panic(output);
+        let kind =
+            if is_decision { EventKind::Decide { value } } else { EventKind::Output { value } };
+        self.push(at, who, kind);
+    }
+
+    /// Records a sent message, which may be a lie or corrupted, and returns the index of the event.
+    pub fn sent<P: Protocol>(
+        &mut self,
+        at: u64,
+        from: Process,
+        to: Process,
+        message: &P::Message,
+        flipped: Option<(Vec<u32>, P::Message)>,
+        lie: Option<LieTraceDetails<P>>,
+    ) -> u32 {
+        let spontaneous = lie.as_ref().is_some_and(|lie| lie.honest.is_none());
+        let honest_label = lie
+            .as_ref()
+            .map(|lie| lie.honest.as_ref().map(|honest| self.label(honest)).unwrap_or_default());
+        let flipped = flipped.map(|(bits, before)| MessageFlip {
+            bit: bits[0],
+            also: bits[1..].to_vec(),
+            before: self.label(&before),
+        });
+        let lie_index = lie.and_then(|lie| lie.index);
+        let to = self.identity(to).0;
+        let (count, message) = (message.messages(to), self.label(message));
+        let kind = EventKind::Send {
+            to: to.0,
+            message,
+            honest: honest_label,
+            lie_index,
+            flipped,
+            count,
+            spontaneous,
+        };
+        self.push(at, from, kind)
+    }
+
+    /// Records that a message that the protocol prescribes was not sent.
+    pub fn unsent<M: Message>(
+        &mut self,
+        at: u64,
+        from: Process,
+        to: Process,
+        message: &M,
+        cause: &str,
+    ) {
+        let (message, to) = (self.label(message), self.identity(to).0.0);
+        self.push(at, from, EventKind::Unsent { to, message, cause: cause.into() });
+    }
+
+    /// Records the state at the end of a step, if it changed.
+    pub fn state<P: Protocol, S: Stable>(&mut self, at: u64, who: Process, state: &P, stable: &S) {
+        let name = |value| self.names.of(value);
+        let mut fields = fields_of(stable, &name);
+        let volatile = fields_of(state, &name);
+        for (field, _) in &mut fields {
+            // A field can have the same name in volatile and stable state, so prefix the stable
+            // one.
+            if volatile.iter().any(|(other, _)| other == field) {
+                field.insert_str(0, "stored ");
+            }
+        }
+        fields.extend(volatile);
+        let last_state = &mut self.last_state[who.index()];
+        if *last_state == fields {
+            return;
+        }
+        last_state.clone_from(&fields);
+        let computed = std::mem::take(&mut self.computed);
+        self.push(at, who, EventKind::State { fields, computed });
+    }
+
+    pub(crate) fn crashed(
+        &mut self,
+        at: u64,
+        who: Process,
+        lost_records: u32,
+        within: Option<((u32, u32), u32, ProcessSet)>,
+    ) {
+        let reached = within.as_ref().map_or_else(Vec::new, |(_, _, reached)| {
+            reached.iter().filter(|p| *p != who).map(|p| p.0).collect()
+        });
+        let within =
+            within.map(|((records, messages), stored, _)| CrashPoint { records, stored, messages });
+        self.last_state[who.index()].clear();
+        self.note(at, who, EventKind::Crash { reached, within, forgotten: lost_records });
+    }
+
+    pub(crate) fn flipped<S: Fields>(
+        &mut self,
+        at: u64,
+        who: Process,
+        flipped: &[u32],
+        before: &S,
+        after: &S,
+    ) {
+        let changed = changed_field(before, after, &|v| self.names.of(v));
+        for kind in flip_events(flipped, changed) {
+            self.note(at, who, kind);
+        }
+    }
+
+    pub(crate) fn flipped_record<R: Debug>(
+        &mut self,
+        at: u64,
+        who: Process,
+        (record, flipped): (u32, &[u32]),
+        before: &R,
+        after: &R,
+    ) {
+        let (last, before, after) = (flipped.len(), self.text(before), self.text(after));
+        for (number, bit) in (1..).zip(flipped) {
+            let after = if number == last { &after } else { &before };
+            let (before, after) = (before.clone(), after.clone());
+            self.note(at, who, EventKind::FlipRecord { record, bit: *bit, before, after });
+        }
+    }
+}

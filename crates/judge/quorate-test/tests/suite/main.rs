@@ -1,0 +1,15 @@
+//! End-to-end tests of `quorate-test`: arguments in, output and exit codes out.
+
+mod drive_command;
+mod judge_command;
+#[allow(dead_code)]
+#[path = "../../../../quorate/tests/suite/program.rs"]
+mod program;
+mod trace_command;
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-test");
+
+#[test]
+fn the_short_help_of_every_command_fits_one_screen() {
+    program::commands().iter().for_each(|command| program::check_help(command));
+}

@@ -1,0 +1,233 @@
+//! An independent check that a trace obeys its system model (docs/model.md).
+//!
+//! A counterexample is shown only if it passes [`validate`]. The validator reads only the trace and
+//! shares no code with the engines that generate and minimise runs (McConnell et al. 2011,
+//! certifying algorithms). It does not run handlers; the replay that produced the trace has done
+//! that.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use crate::{Event, EventKind, Trace};
+
+/// Whether a counterexample is a finite prefix (for safety) or must be a fair run (for liveness).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum CounterexampleKind {
+    /// The counterexample is a finite prefix that violates safety, so messages may still be in
+    /// flight.
+    Prefix,
+    /// The counterexample violates liveness, so it must be fair: every message that must be
+    /// delivered has been, unless it was sent at or after this time in ticks. In a cycle it
+    /// suffices that its link keeps delivering.
+    Fair(u64),
+}
+
+/// Checks that a traced run obeys the link and fault assumptions in its header. Message delays are
+/// not checked.
+///
+/// # Errors
+/// The first rule of the model that the run breaks, as a sentence that names the event.
+pub fn validate(trace: &Trace, kind: CounterexampleKind) -> Result<(), String> {
+    let mut run = TraceModelValidator::new(trace);
+    for event in &trace.events {
+        run.event(event)
+            .map_err(|why| format!("event {} at p{}: {why}", event.i, event.process))?;
+    }
+    run.faulty(kind)?;
+    let kind = if trace.header.time.is_some() { kind } else { CounterexampleKind::Fair(u64::MAX) };
+    trace.events.iter().try_for_each(|event| {
+        run.check_delivery(event, kind)
+            .map_err(|why| format!("the message of event {}: {why}", event.i))
+    })
+}
+
+fn require(holds: bool, otherwise: &str) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(otherwise.into()) }
+}
+
+/// An interval during which a process was down.
+struct ProcessOutage {
+    process: u16,
+    /// The index of the crash event. `restart` is that of the restart, or `u32::MAX` if there is
+    /// none.
+    crash: u32,
+    restart: u32,
+    /// The round of the crash, in a synchronous run.
+    round: u16,
+}
+
+/// A directed link as (sender, receiver), each a process id with its copy number, which is 0 unless
+/// a Byzantine process is modelled by several copies.
+type DirectedLink = ((u16, u16), (u16, u16));
+
+/// The crashes and deliveries seen so far while validating a trace.
+struct TraceModelValidator<'t> {
+    trace: &'t Trace,
+    faults: &'t str,
+    /// The run's link model: `strong` (delivers even if the sender crashes), `reliable` or `lossy`.
+    links: &'t str,
+    is_fifo: bool,
+    has_restarts: bool,
+    outages: Vec<ProcessOutage>,
+    /// The trace indices of the send events whose message has arrived, or was dropped by its
+    /// receiver.
+    arrived: BTreeSet<u32>,
+    /// The trace indices of the send events whose message the network has lost.
+    lost: BTreeSet<u32>,
+    /// For each link, the index of the last delivered send and its delivery time in ticks.
+    latest: BTreeMap<DirectedLink, (u32, u64)>,
+}
+
+impl<'t> TraceModelValidator<'t> {
+    fn new(trace: &'t Trace) -> Self {
+        let time = trace.header.time.as_ref();
+        Self {
+            trace,
+            faults: &trace.header.model.faults,
+            links: time.map_or("strong", |time| &time.links),
+            is_fifo: time.is_some_and(|time| time.fifo),
+            has_restarts: time.is_some_and(|time| time.restarts),
+            outages: Vec::new(),
+            arrived: BTreeSet::new(),
+            lost: BTreeSet::new(),
+            latest: BTreeMap::new(),
+        }
+    }
+
+    fn is_faulty_as(&self, process: u16, kind: &str) -> bool {
+        self.trace.header.faulty.iter().any(|one| one.process == process && one.kind == kind)
+    }
+
+    /// Returns the ongoing outage of a process, if it is down.
+    fn outage(&mut self, process: u16) -> Option<&mut ProcessOutage> {
+        self.outages.iter_mut().find(|one| one.process == process && one.restart == u32::MAX)
+    }
+
+    fn event(&mut self, event: &Event) -> Result<(), String> {
+        let me = event.process;
+        let lies = self.faults.starts_with("byzantine") && self.is_faulty_as(me, "traitor");
+        let omits = self.faults.contains("omission") && self.is_faulty_as(me, "omission");
+        let flips = self.faults.contains("flip");
+        let down = self.outage(me).map(|outage| outage.round);
+        // In rounds a process still sends in the round of its crash.
+        let is_crashing = event.round > 0 && down == Some(event.round);
+        require(event.copy == 0 || lies, "only a traitor has twins")?;
+        match &event.kind {
+            EventKind::Send { honest, flipped, .. } => {
+                require(down.is_none() || is_crashing, "it sends while it is down")?;
+                require(honest.is_none() || lies, "it lies, and is no traitor")?;
+                require(flipped.is_none() || flips, "a bit flips, and none may")
+            }
+            EventKind::Unsent { cause, .. } => {
+                let may = if cause == "crash" { is_crashing } else { lies || omits };
+                require(may, "it leaves out a message without being faulty in that way")
+            }
+            EventKind::Receive { from, sent } | EventKind::Duplicate { from, sent } => {
+                require(down.is_none(), "it receives while it is down")?;
+                self.receive(event, *from, *sent)
+            }
+            EventKind::Missed { sent, .. } => {
+                self.arrived.insert(*sent);
+                let may =
+                    omits && self.faults.starts_with("general") || self.faults.ends_with("+loss");
+                require(may, "it may not omit to receive")
+            }
+            EventKind::Lost { sent, cause, .. } => {
+                let is_damaged = cause == "damage";
+                if is_damaged { &mut self.arrived } else { &mut self.lost }.insert(*sent);
+                require(!is_damaged || flips, "a message is damaged, and no bit may flip")
+            }
+            EventKind::Crash { forgotten: lost_records, .. } => {
+                let time = self.trace.header.time.as_ref();
+                require(
+                    *lost_records == 0 || time.is_some_and(|t| t.lossy_disks),
+                    "its disk forgets",
+                )?;
+                require(down.is_none(), "it crashes while it is down")?;
+                let (crash, round) = (event.i, event.round);
+                self.outages.push(ProcessOutage { process: me, crash, restart: u32::MAX, round });
+                require(
+                    self.faults.starts_with("crash") || self.has_restarts || flips,
+                    "it crashes",
+                )
+            }
+            EventKind::Restart { .. } => {
+                self.outage(me).ok_or("it restarts while it is up")?.restart = event.i;
+                require(self.has_restarts, "it restarts, and crashes are for good")
+            }
+            EventKind::Flip { .. } | EventKind::FlipRecord { .. } => {
+                require(flips, "no bit may flip")
+            }
+            EventKind::Timer { .. }
+            | EventKind::Request { .. }
+            | EventKind::Decide { .. }
+            | EventKind::Output { .. } => {
+                require(down.is_none(), "it takes a step while it is down")
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn receive(&mut self, event: &Event, from: u16, sent: u32) -> Result<(), String> {
+        let send = self.trace.events.get(sent as usize).filter(|send| {
+            let is_to_me = matches!(send.kind, EventKind::Send { to, .. } if to == event.process);
+            is_to_me && send.process == from && send.i < event.i && send.round == event.round
+        });
+        let send = send.ok_or("it receives what was not sent to it")?;
+        let is_first = self.arrived.insert(sent);
+        require(is_first || self.links == "lossy", "a link that is not lossy repeats a message")?;
+        let link = ((from, send.copy), (event.process, event.copy));
+        let before = self.latest.insert(link, (sent, event.at.unwrap_or(0)));
+        let is_in_order = before.is_none_or(|(before, _)| before <= sent);
+        require(is_in_order || !self.is_fifo, "a FIFO link reorders messages")
+    }
+
+    /// Checks that at most f processes are faulty.
+    fn faulty(&self, kind: CounterexampleKind) -> Result<(), String> {
+        // A process that is down may not be faulty: it can still restart, or it stopped on a
+        // detected bit flip.
+        let is_open =
+            self.has_restarts && kind == CounterexampleKind::Prefix || self.faults.contains("flip");
+        let down = self.outages.iter().filter(|one| one.restart == u32::MAX).map(|one| one.process);
+        let named = self.trace.header.faulty.iter().filter(|one| one.kind != "flip");
+        let named = named.filter(|one| one.kind != "crash" || !is_open).map(|one| one.process);
+        let faulty: BTreeSet<u16> = named.chain(down.filter(|_| !is_open)).collect();
+        require(faulty.len() <= self.trace.header.f.into(), "more than f processes are faulty")
+    }
+
+    /// Checks that the message of a send event was delivered, or that the model allows it not to
+    /// be.
+    fn check_delivery(&self, send: &Event, kind: CounterexampleKind) -> Result<(), String> {
+        let EventKind::Send { to, .. } = send.kind else { return Ok(()) };
+        let from = send.process;
+        let has_traitor = self.is_faulty_as(from, "traitor") || self.is_faulty_as(to, "traitor");
+        if self.arrived.contains(&send.i) || self.links == "lossy" || has_traitor {
+            return Ok(());
+        }
+        let latest = self.latest.get(&((from, 0), (to, 0)));
+        let is_skipped = self.is_fifo && latest.is_some_and(|(later, _)| *later > send.i);
+        require(!is_skipped || self.has_restarts, "a FIFO link skips it")?;
+        // In a lasso, a process declared as crashing may crash after any number of iterations of
+        // the cycle.
+        let crashes = |who: u16, since: fn(&ProcessOutage) -> u32| {
+            let hits = |one: &ProcessOutage| one.process == who && since(one) > send.i;
+            self.is_faulty_as(who, "crash") || self.outages.iter().any(hits)
+        };
+        let sender_crashes = self.links != "strong" && crashes(from, |one| one.crash);
+        if sender_crashes || crashes(to, |one| one.restart) {
+            return Ok(());
+        }
+        let is_lost = is_skipped || self.lost.contains(&send.i);
+        require(!is_lost, "it is lost on a reliable link, and neither end crashes")?;
+        let CounterexampleKind::Fair(since) = kind else { return Ok(()) };
+        let is_loop =
+            self.trace.header.time.as_ref().is_some_and(|time| time.plan.cycle_start.is_some());
+        let goes_on = is_loop && latest.is_some_and(|(_, at)| *at >= since);
+        require(send.at.unwrap_or(0) >= since || goes_on, "it must arrive, and never does")
+    }
+}
+
+#[cfg(test)]
+mod tests;

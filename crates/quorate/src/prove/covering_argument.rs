@@ -1,0 +1,426 @@
+//! The covering (hexagon) argument applied to a concrete protocol: runs two copies of every process
+//! in a ring and finds the violation (Fischer, Lynch, Merritt 1986).
+
+use std::time::Instant;
+
+use quorate_catalogue::Catalogue;
+use quorate_diagram::TextOptions;
+use quorate_kernel::any::{AnyData, AnyMessage, AnyOutput, AnyProblem, AnyRounds};
+use quorate_kernel::{
+    Annotations, Faults, Group, Inbox, Observations, Outgoing, Problem, Process, ProcessSet, Value,
+    engine, substitute_names,
+};
+use quorate_prover::{CoveringRingGroup, ring_svg};
+use quorate_simulator::semantics::{FaultScript, RoundFault};
+use quorate_trace::Trace;
+use serde_json::{Value as Json, json};
+
+use super::args::{ExpectedSolvability, ProofOutputArgs, ProveByzantineArgs};
+use super::svg_output::save;
+use crate::engine::rounds_runner::RoundsRunner;
+use crate::input::experiment::ExperimentConfig;
+use crate::input::question::Question;
+use crate::report::trace_files::check_output;
+use crate::report::{Verdict, coloured};
+use quorate_cli::command_error::{CommandError, exit};
+use quorate_cli::output::OutputFormat;
+use quorate_cli::output::{colour, print};
+use quorate_cli::text::wrapped;
+
+/// Two adjacent correct groups in the ring of the covering argument: which of groups A, B and C is
+/// Byzantine, and which copy of each group is used.
+struct AdjacentCoveringGroups {
+    byzantine_group: usize,
+    copies: [usize; 3],
+    /// The position, in the six-group ring of the covering argument, of the first of the two
+    /// adjacent groups.
+    position: usize,
+}
+
+const A0_B0: AdjacentCoveringGroups =
+    AdjacentCoveringGroups { byzantine_group: 2, copies: [0, 0, 0], position: 0 };
+const B0_C0: AdjacentCoveringGroups =
+    AdjacentCoveringGroups { byzantine_group: 0, copies: [0, 0, 0], position: 1 };
+const C0_A1: AdjacentCoveringGroups =
+    AdjacentCoveringGroups { byzantine_group: 1, copies: [1, 0, 0], position: 2 };
+const A1_B1: AdjacentCoveringGroups =
+    AdjacentCoveringGroups { byzantine_group: 2, copies: [1, 1, 0], position: 3 };
+
+/// A legal run of the protocol that two adjacent correct groups cannot distinguish from the ring of
+/// the covering argument.
+struct CoveringScenario {
+    position: usize,
+    traitors: Vec<Process>,
+    /// For each correct process of this run: its id, which of its two copies in the ring it is (0
+    /// or 1), and whether it has that number as its input.
+    correct: Vec<(Process, usize, bool)>,
+    /// The names of the requirements that this run violates, each with an explanation.
+    violated: Vec<(&'static str, String)>,
+    trace: Option<Trace>,
+}
+
+/// The result of the covering argument for one protocol: the decisions in a ring with two copies of
+/// each process, and the three legal runs derived from it.
+struct CoveringArgumentResult {
+    group: Group,
+    rounds: u16,
+    name: &'static str,
+    /// For each process, what its two copies in the covering ring decide, as text.
+    decisions: Vec<[String; 2]>,
+    scenarios: Vec<CoveringScenario>,
+    /// True if only the commander has an input.
+    one_input: bool,
+    seconds: f64,
+    line: String,
+}
+
+/// Runs two copies of each process of a protocol in a ring (the covering argument for n <= 3f), and
+/// reports which requirement it violates. Returns the exit code.
+pub(super) fn covering(
+    catalogue: &Catalogue,
+    args: &ProveByzantineArgs,
+    protocol: &str,
+) -> Result<u8, CommandError> {
+    let (n, f) = (args.size.n, args.size.f);
+    if n < 3 || n > f.saturating_mul(3) {
+        return Err(CommandError::usage(format!(
+            "the ring needs groups of at most f processes at three places: n = {n} and f = {f} do \
+             not have 3 <= n <= 3f"
+        )));
+    }
+    let other = args.output.certificate.as_ref().or(args.output.graph.as_ref());
+    if let Some(path) = other {
+        return Err(CommandError::usage(format!(
+            "{} is for what holds of every protocol: leave out --protocol, or the file",
+            path.display()
+        )));
+    }
+    if let Some(path) = &args.output.svg {
+        check_output(path, &[])?;
+    }
+    let question = Question {
+        protocol: Some(protocol.into()),
+        n: Some(n.into()),
+        f: Some(f.into()),
+        rounds: args.rounds,
+        faults: Some(Faults::Byzantine),
+        ..Question::default()
+    };
+    let mut experiment = ExperimentConfig::read(catalogue, question)?;
+    if experiment.timed.is_some() {
+        return Err(CommandError::usage(format!(
+            "{protocol} is not a protocol of synchronous rounds"
+        )));
+    }
+    experiment.require = ring_requirements(experiment.descriptor.problem, protocol)?;
+    let covered = run_in_ring(&experiment)?;
+    if covered.violated().is_none() {
+        return Err(CommandError::internal(format!("{protocol} breaks nowhere in the ring")));
+    }
+    if let Some(path) = &args.output.svg {
+        save(path, &covered.svg())?;
+    }
+    print(&match args.output.format {
+        OutputFormat::Json => format!("{}\n", covered.json()),
+        OutputFormat::Text => covered.text(&args.output, colour()),
+    })?;
+    Ok(match args.output.expect {
+        Some(ExpectedSolvability::Solvable) => exit::NOT_AS_EXPECTED,
+        _ => exit::AS_EXPECTED,
+    })
+}
+
+/// Returns the requirements of `problem` that cannot all hold in the three runs of the covering
+/// argument.
+fn ring_requirements(problem: &str, protocol: &str) -> Result<Vec<String>, CommandError> {
+    let names: &[&str] = match problem {
+        "consensus" => &["termination", "agreement", "integrity"],
+        "byzantine-generals" | "generals" => &["termination", "ic1", "ic2"],
+        "interactive-consistency" => &["termination", "vector-agreement", "vector-integrity"],
+        _ => {
+            return Err(CommandError::usage(format!(
+                "{protocol} solves {problem}: the ring is for consensus, generals and interactive \
+                 consistency"
+            )));
+        }
+    };
+    Ok(names.iter().map(ToString::to_string).collect())
+}
+
+/// Runs the configured protocol in a ring with two copies of each process, and derives the three
+/// runs of the covering argument.
+fn run_in_ring(experiment: &ExperimentConfig) -> Result<CoveringArgumentResult, CommandError> {
+    let started = Instant::now();
+    let runner = RoundsRunner::new(experiment)?;
+    if experiment.descriptor.signed {
+        return Err(CommandError::usage(
+            "the ring makes traitors forge messages, which signatures prevent: take a protocol \
+             without them",
+        ));
+    }
+    let ring = CoveringRing::run(&runner);
+    let pairs = match experiment.descriptor.one_input {
+        true => [A0_B0, B0_C0, C0_A1],
+        false => [B0_C0, C0_A1, A1_B1],
+    };
+    let scenarios = pairs.iter().map(|pair| ring.scenario(&runner, pair));
+    let name = |value: Value| experiment.names.of(value);
+    let shown = |decided: &Option<_>| match decided {
+        Some(output) => format!("decides {}", AnyProblem::show(output, &name)),
+        None => "does not decide".into(),
+    };
+    let group = experiment.group;
+    let (n, f, rounds) = (group.n, group.f, runner.last_round);
+    Ok(CoveringArgumentResult {
+        group,
+        rounds,
+        name: experiment.descriptor.name,
+        decisions: ring.decided.iter().map(|both| both.each_ref().map(shown)).collect(),
+        scenarios: scenarios.collect::<Result<Vec<_>, CommandError>>()?,
+        one_input: experiment.descriptor.one_input,
+        seconds: started.elapsed().as_secs_f64(),
+        line: format!(
+            "quorate prove traitors -n {n} -f {f} --rounds {rounds} --protocol {}",
+            experiment.descriptor.name
+        ),
+    })
+}
+
+/// The ring of the covering argument after its last round: the messages and decisions of both
+/// copies of every process.
+struct CoveringRing {
+    groups: Vec<usize>,
+    /// The messages sent in the covering ring, indexed by round, process and which of its two
+    /// copies sent them.
+    sent: Vec<Vec<[Outgoing<AnyMessage>; 2]>>,
+    decided: Vec<[Option<AnyOutput>; 2]>,
+}
+
+/// Returns which copy of process `q` is connected to copy `copy` of process `p` in the covering
+/// ring. Only the links between groups A and C cross over.
+fn neighbour_copy(groups: &[usize], p: usize, copy: usize, q: usize) -> usize {
+    let apart = groups[p] != groups[q] && groups[p] + groups[q] == 2;
+    if apart { 1 - copy } else { copy }
+}
+
+impl CoveringRing {
+    fn run(runner: &RoundsRunner<'_>) -> Self {
+        let arena = runner.arena();
+        let n = arena.group.size();
+        let groups: Vec<usize> = (0..n).map(|p| p * 3 / n).collect();
+        let annotations = Annotations::new(false).with_mutation(arena.mutation);
+        let keys: Vec<_> = arena.group.processes().map(engine::signing_key).collect();
+        let experiment = runner.experiment;
+        let input = |p: usize, copy: usize| {
+            let proposes =
+                !experiment.descriptor.one_input || p == experiment.distinguished.index();
+            proposes.then_some(Value(copy as u16))
+        };
+        let start = |p: usize, copy: usize| {
+            engine::start::<AnyRounds>(
+                input(p, copy).map(AnyData::new),
+                &arena.view(&keys[p], &annotations),
+            )
+        };
+        let mut states: Vec<[AnyRounds; 2]> = (0..n).map(|p| [start(p, 0), start(p, 1)]).collect();
+        let mut decided: Vec<[Option<AnyOutput>; 2]> = (0..n).map(|_| [None, None]).collect();
+        let mut sent = Vec::new();
+        for round in 1..=arena.last {
+            let sends = |(p, both): (usize, &[AnyRounds; 2])| {
+                let view = arena.view(&keys[p], &annotations);
+                both.each_ref().map(|state| engine::send(state, round, &view))
+            };
+            let now: Vec<[Outgoing<AnyMessage>; 2]> =
+                states.iter().enumerate().map(sends).collect();
+            for p in 0..n {
+                for copy in 0..2 {
+                    let to = Process(p as u16);
+                    let message =
+                        |q: usize| now[q][neighbour_copy(&groups, p, copy, q)].to(to).cloned();
+                    let inbox: Vec<Option<AnyMessage>> = (0..n).map(message).collect();
+                    let view = arena.view(&keys[p], &annotations);
+                    let inbox = Inbox::new(&inbox, &[]);
+                    let output = engine::receive(&mut states[p][copy], round, &inbox, &view);
+                    decided[p][copy] = decided[p][copy].take().or(output);
+                }
+            }
+            sent.push(now);
+        }
+        Self { groups, sent, decided }
+    }
+
+    /// Builds the run in which one group is Byzantine and sends each correct process what that
+    /// process received in the ring.
+    fn scenario(
+        &self,
+        runner: &RoundsRunner<'_>,
+        pair: &AdjacentCoveringGroups,
+    ) -> Result<CoveringScenario, CommandError> {
+        let n = self.groups.len();
+        let of = |is_byzantine: bool| {
+            (0..n).filter(move |p| (self.groups[*p] == pair.byzantine_group) == is_byzantine)
+        };
+        let copy = |p: usize| pair.copies[self.groups[p]];
+        let mut script = FaultScript::<AnyMessage>::default();
+        for (round, now) in (1..).zip(&self.sent) {
+            for from in of(true) {
+                for to in of(false) {
+                    let (sender, receiver) = (Process(from as u16), Process(to as u16));
+                    let message =
+                        now[from][neighbour_copy(&self.groups, to, copy(to), from)].to(receiver);
+                    let message = message.cloned();
+                    let lie =
+                        RoundFault::Lie { from: sender, to: receiver, message, lie_index: None };
+                    script.faults.push((round, lie));
+                }
+            }
+        }
+        let experiment = runner.experiment;
+        let inputs: Vec<Option<Value>> = (0..n)
+            .map(|p| {
+                let proposes =
+                    !experiment.descriptor.one_input || p == experiment.distinguished.index();
+                proposes.then_some(Value(copy(p) as u16))
+            })
+            .collect();
+        let traitors: Vec<Process> = of(true).map(|p| Process(p as u16)).collect();
+        let faulty: ProcessSet = traitors.iter().copied().collect();
+        let outcome = runner.run_traced(&inputs, faulty, &mut script, "")?;
+        for p in of(false) {
+            let decided =
+                outcome.finished.observations.decision(Process(p as u16)).map(|(output, _)| output);
+            if decided.as_ref() != self.decided[p][copy(p)].as_ref() {
+                return Err(CommandError::internal(format!(
+                    "p{p} decides otherwise in the ring than in the run that it is a part of"
+                )));
+            }
+        }
+        let violated = outcome.checked.iter().filter_map(|judgement| {
+            let violation = judgement.violation.as_ref()?;
+            let because = substitute_names(&violation.text, &|value| experiment.names.of(value));
+            Some((judgement.requirement.name, because))
+        });
+        Ok(CoveringScenario {
+            position: pair.position,
+            traitors,
+            correct: of(false).map(|p| (Process(p as u16), copy(p), inputs[p].is_some())).collect(),
+            violated: violated.collect(),
+            trace: outcome.trace,
+        })
+    }
+}
+
+impl CoveringScenario {
+    fn text(&self) -> String {
+        let traitors: Vec<String> = self.traitors.iter().map(ToString::to_string).collect();
+        let correct: Vec<String> = self
+            .correct
+            .iter()
+            .map(|(p, copy, given)| match given {
+                true => format!("{p} with {copy}"),
+                false => format!("copy {copy} of {p}"),
+            })
+            .collect();
+        let verdict_text = match self.violated.first() {
+            None => "holds".to_string(),
+            Some((name, because)) => format!("violated: {name}: {because}"),
+        };
+        let lie = if traitors.len() == 1 { "lies" } else { "lie" };
+        format!("{}; {} {lie}: {verdict_text}", correct.join(", "), traitors.join(" and "))
+    }
+}
+
+impl CoveringArgumentResult {
+    /// Returns the first of the covering argument's three runs that violates a requirement, with
+    /// its index.
+    fn violated(&self) -> Option<(usize, &CoveringScenario)> {
+        self.scenarios.iter().enumerate().find(|(_, scenario)| !scenario.violated.is_empty())
+    }
+
+    fn text(&self, output: &ProofOutputArgs, colour: bool) -> String {
+        let Group { n, f } = self.group;
+        let verdict_word = coloured("impossible", Verdict::Violated, colour);
+        let mut out = format!(
+            "{verdict_word}: {}, n = {n}, f = {f}, {}, each process twice in a ring\n",
+            self.name,
+            quorate_cli::text::plural(self.rounds.into(), "round")
+        );
+        if output.quiet {
+            return out;
+        }
+        out.push_str("\n  process   with 0                with 1\n");
+        for (p, [zero, one]) in self.decisions.iter().enumerate() {
+            out.push_str(&format!("  p{p:<8} {zero:<23} {one}\n"));
+        }
+        out.push_str("\neach pair of neighbours in the ring sees a legal run of the protocol:\n");
+        for (at, scenario) in self.scenarios.iter().enumerate() {
+            let line = format!("{}  {}", at + 1, scenario.text());
+            out.push_str(&format!("{}\n", wrapped(&line, "  ")));
+        }
+        if let Some((at, CoveringScenario { trace: Some(trace), .. })) = self.violated() {
+            let options = TextOptions { colour, framed: false, ..TextOptions::default() };
+            let picture = quorate_diagram::text(trace, &options);
+            out.push_str(&format!("\nrun {}:\n{}\n", at + 1, picture.trim_end()));
+        }
+        out.push_str(&format!("\n{:.2} s\nreproduce: {}\n", self.seconds, self.line));
+        out
+    }
+
+    fn json(&self) -> Json {
+        let names = |of: &[Process]| of.iter().map(ToString::to_string).collect::<Vec<String>>();
+        let scenario = |scenario: &CoveringScenario| {
+            let correct: Vec<Json> = scenario
+                .correct
+                .iter()
+                .map(|(p, copy, given)| {
+                    let input = given.then_some(copy);
+                    json!({"process": p.to_string(), "copy": copy, "input": input})
+                })
+                .collect();
+            let violated: Vec<Json> = scenario
+                .violated
+                .iter()
+                .map(|(name, because)| json!({"name": name, "because": because}))
+                .collect();
+            json!({"liars": names(&scenario.traitors), "correct": correct, "violated": violated})
+        };
+        json!({
+            "schema": "quorate/verdict",
+            "version": 1,
+            "command": "prove",
+            "theorem": "traitors",
+            "protocol": self.name,
+            "n": self.group.n,
+            "f": self.group.f,
+            "rounds": self.rounds,
+            "model": {"timing": "synchronous", "faults": "byzantine", "signed": false},
+            "verdict": "impossible",
+            "work": {
+                "runs": self.scenarios.len(), "states": 0, "transitions": 0,
+                "depth": self.rounds, "seconds": self.seconds,
+            },
+            "scenarios": self.scenarios.iter().map(scenario).collect::<Vec<Json>>(),
+            "reproduce": self.line,
+        })
+    }
+
+    fn svg(&self) -> String {
+        let n = self.decisions.len();
+        let group = |group: usize| {
+            let processes: Vec<u16> =
+                (0..n).filter(|p| p * 3 / n == group).map(|p| p as u16).collect();
+            let last = processes.last().map(|p| self.decisions[usize::from(*p)].clone());
+            CoveringRingGroup {
+                processes,
+                copy_label: if self.one_input { "copy" } else { "has" },
+                decides: last,
+            }
+        };
+        let line = |at: usize| (self.scenarios[at].position, self.scenarios[at].text());
+        ring_svg(
+            &[group(0), group(1), group(2)],
+            &[line(0), line(1), line(2)],
+            &format!("{}, two copies of each process in a ring", self.name),
+        )
+    }
+}
