@@ -23,8 +23,8 @@ const RAW_HTTP: u8 = 2;
 const CONNECTIONS: usize = 12;
 
 static METHODS: LazyLock<Vec<MethodDescriptor>> = LazyLock::new(|| {
-    let texts = include_bytes!("../../../crates/store/etcd-api/src/generated/interface.bin");
-    let pool = DescriptorPool::decode(&texts[..]).expect("the interface can be read");
+    let pool = DescriptorPool::decode(quorate_etcd_api::proto::DESCRIPTORS)
+        .expect("the interface can be read");
     pool.services().flat_map(|service| service.methods().collect::<Vec<_>>()).collect()
 });
 

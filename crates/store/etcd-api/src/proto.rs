@@ -1,8 +1,6 @@
 //! The protobuf messages, gRPC clients and server traits of the etcd API.
 //!
-//! They are generated from the files in `proto/`, which document the fields, and are checked in
-//! under `generated/` so that a build needs no generators. A test regenerates and compares them;
-//! with `UPDATE_GOLDEN=1` it rewrites them.
+//! `build.rs` generates them from the files in `proto/`, which document the fields.
 #![allow(missing_docs, unreachable_pub, clippy::all)]
 
 use std::sync::OnceLock;
@@ -10,7 +8,7 @@ use std::sync::OnceLock;
 use prost_reflect::{DescriptorPool, MethodDescriptor};
 
 /// The encoded `FileDescriptorSet` of the API's `.proto` files.
-static DESCRIPTORS: &[u8] = include_bytes!("generated/interface.bin");
+pub static DESCRIPTORS: &[u8] = tonic::include_file_descriptor_set!("descriptors");
 
 /// Returns the protobuf descriptors of all services and messages of the etcd API. A test ensures
 /// that this is never `None`.
@@ -27,30 +25,30 @@ pub(crate) fn methods() -> impl Iterator<Item = MethodDescriptor> {
 
 /// The core etcd services, with their requests and responses.
 pub mod etcdserverpb {
-    include!("generated/etcdserverpb.rs");
+    tonic::include_proto!("etcdserverpb");
 }
 
 /// The messages for users, roles and permissions.
 pub mod authpb {
-    include!("generated/authpb.rs");
+    tonic::include_proto!("authpb");
 }
 
 /// The messages for key-value pairs and watch events.
 pub mod mvccpb {
-    include!("generated/mvccpb.rs");
+    tonic::include_proto!("mvccpb");
 }
 
 /// The distributed lock service.
 pub mod v3lockpb {
-    include!("generated/v3lockpb.rs");
+    tonic::include_proto!("v3lockpb");
 }
 
 /// The service for leader election among clients.
 pub mod v3electionpb {
-    include!("generated/v3electionpb.rs");
+    tonic::include_proto!("v3electionpb");
 }
 
 /// The standard gRPC health check service.
 pub mod health {
-    include!("generated/grpc.health.v1.rs");
+    tonic::include_proto!("grpc.health.v1");
 }

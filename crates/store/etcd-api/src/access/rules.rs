@@ -83,8 +83,7 @@ mod tests {
 
     #[test]
     fn every_call_has_a_rule() {
-        let descriptors = include_bytes!("../generated/interface.bin");
-        let pool = DescriptorPool::decode(&descriptors[..]).expect("they are whole");
+        let pool = DescriptorPool::decode(crate::proto::DESCRIPTORS).expect("they are whole");
         let calls: Vec<String> = pool
             .services()
             .flat_map(|service| service.methods().collect::<Vec<_>>())

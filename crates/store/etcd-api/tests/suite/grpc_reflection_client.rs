@@ -56,9 +56,9 @@ impl Decoder for RawCodec {
 /// Returns the descriptors of all gRPC methods.
 pub(crate) fn calls() -> Vec<MethodDescriptor> {
     static POOL: OnceLock<DescriptorPool> = OnceLock::new();
-    let descriptors = include_bytes!("../../src/generated/interface.bin");
-    let pool =
-        POOL.get_or_init(|| DescriptorPool::decode(&descriptors[..]).expect("they are whole"));
+    let pool = POOL.get_or_init(|| {
+        DescriptorPool::decode(quorate_etcd_api::proto::DESCRIPTORS).expect("they are whole")
+    });
     pool.services().flat_map(|service| service.methods().collect::<Vec<_>>()).collect()
 }
 

@@ -9,7 +9,6 @@ mod differential_edge_cases;
 mod etcd;
 mod etcdctl;
 mod fuzz;
-mod generated_code_up_to_date;
 mod grpc_reflection_client;
 mod historical_watches;
 mod http;
