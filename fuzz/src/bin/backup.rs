@@ -3,7 +3,7 @@
 
 use std::io::{Cursor, Read, Seek};
 
-use quorate_backup::{SnapshotHasher, load, save};
+use quorate_etcd_api::backup::{SnapshotHasher, load, save};
 use quorate_fuzz::{check, drawn, write_seeds};
 
 /// The offsets of the checksummed bytes in the two meta pages; `META_BYTES` is their length.

@@ -21,6 +21,7 @@ mod access;
 mod alarms;
 mod api_server;
 mod auth;
+pub mod backup;
 mod blocking;
 mod client;
 mod cluster;

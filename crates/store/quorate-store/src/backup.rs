@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use bytesize::ByteSize;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use quorate_backup::{ChecksumStatus, load, load_from};
+use quorate_etcd_api::backup::{ChecksumStatus, load, load_from};
 use quorate_etcd_api::proto::etcdserverpb::SnapshotRequest;
 use quorate_etcd_api::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use quorate_mvcc::Store;
@@ -134,8 +134,8 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
     }
     let (mut store, checksum) = load_from(&args.file, args.skip_hash_check).map_err(|error| {
         CommandError::file(match error {
-            quorate_backup::Error::Io(_) => format!("{shown} cannot be read: {error}"),
-            quorate_backup::Error::HashMismatch => {
+            quorate_etcd_api::backup::Error::Io(_) => format!("{shown} cannot be read: {error}"),
+            quorate_etcd_api::backup::Error::HashMismatch => {
                 format!("{shown}: {error}, or --skip-hash-check")
             }
             _ => format!("{shown}: {error}"),

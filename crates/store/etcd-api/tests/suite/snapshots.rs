@@ -4,7 +4,7 @@
 use std::fs::{self, File};
 use std::path::Path;
 
-use quorate_backup::{ChecksumStatus, Error, load, load_from};
+use quorate_etcd_api::backup::{ChecksumStatus, Error, load, load_from};
 use serde_json::Value as Json;
 
 use crate::etcd::EtcdProcess;
@@ -120,7 +120,7 @@ async fn a_snapshot_of_etcd_is_read() {
     let copy = fs::read(&file).expect("it is there");
     fs::write(&file, &copy[..copy.len() - 32]).expect("there is room");
     let error = load(File::open(&file).expect("it is there")).expect_err("it has no hash");
-    assert!(matches!(error, quorate_backup::Error::HashMismatch), "{error}");
+    assert!(matches!(error, quorate_etcd_api::backup::Error::HashMismatch), "{error}");
 }
 
 /// The data directory of a killed etcd holds the store as of its last backend commit.

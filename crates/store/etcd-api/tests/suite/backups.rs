@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::{Cursor, Read, Seek, SeekFrom};
 
-use quorate_backup::{ChecksumStatus, Error, SnapshotHasher, load, load_from, save};
+use quorate_etcd_api::backup::{ChecksumStatus, Error, SnapshotHasher, load, load_from, save};
 use quorate_mvcc::{Command, KeyRange, Put, Range, Store};
 
 use crate::request_generator::RequestGenerator;

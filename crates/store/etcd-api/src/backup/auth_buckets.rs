@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use prost::Message;
 use quorate_mvcc::{AuthStore, PermissionType, Role, SecretHash, User};
 
-use crate::bucket_rows::{AUTH, BucketRow, InMemoryBucket};
+use crate::backup::bucket_rows::{AUTH, BucketRow, InMemoryBucket};
 
 pub(crate) const AUTH_USERS: &str = "authUsers";
 pub(crate) const AUTH_ROLES: &str = "authRoles";

@@ -5,9 +5,9 @@ use std::io::{self, BufWriter};
 
 use quorate_mvcc::Store;
 
-use crate::auth_buckets::user_tables;
-use crate::bolt::BoltWriter;
-use crate::bucket_rows::{KEY, change_row, tables};
+use crate::backup::auth_buckets::user_tables;
+use crate::backup::bolt::BoltWriter;
+use crate::backup::bucket_rows::{KEY, change_row, tables};
 
 /// Writes `store` to an empty file as a bbolt database, without the trailing hash.
 ///

@@ -3,7 +3,7 @@
 use std::io::{self, Read, Seek, SeekFrom};
 
 use super::page::{BRANCH, ELEMENT_BYTES, LEAF, MetaPage, PAGE_BYTES, PAGE_HEADER_BYTES};
-use crate::Error;
+use crate::backup::Error;
 
 /// The page sizes that a valid bbolt file may have, in bytes.
 const PAGE_SIZES: std::ops::RangeInclusive<u32> = 512..=1 << 16;

@@ -7,13 +7,13 @@ use std::path::Path;
 use prost::Message;
 use quorate_mvcc::{Store, StoreBuilder};
 
-use crate::auth_buckets::AuthRowLoader;
-use crate::bolt::BoltReader;
-use crate::bucket_rows::{
+use crate::backup::auth_buckets::AuthRowLoader;
+use crate::backup::bolt::BoltReader;
+use crate::backup::bucket_rows::{
     FINISHED_COMPACTION, KEY, LEASE, LeaseRow, META, SCHEDULED_COMPACTION, read_change,
     read_revision,
 };
-use crate::{Error, HASH_BYTES, SnapshotHasher};
+use crate::backup::{Error, HASH_BYTES, SnapshotHasher};
 
 /// The number of bytes read at a time while a backup's SHA-256 is verified.
 const CHUNK_BYTES: usize = 1 << 16;
@@ -60,7 +60,7 @@ pub fn load_from(path: &Path, skip_hash_check: bool) -> Result<(Store, ChecksumS
 }
 
 /// Loads a backup and verifies its trailing hash. The backup comes from etcdctl, or from
-/// [`crate::save`] with the hash appended.
+/// [`crate::backup::save`] with the hash appended.
 ///
 /// # Errors
 /// Fails if the file is corrupt, is not a snapshot, or cannot be read.

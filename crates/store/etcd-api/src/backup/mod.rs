@@ -6,7 +6,7 @@
 //! or by etcd. [`load_from`] also reads the database of a stopped etcd.
 //!
 //! ```
-//! use quorate_backup::{load_from, save};
+//! use quorate_etcd_api::backup::{load_from, save};
 //! use quorate_mvcc::Store;
 //!
 //! let file = tempfile::NamedTempFile::new()?;
