@@ -7,15 +7,15 @@ use quorate_transport::DeliveryGuarantee;
 use quorate_transport::protocol::fragmentation::{MessageReassembler, put_fragment};
 use quorate_transport::protocol::frame::{self, FRAME_MAX, FrameDecoder, FrameKind};
 use quorate_transport::protocol::handshake::{
-    ClusterVersionRange, HandshakeRefusal, Hello, LogIdAndLength, read_number,
+    HandshakeRefusal, Hello, LogIdAndLength, read_number,
 };
 
 const MESSAGE_MAX: usize = 1_000;
 
 fn hello(from: u16, to: u16) -> Hello {
-    let (log, versions) = (LogIdAndLength { log: 5, batches: 9 }, ClusterVersionRange::default());
+    let log = LogIdAndLength { log: 5, batches: 9 };
     let delivery = DeliveryGuarantee::Reliable;
-    Hello { cluster: 7, fingerprint: 8, incarnation: 1, from, to, delivery, log, versions }
+    Hello { cluster: 7, fingerprint: 8, incarnation: 1, from, to, delivery, log }
 }
 
 fn seed(from: u16) -> Vec<Vec<u8>> {

@@ -175,8 +175,6 @@ impl TestCluster {
                 election: format!("{ELECTION_MS}ms"),
                 quota: None,
                 certificates: Some("certificates".into()),
-                // Cluster version 1 writes snapshots synchronously, so a full disk is noticed soon.
-                version: (self.spec.disks == NodeStorageKind::Small).then_some(1),
                 keys: is_byzantine.then(|| "keys".into()),
                 traitor: self
                     .spec
@@ -187,7 +185,6 @@ impl TestCluster {
                     .then(|| self.sync_failure_marker(node)),
                 corrupt_state: None,
                 clients: None,
-                drop_from: None,
                 member_slots: None,
                 initial_members: None,
                 listen: None,

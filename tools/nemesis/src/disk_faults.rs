@@ -10,7 +10,9 @@ use rand_core::Rng;
 use rustix::process::Signal;
 use tokio::time::sleep;
 
+use crate::client::EtcdNodeClient;
 use crate::nemesis::{Nemesis, POLL_INTERVAL};
+use crate::register_workload::CLIENT_TIMEOUT;
 
 /// The time within which a node's process must exit after a fatal disk fault or a termination
 /// signal.
@@ -60,6 +62,8 @@ pub(crate) fn expect_last_log_line(
 pub(crate) async fn fill_disk(nemesis: &mut Nemesis) -> Result<(), String> {
     let node = next_victim(nemesis).await?;
     let before = nemesis.cluster.output(node).len();
+    let endpoint = &nemesis.cluster.endpoints()[usize::from(node)];
+    let client = EtcdNodeClient::connect(endpoint, CLIENT_TIMEOUT).await?;
     nemesis.cluster.fill(node)?;
     let until = Instant::now() + DETECTION_TIMEOUT;
     while !nemesis.cluster.output(node)[before..].contains("no room for the log") {
@@ -69,6 +73,8 @@ pub(crate) async fn fill_disk(nemesis: &mut Nemesis) -> Result<(), String> {
                 DETECTION_TIMEOUT.as_secs()
             ));
         }
+        // The log's segment is preallocated. Deleting a long key that does not exist uses it up.
+        let _ = client.delete(&"x".repeat(256 << 10)).await;
         sleep(POLL_INTERVAL).await;
     }
     nemesis.sleep_between(1_000, 4_000).await;

@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 type JavaScriptModule<'s> = (&'s str, &'s str);
 
 /// The JavaScript modules of the interactive web page; each comes after those that it imports.
-const MODULES: [JavaScriptModule<'static>; 20] = [
+const MODULES: [JavaScriptModule<'static>; 19] = [
     ("dom", include_str!("dom.js")),
     ("words", include_str!("words.js")),
     ("engine", include_str!("engine.js")),
@@ -21,7 +21,6 @@ const MODULES: [JavaScriptModule<'static>; 20] = [
     ("coming", include_str!("coming.js")),
     ("error", include_str!("error.js")),
     ("gallery", include_str!("gallery.js")),
-    ("group", include_str!("group.js")),
     ("moment", include_str!("moment.js")),
     ("network", include_str!("network.js")),
     ("task", include_str!("task.js")),
@@ -48,8 +47,6 @@ pub(super) fn page(program: &[u8], initial_data: &Json) -> String {
         // In JSON, `<` occurs only in strings. Escape it so that no string can close the script
         // element.
         ("FIRST", initial_data.to_string().replace('<', "\\u003c")),
-        // Content security policy: only a page attached to a cluster may contact its server.
-        ("CONNECT", if initial_data["attached"] == true { "'self'" } else { "'none'" }.to_owned()),
         ("PROGRAM", STANDARD.encode(program)),
         ("WORKER", bundle(engine, include_str!("worker.js"))),
         ("SCRIPT", bundle(modules, include_str!("lab.js"))),

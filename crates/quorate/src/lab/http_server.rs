@@ -4,20 +4,16 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::time::Duration;
 
-use super::cluster_control::ClusterControl;
-
 /// The maximum size of an HTTP request head.
 const REQUEST_BYTES_MAX: u64 = 16 << 10;
 /// The read and write timeout of a connection.
 const IO_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The HTTP server of `quorate lab`, with the web page that it serves and optionally the cluster
-/// that the page controls.
-pub(super) struct LabHttpServer<'g> {
+/// The HTTP server of `quorate lab`, with the web page that it serves.
+pub(super) struct LabHttpServer {
     /// The required `Host` header. Checking it prevents DNS rebinding attacks.
     pub(super) address: String,
     pub(super) page: String,
-    pub(super) group: Option<&'g dyn ClusterControl>,
 }
 
 /// An HTTP response: status line, content type and body.
@@ -25,7 +21,7 @@ type HttpResponse = (&'static str, &'static str, Vec<u8>);
 
 const TEXT: &str = "text/plain; charset=utf-8";
 
-impl LabHttpServer<'_> {
+impl LabHttpServer {
     /// Serves connections until the program exits.
     pub(super) fn serve(&self, listener: &TcpListener) {
         std::thread::scope(|scope| {
@@ -72,21 +68,12 @@ impl LabHttpServer<'_> {
         let first = request.first().map(String::as_str).unwrap_or_default();
         let mut parts = first.split(' ');
         let (method, path) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
-        let (path, query) = path.split_once('?').unwrap_or((path, ""));
-        match (method, path, self.group) {
-            ("GET", "/" | "/index.html", _) => {
+        let (path, _) = path.split_once('?').unwrap_or((path, ""));
+        match (method, path) {
+            ("GET", "/" | "/index.html") => {
                 ("200 OK", "text/html; charset=utf-8", self.page.clone().into())
             }
-            ("GET", "/group", Some(group)) => ("200 OK", "application/json", group.state().into()),
-            // Browsers send `Origin` with every POST, so require it to prevent cross-site requests.
-            ("POST", "/group", Some(_)) if origin.is_none() => {
-                ("403 Forbidden", TEXT, b"an order needs an origin\n".into())
-            }
-            ("POST", "/group", Some(group)) => match group.execute(&query.replace('+', " ")) {
-                Ok(()) => ("200 OK", TEXT, b"done\n".into()),
-                Err(why) => ("409 Conflict", TEXT, why.into()),
-            },
-            ("GET", ..) => ("404 Not Found", TEXT, b"there is no such file\n".into()),
+            ("GET", _) => ("404 Not Found", TEXT, b"there is no such file\n".into()),
             _ => ("405 Method Not Allowed", TEXT, b"only GET is answered\n".into()),
         }
     }
@@ -94,27 +81,11 @@ impl LabHttpServer<'_> {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Mutex;
 
-    use super::{ClusterControl, LabHttpServer};
+    use super::LabHttpServer;
 
-    /// A fake cluster that records the commands it receives.
-    #[derive(Default)]
-    struct CommandRecordingCluster(Mutex<Vec<String>>);
-
-    impl ClusterControl for CommandRecordingCluster {
-        fn state(&self) -> String {
-            "{}".into()
-        }
-
-        fn execute(&self, command: &str) -> Result<(), String> {
-            self.0.lock().map_err(|error| error.to_string())?.push(command.into());
-            Ok(())
-        }
-    }
-
-    fn status(lines: &[&str], group: Option<&dyn ClusterControl>) -> &'static str {
-        let site = LabHttpServer { address: "127.0.0.1:8000".into(), page: "page".into(), group };
+    fn status(lines: &[&str]) -> &'static str {
+        let site = LabHttpServer { address: "127.0.0.1:8000".into(), page: "page".into() };
         let request: Vec<String> = lines.iter().map(|line| (*line).to_owned()).collect();
         site.respond(&request).0
     }
@@ -123,11 +94,10 @@ mod tests {
     fn rejects_foreign_host_and_origin() {
         let host = "Host: 127.0.0.1:8000";
         let ours = "origin: http://127.0.0.1:8000";
-        assert_eq!(status(&["GET / HTTP/1.1", host], None), "200 OK");
-        assert_eq!(status(&["GET /?a HTTP/1.1", ours, host], None), "200 OK");
-        assert_eq!(status(&["GET /../secret HTTP/1.1", host], None), "404 Not Found");
-        assert_eq!(status(&["GET /group HTTP/1.1", host], None), "404 Not Found");
-        assert_eq!(status(&["POST / HTTP/1.1", host], None), "405 Method Not Allowed");
+        assert_eq!(status(&["GET / HTTP/1.1", host]), "200 OK");
+        assert_eq!(status(&["GET /?a HTTP/1.1", ours, host]), "200 OK");
+        assert_eq!(status(&["GET /../secret HTTP/1.1", host]), "404 Not Found");
+        assert_eq!(status(&["POST / HTTP/1.1", host]), "405 Method Not Allowed");
         for foreign in [
             &["GET / HTTP/1.1"][..],
             &["GET / HTTP/1.1", "Host: example.org:8000"],
@@ -136,21 +106,7 @@ mod tests {
             &["GET / HTTP/1.1", host, "Origin: https://127.0.0.1:8000"],
             &[],
         ] {
-            assert_eq!(status(foreign, None), "403 Forbidden", "{foreign:?}");
+            assert_eq!(status(foreign), "403 Forbidden", "{foreign:?}");
         }
-    }
-
-    #[test]
-    fn cluster_commands_require_same_origin() {
-        let cluster = CommandRecordingCluster::default();
-        let host = "Host: 127.0.0.1:8000";
-        let order = "POST /group?kill+p1 HTTP/1.1";
-        assert_eq!(status(&[order, host], Some(&cluster)), "403 Forbidden");
-        let foreign = [order, host, "Origin: http://localhost:8000"];
-        assert_eq!(status(&foreign, Some(&cluster)), "403 Forbidden");
-        assert!(cluster.0.lock().expect("nobody else has it").is_empty());
-        let ours = [order, host, "Origin: http://127.0.0.1:8000"];
-        assert_eq!(status(&ours, Some(&cluster)), "200 OK");
-        assert_eq!(*cluster.0.lock().expect("nobody else has it"), ["kill p1"]);
     }
 }

@@ -4,7 +4,6 @@ import { $, button, element, follow } from "./dom.js";
 import { NextEvents } from "./coming.js";
 import { PublishedError } from "./error.js";
 import { openGallery } from "./gallery.js";
-import { attach } from "./group.js";
 import { Lesson, setMode, showCourse } from "./lesson.js";
 import { Menu } from "./menu.js";
 import { Timeline } from "./moment.js";
@@ -497,21 +496,16 @@ window.addEventListener("hashchange", fromLink);
 
 theme(matchMedia("(prefers-color-scheme: dark)").matches);
 try {
-  if (given.attached) {
-    setMode("");
-    await attach();
-  } else {
-    document.body.classList.toggle("slides", given.slides);
-    document.body.classList.toggle("sheet", given.sheet);
-    const { chapter, exercise } = given;
-    const isHome = !location.hash && !chapter && !exercise;
-    if (isHome) showCourse();
-    await question.load(program, searcher);
-    const scene = given.solved ? Infinity : 0;
-    if (!isHome) await (location.hash ? fromLink() : learn({ chapter, exercise, scene }));
-    // The first pictures are embedded in the page, so the worker starts only after they are shown.
-    setTimeout(() => program.wake(), 100);
-  }
+  document.body.classList.toggle("slides", given.slides);
+  document.body.classList.toggle("sheet", given.sheet);
+  const { chapter, exercise } = given;
+  const isHome = !location.hash && !chapter && !exercise;
+  if (isHome) showCourse();
+  await question.load(program, searcher);
+  const scene = given.solved ? Infinity : 0;
+  if (!isHome) await (location.hash ? fromLink() : learn({ chapter, exercise, scene }));
+  // The first pictures are embedded in the page, so the worker starts only after they are shown.
+  setTimeout(() => program.wake(), 100);
 } catch (error) {
   tell(`The lab cannot start: ${error.message}.`, "bad");
 }

@@ -4,7 +4,6 @@
 //! that opens from disk or from any web server. The output of its first commands is embedded, so
 //! that a run is shown before the WebAssembly module has started.
 
-mod cluster_control;
 mod html_bundle;
 mod http_server;
 
@@ -15,7 +14,6 @@ use clap::Args;
 use quorate_catalogue::Catalogue;
 use serde_json::{Value as Json, json};
 
-use self::cluster_control::{AttachedCluster, ClusterControl};
 use crate::commands;
 use crate::course::Chapter;
 use crate::exercise;
@@ -52,9 +50,6 @@ pub(crate) struct LabArgs {
     /// Write the exercise with its solution, as a page or as text
     #[arg(long, value_name = "FILE", requires = "subject")]
     solution: Option<PathBuf>,
-    /// Show the running group that `quorate up PROTOCOL --keep FOLDER` started
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["out", "exercise", "solution"])]
-    attach: Option<PathBuf>,
 }
 
 /// This program as gzipped WebAssembly, built by `cargo xtask lab`.
@@ -116,13 +111,7 @@ pub(crate) fn lab(catalogue: &Catalogue, args: &LabArgs) -> Result<u8, CommandEr
         print(&format!("wrote {}\n", wrote.join(", ")))?;
         return Ok(exit::AS_EXPECTED);
     }
-    if let Some(folder) = &args.attach {
-        let group = AttachedCluster::new(folder)?;
-        let page = html_bundle::page(WASM_PROGRAM, &json!({"attached": true, "answers": []}));
-        serve(page, args.port, Some(&group))?;
-        return Ok(exit::AS_EXPECTED);
-    }
-    serve(page(Audience::Anybody)?, args.port, None)?;
+    serve(page(Audience::Anybody)?, args.port)?;
     Ok(exit::AS_EXPECTED)
 }
 
@@ -203,11 +192,7 @@ fn write(out: &Path, page: &str) -> Result<String, CommandError> {
     Ok(file.display().to_string())
 }
 
-fn serve(
-    page: String,
-    port: Option<u16>,
-    group: Option<&dyn ClusterControl>,
-) -> Result<(), CommandError> {
+fn serve(page: String, port: Option<u16>) -> Result<(), CommandError> {
     let failed = |error| match port {
         Some(port) => {
             CommandError::file(format!("port {port} cannot be used: {error}; take another"))
@@ -217,6 +202,6 @@ fn serve(
     let listener = TcpListener::bind(("127.0.0.1", port.unwrap_or(0))).map_err(failed)?;
     let address = listener.local_addr().map_err(failed)?.to_string();
     print(&format!("the lab is at http://{address}/ until Ctrl-C\n"))?;
-    http_server::LabHttpServer { address, page, group }.serve(&listener);
+    http_server::LabHttpServer { address, page }.serve(&listener);
     Ok(())
 }

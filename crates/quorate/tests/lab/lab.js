@@ -419,35 +419,10 @@ const steps = {
     assert.match(quorate("grade", "four-generals-who-lies", page.url()), /Ann Lee +1 of 1/);
   },
 
-  async "shows a running group, and kills its leader"() {
-    const data = join(folder, "group");
-    await start(["up", "raft", "--keep", data], /Ctrl-C/);
-    const address = await start(["lab", "--attach", data], /http:\S+/);
+  async "is served on a local port"() {
     const online = await browser.newPage();
-    await online.goto(address);
-    const leader = online.locator("#group tr.current");
-    const name = await leader.locator("th").innerText();
-    await isAccessible(online);
-    await leader.getByRole("button", { name: "Kill" }).click();
-    await online.locator("#happened").getByText(`${name} is down`).waitFor();
-    await online.locator("#group tr.current").filter({ hasNotText: name }).waitFor();
-    const row = online.locator("tr").filter({ hasText: name });
-    await row.getByRole("button", { name: "Restart" }).click();
-    await online.locator("#happened").getByText(`${name} runs`).waitFor();
-    const foreign = await fetch(`${address}group?kill+${name}`, { method: "POST" });
-    assert.equal(foreign.status, 403);
-    await online.close();
-  },
-
-  async "shows a group with a traitor, and the evidence against it"() {
-    const data = join(folder, "traitor");
-    await start(["up", "simplex", "--traitor", "p2", "--keep", data], /Ctrl-C/);
-    const online = await browser.newPage();
-    await online.goto(await start(["lab", "--attach", data], /http:\S+/));
-    await online.getByRole("status").getByText("p2 is convicted").waitFor();
-    const convicted = online.locator("#group tr").filter({ hasText: "convicted" });
-    assert.equal(await convicted.locator("th").innerText(), "p2");
-    await isAccessible(online);
+    await online.goto(await start(["lab"], /http:\S+/));
+    await online.locator("#main").waitFor({ state: "attached" });
     await online.close();
   },
 };

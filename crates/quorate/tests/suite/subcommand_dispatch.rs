@@ -47,7 +47,6 @@ fn a_missing_sibling_is_named_with_the_command_that_installs_it() {
         ("up -n 5 multi-paxos", store),
         ("up --help", store),
         ("serve --config p0.toml", store),
-        ("lab --attach group", store),
     ] {
         let (code, text) = run(&at, &at, line);
         assert_eq!(code, Some(2), "{line}: {text}");

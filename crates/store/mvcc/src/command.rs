@@ -74,9 +74,6 @@ pub enum Command {
     },
     /// Replicated command that changes the store's list of cluster members.
     Members(MemberChange),
-    /// Raises the cluster version. From then on all members support this version and no older one
-    /// is used.
-    Version(u16),
     /// Replicated command that changes the auth state: users, roles or login sessions.
     Users(AuthChange),
     /// Wraps a command with its authenticated caller, whose permissions are checked when it is
@@ -147,10 +144,6 @@ impl Command {
                 out.push(10);
                 change.write(out);
             }
-            Self::Version(version) => {
-                out.push(11);
-                put_varint(out, u64::from(*version));
-            }
             Self::Users(change) => with_kind(out, USERS, change),
             Self::AsUser(caller, command) => command.put_as(caller, out),
         }
@@ -214,7 +207,6 @@ impl Command {
                 Self::Alarm { member, raised }
             }
             10 => Self::Members(MemberChange::read(from)?),
-            11 => Self::Version(from.number()?.try_into().or_else(|_| from.invalid())?),
             USERS => Self::Users(AuthChange::read(from, 0)?),
             _ => return from.invalid(),
         })
@@ -268,10 +260,6 @@ impl Store {
                 CommandResult::Alarm(self.set_alarm(*member, *raised))
             }
             Command::Members(change) => CommandResult::Member(self.members.change(change)?),
-            Command::Version(version) => {
-                self.version = self.version.max(*version);
-                CommandResult::Lease(self.revision())
-            }
             Command::Users(change) => {
                 let session = Arc::make_mut(&mut self.users).change(change)?;
                 session.map_or_else(|| CommandResult::Users(self.revision()), CommandResult::Login)

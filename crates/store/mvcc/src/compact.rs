@@ -35,7 +35,6 @@ impl Store {
             return Err(Error::FutureRevision);
         }
         self.changes.compact(revision);
-        self.legacy_tombstones = Default::default();
         Ok(())
     }
 

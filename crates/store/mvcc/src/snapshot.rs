@@ -2,41 +2,14 @@
 
 use crate::auth::AuthStore;
 use crate::change::{KeyChange, Revision};
-use crate::codec::{ByteReader, Codec, CorruptData, put_bytes, put_varint};
+use crate::codec::{ByteReader, Codec, CorruptData, put_varint};
 use crate::lease::TTL_MAX;
 use crate::members::Members;
 use crate::request::Quota;
 use crate::store::Store;
-use crate::value::Bytes;
 
-/// The version of the snapshot format. Each version adds sections to the previous one.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum SnapshotFormat {
-    Plain,
-    Leases,
-    AdminState,
-    Version,
-}
-
-impl SnapshotFormat {
-    /// Returns the magic bytes that start a snapshot of this format.
-    pub(crate) fn magic(self) -> [u8; 8] {
-        match self {
-            Self::Plain => MAGIC,
-            Self::Leases => MAGIC_WITH_LEASES,
-            Self::AdminState => MAGIC_WITH_ADMIN_STATE,
-            Self::Version => MAGIC_WITH_VERSION,
-        }
-    }
-}
-
-/// The magic bytes that start a snapshot; the last one is the format version. Version 2 adds leases
-/// and the keys deleted at the compaction revision, version 3 the quota, alarms, members and users,
-/// and version 4 the cluster version. A store is written in the oldest format that can hold it.
-const MAGIC: [u8; 8] = *b"quostor\x01";
-const MAGIC_WITH_LEASES: [u8; 8] = *b"quostor\x02";
-const MAGIC_WITH_ADMIN_STATE: [u8; 8] = *b"quostor\x03";
-const MAGIC_WITH_VERSION: [u8; 8] = *b"quostor\x04";
+/// The magic bytes that start a snapshot; the last one is the format version.
+pub(crate) const MAGIC: [u8; 8] = *b"quostor\x05";
 
 /// The size in bytes of the magic and length fields that start a snapshot.
 pub(crate) const PREFIX_BYTES: usize = 8 + 8;
@@ -62,30 +35,12 @@ impl Store {
         self.snapshot_encoder().write_all(out);
     }
 
-    /// Appends the snapshot sections that follow the key changes (leases, administrative state and
-    /// cluster version), and returns the format version that they need.
-    pub(crate) fn write_tail(&self, out: &mut Vec<u8>) -> SnapshotFormat {
-        let format = self.format();
-        if format >= SnapshotFormat::Leases {
-            self.write_leases(out);
-        }
-        if format >= SnapshotFormat::AdminState {
-            self.write_admin_state(out);
-        }
-        if format >= SnapshotFormat::Version {
-            put_varint(out, u64::from(self.version));
-        }
-        format
-    }
-
-    /// Returns the oldest snapshot format version that can hold this store's state.
-    fn format(&self) -> SnapshotFormat {
-        match () {
-            () if self.version != 0 => SnapshotFormat::Version,
-            () if self.has_admin_state() => SnapshotFormat::AdminState,
-            () if self.has_leases() => SnapshotFormat::Leases,
-            () => SnapshotFormat::Plain,
-        }
+    /// Encodes the sections that follow the key changes: leases and administrative state.
+    pub(crate) fn encode_tail(&self) -> Vec<u8> {
+        let mut out = Vec::new();
+        self.write_leases(&mut out);
+        self.write_admin_state(&mut out);
+        out
     }
 
     /// Deserialises a snapshot. Allocation is linear in the length of `bytes`.
@@ -122,40 +77,11 @@ impl Store {
         }
     }
 
-    /// Decodes the snapshot sections that follow the key changes: leases, administrative state and
-    /// cluster version.
-    fn read_tail(
-        &mut self,
-        format: SnapshotFormat,
-        from: &mut ByteReader<'_>,
-    ) -> Result<(), CorruptData> {
-        if format >= SnapshotFormat::Leases {
-            self.read_leases(from)?;
-        }
-        if format >= SnapshotFormat::AdminState {
-            self.read_admin_state(from)?;
-        }
-        if format >= SnapshotFormat::Version {
-            self.version = from.at_most(u16::MAX.into())? as u16;
-        }
-        // The encoding is canonical: a store that fits an older format must use it.
-        if format != self.format() {
-            return from.invalid();
-        }
+    /// Decodes the sections that follow the key changes.
+    fn read_tail(&mut self, from: &mut ByteReader<'_>) -> Result<(), CorruptData> {
+        self.read_leases(from)?;
+        self.read_admin_state(from)?;
         from.end()
-    }
-
-    /// Returns whether the store has state that needs snapshot format version 2: leases, a lessor
-    /// term or separately stored tombstones.
-    fn has_leases(&self) -> bool {
-        self.lessor_term != 0 || self.leases.last().is_some() || !self.legacy_tombstones.is_empty()
-    }
-
-    /// Returns whether the store has a quota, alarms, members or users, which need format version
-    /// 3.
-    fn has_admin_state(&self) -> bool {
-        let has_quota = self.quota != Quota::default() || !self.alarms.is_empty();
-        has_quota || !self.members.is_empty() || *self.users != AuthStore::default()
     }
 
     fn write_admin_state(&self, out: &mut Vec<u8>) {
@@ -181,18 +107,13 @@ impl Store {
         Ok(())
     }
 
-    /// Encodes the lessor's term, the leases and the keys deleted at the compaction revision.
+    /// Encodes the lessor's term and the leases.
     fn write_leases(&self, out: &mut Vec<u8>) {
         put_varint(out, self.lessor_term);
         put_varint(out, self.leases.summary().count);
         for (id, lease) in self.leases.iter() {
             put_varint(out, *id as u64);
             put_varint(out, lease.ttl as u64);
-        }
-        put_varint(out, self.legacy_tombstones.len() as u64);
-        for (sub, key) in self.legacy_tombstones.iter() {
-            put_varint(out, *sub as u64);
-            put_bytes(out, key);
         }
     }
 
@@ -205,15 +126,6 @@ impl Store {
                 return from.invalid();
             }
         }
-        let mut removed: Vec<(i64, Bytes)> = Vec::new();
-        for _ in 0..from.length()? {
-            let (sub, key) = (from.at_most(REVISION_MAX)?, from.bytes()?);
-            if key.is_empty() || removed.last().is_some_and(|(last, _)| *last >= sub) {
-                return from.invalid();
-            }
-            removed.push((sub, key.into()));
-        }
-        self.legacy_tombstones = removed.into();
         self.attach_all();
         Ok(())
     }
@@ -237,7 +149,6 @@ pub struct SnapshotDecoder {
 /// The fields of a snapshot that precede its changes.
 #[derive(Clone, Copy, Debug)]
 struct SnapshotHeader {
-    format: SnapshotFormat,
     length: u64,
     compacted: i64,
     /// The number of the snapshot's key changes that are still to be decoded.
@@ -274,11 +185,11 @@ impl SnapshotDecoder {
     /// consumed.
     fn read_next(&mut self, bytes: &[u8]) -> Result<usize, CorruptData> {
         let Some(head) = &mut self.head else {
-            let (format, length, rest) = read_prefix(bytes)?;
+            let (length, rest) = read_prefix(bytes)?;
             let mut from = ByteReader::new(rest);
             self.store.revision = from.at_most(REVISION_MAX)?;
             let compacted = from.at_most(self.store.revision as u64 + 1)? - 1;
-            self.head = Some(SnapshotHeader { format, length, compacted, changes: from.number()? });
+            self.head = Some(SnapshotHeader { length, compacted, changes: from.number()? });
             return Ok(PREFIX_BYTES + from.position());
         };
         let mut from = ByteReader::new(bytes);
@@ -310,30 +221,25 @@ impl SnapshotDecoder {
             return Err(CorruptData::Checksum);
         }
         store.changes.compact(head.compacted);
-        let read = store.read_tail(head.format, &mut ByteReader::new(rest));
+        let read = store.read_tail(&mut ByteReader::new(rest));
         read.map(|()| store).map_err(|error| error.offset_by(consumed as usize))
     }
 }
 
-/// Parses the magic and length fields that start a snapshot. Returns the format, the length and the
-/// remaining bytes.
-fn read_prefix(bytes: &[u8]) -> Result<(SnapshotFormat, u64, &[u8]), CorruptData> {
+/// Parses the magic and length fields that start a snapshot. Returns the length and the remaining
+/// bytes.
+fn read_prefix(bytes: &[u8]) -> Result<(u64, &[u8]), CorruptData> {
     let (magic, rest) = bytes.split_first_chunk().ok_or(CorruptData::Truncated)?;
-    let formats = [
-        SnapshotFormat::Plain,
-        SnapshotFormat::Leases,
-        SnapshotFormat::AdminState,
-        SnapshotFormat::Version,
-    ];
-    let format =
-        formats.into_iter().find(|format| format.magic() == *magic).ok_or(CorruptData::Version)?;
+    if *magic != MAGIC {
+        return Err(CorruptData::Version);
+    }
     let (length, rest) = rest.split_first_chunk().ok_or(CorruptData::Truncated)?;
-    Ok((format, u64::from_le_bytes(*length), rest))
+    Ok((u64::from_le_bytes(*length), rest))
 }
 
 /// Verifies the length and checksum of a complete snapshot.
 fn verify_length_and_checksum(bytes: &[u8]) -> Result<(), CorruptData> {
-    let (_, length, rest) = read_prefix(bytes)?;
+    let (length, rest) = read_prefix(bytes)?;
     let (inner, checksum) =
         rest.split_last_chunk::<CHECKSUM_BYTES>().ok_or(CorruptData::Truncated)?;
     if length > inner.len() as u64 {

@@ -6,7 +6,7 @@ use crate::change::Revision;
 use crate::change_log::ChangeLog;
 use crate::codec::{put_varint, varint_len};
 use crate::index::SupersededVersions;
-use crate::snapshot::{CHECKSUM_BYTES, PREFIX_BYTES, SnapshotFormat};
+use crate::snapshot::{CHECKSUM_BYTES, MAGIC, PREFIX_BYTES};
 use crate::store::Store;
 
 /// The maximum number of compacted versions that one step of measuring a snapshot's size removes.
@@ -21,13 +21,11 @@ const CHUNK_BYTES: usize = 256 << 10;
 /// the live store.
 #[derive(Clone, Debug)]
 pub struct SnapshotEncoder {
-    format: SnapshotFormat,
     revision: i64,
     changes: ChangeLog,
     /// The superseded versions that identify the garbage in `changes`; `None` once that is removed.
     garbage: Option<SupersededVersions>,
-    /// The encoded leases, administrative state and cluster version, which follow the key changes
-    /// in the snapshot.
+    /// The encoded leases and administrative state, which follow the key changes in the snapshot.
     tail: Vec<u8>,
     /// The progress of computing the snapshot's size: the revision of the last change measured, and
     /// the numbers of changes and bytes so far.
@@ -49,13 +47,12 @@ impl Store {
     /// Returns an incremental encoder of the store's current state. This takes about as long as
     /// copying the leases and users.
     pub fn snapshot_encoder(&self) -> SnapshotEncoder {
-        let (mut tail, superseded) = (Vec::new(), &self.index.superseded);
+        let superseded = &self.index.superseded;
         SnapshotEncoder {
-            format: self.write_tail(&mut tail),
             revision: self.revision,
             changes: self.changes.clone(),
             garbage: superseded.has_garbage(self.changes.compacted).then(|| superseded.clone()),
-            tail,
+            tail: self.encode_tail(),
             measured: (START, 0, 0),
             written: None,
             has_ended: false,
@@ -113,7 +110,7 @@ impl SnapshotEncoder {
         let from = out.len();
         let (mut last, checksum) = self.written.unwrap_or_else(|| {
             let (head, length) = self.head();
-            out.extend([&self.format.magic()[..], &(length as u64).to_le_bytes(), &head].concat());
+            out.extend([&MAGIC[..], &(length as u64).to_le_bytes(), &head].concat());
             (START, 0)
         });
         let is_full = self.changes.scan(after(last), |change| {

@@ -32,9 +32,6 @@ pub struct Store {
     pub(crate) revision: i64,
     pub(crate) changes: ChangeLog,
     pub(crate) index: KeyIndex,
-    /// The sub-revisions and keys of the tombstones at the compaction revision. Only set after
-    /// loading a snapshot that stores them apart from its changes.
-    pub(crate) legacy_tombstones: Arc<[(i64, Bytes)]>,
     pub(crate) leases: PersistentBTree<i64, Lease>,
     /// The term whose leader tracks lease expiry.
     pub(crate) lessor_term: u64,
@@ -43,8 +40,6 @@ pub struct Store {
     pub(crate) alarms: BTreeSet<u64>,
     pub(crate) members: Members,
     pub(crate) users: Arc<AuthStore>,
-    /// The cluster version; 0 until one is set.
-    pub(crate) version: u16,
 }
 
 impl Default for Store {
@@ -53,14 +48,12 @@ impl Default for Store {
             revision: INITIAL_REVISION,
             changes: ChangeLog::default(),
             index: KeyIndex::default(),
-            legacy_tombstones: Arc::default(),
             leases: PersistentBTree::default(),
             lessor_term: 0,
             quota: Quota::default(),
             alarms: BTreeSet::new(),
             members: Members::default(),
             users: Arc::default(),
-            version: 0,
         }
     }
 }
@@ -107,12 +100,6 @@ impl Store {
     /// Returns the member list, which is empty in a cluster with static membership.
     pub fn members(&self) -> &Members {
         &self.members
-    }
-
-    /// Returns the cluster version, which every member supports. It is 1 until one is set, and
-    /// never decreases.
-    pub fn version(&self) -> u16 {
-        self.version.max(1)
     }
 
     /// Returns the number of live keys.

@@ -165,7 +165,6 @@ impl Command {
             | Self::Revoke(_)
             | Self::Users(_)
             | Self::SetLessorTerm(_)
-            | Self::Version(_)
             | Self::Expire { .. }
             | Self::Quota(_)
             | Self::Alarm { .. }

@@ -54,7 +54,7 @@ const INDEX_THRESHOLD: usize = 128;
 struct WatchEventCollector<'a> {
     store: &'a Store,
     filter: &'a WatchFilter,
-    events: Vec<(Revision, Event)>,
+    events: Vec<Event>,
     bytes: u64,
     last: i64,
 }
@@ -84,7 +84,7 @@ impl WatchEventCollector<'_> {
         let previous = before.map(|(key, version)| store.key_value(key, version, true));
         let value = change.key_value();
         let key = value.as_ref().map_or_else(|| change.key.into(), |value| value.key.clone());
-        self.events.push((at, Event { key, revision: at.main, value, previous }));
+        self.events.push(Event { key, revision: at.main, value, previous });
         ControlFlow::Continue(())
     }
 }
@@ -113,14 +113,7 @@ impl Store {
             }
             None => self.changes.scan(Revision::first(from), |change| collector.collect(change)),
         };
-        for (sub, key) in self.legacy_tombstones.iter().filter(|_| from == compacted) {
-            collector.last = from;
-            let _ =
-                collector.collect(KeyChange::tombstone(Revision { main: from, sub: *sub }, key));
-        }
-        collector.events.sort_by_key(|(at, _)| *at);
-        let events = collector.events.into_iter().map(|(_, event)| event).collect();
-        Ok(WatchEventBatch { events, next: next.unwrap_or(self.revision + 1) })
+        Ok(WatchEventBatch { events: collector.events, next: next.unwrap_or(self.revision + 1) })
     }
 
     /// Returns the keys in `key_range` that changed at or after `from`, if reading their histories

@@ -83,7 +83,7 @@ pub(super) fn add_traitors(
     for (number, at) in twins.iter().zip(addresses(twins.len() as u16, None)?) {
         let mut copy = configs[*number].0.clone();
         copy.members[*number].clients = at.clients;
-        (copy.data, copy.drop_from) = (format!("p{number}-twin").into(), None);
+        copy.data = format!("p{number}-twin").into();
         first.iter().for_each(|other| copy.members[*other].peers.clear());
         let original: &mut Vec<MemberAddresses> = &mut configs[*number].0.members;
         second.iter().for_each(|other| original[*other].peers.clear());

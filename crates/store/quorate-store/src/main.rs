@@ -6,14 +6,12 @@ mod certs;
 mod endpoint;
 mod evidence;
 mod join;
-mod lab_fault_control;
 mod new_group;
 mod serve;
 mod status;
 mod up;
 mod up_args;
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
@@ -66,10 +64,6 @@ enum Command {
     Restore(RestoreArgs),
     /// Create the certificates with which the processes of a group identify themselves
     Certs(CertsArgs),
-    /// Serve the state queries and fault injections of `quorate lab --attach` for the group in a
-    /// folder
-    #[command(hide = true)]
-    Control { folder: PathBuf },
     #[command(flatten)]
     Docs(DocsCommand),
 }
@@ -164,7 +158,6 @@ fn main() -> ExitCode {
             Command::Backup(args) => backup::backup(args),
             Command::Restore(args) => backup::restore(args),
             Command::Certs(args) => certs::certs(args),
-            Command::Control { folder } => lab_fault_control::control(folder),
             Command::Docs(docs) => docs.run(program()),
         }
     })
@@ -196,6 +189,6 @@ mod tests {
         }
         let others = program.get_subcommands().map(clap::Command::get_name);
         let others: Vec<&str> = others.filter(|name| !STORE.has_command(name)).collect();
-        assert_eq!(others, ["traitor", "control", "completions", "man"]);
+        assert_eq!(others, ["traitor", "completions", "man"]);
     }
 }

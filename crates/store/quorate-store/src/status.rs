@@ -130,7 +130,7 @@ fn configurations(at: &Path) -> Result<(Vec<Config>, &Path), CommandError> {
 
 /// Returns the client endpoints listed in a configuration file, or in the newest one of a group's
 /// directory.
-pub(super) fn configured_endpoints(at: &Path) -> Result<Vec<MemberEndpoint>, CommandError> {
+fn configured_endpoints(at: &Path) -> Result<Vec<MemberEndpoint>, CommandError> {
     // The member that joined last lists the most members.
     let (configs, folder) = configurations(at)?;
     let all = configs.last().into_iter().flat_map(|config| MemberEndpoint::all(config, folder));
@@ -140,7 +140,7 @@ pub(super) fn configured_endpoints(at: &Path) -> Result<Vec<MemberEndpoint>, Com
 /// Gives each process of a group whose members may lie its part, and returns an alarm for each
 /// member that is convicted. Only evidence that is checked here counts: what one process says of
 /// another stays a warning in its name.
-pub(super) fn judge_members(
+fn judge_members(
     lines: &mut [EndpointStatus],
     configs: &[Config],
     keys: &PublicKeys,
@@ -363,7 +363,7 @@ fn table(lines: &[EndpointStatus]) -> String {
     text
 }
 
-pub(super) fn json(lines: &[EndpointStatus], alarms: &[String]) -> serde_json::Value {
+fn json(lines: &[EndpointStatus], alarms: &[String]) -> serde_json::Value {
     let all = lines.iter().map(|line| match &line.status {
         Ok(member) => json!({
             "endpoint": line.endpoint,

@@ -120,9 +120,8 @@ pub trait Application<P: Protocol>: 'static {
 
     /// Returns whether the latest snapshot must replace the log at once, as when it came from
     /// another process and the log lacks its entries. Otherwise it may be written in the
-    /// background. `is_due` is whether it is to be written at all.
-    fn replaces_log(&self, is_due: bool) -> bool {
-        let _ = is_due;
+    /// background.
+    fn replaces_log(&self) -> bool {
         true
     }
 

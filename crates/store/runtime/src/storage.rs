@@ -17,8 +17,6 @@ use checkpoint::PendingCheckpoint;
 
 /// Tag of a log record that holds the protocol records of some steps.
 const STEPS: u8 = 1;
-/// Tag of an obsolete type of write-ahead log record, which replay skips.
-const OBSOLETE: u8 = 2;
 /// Tag of a write-ahead log record that stores the peers' log ids and lengths.
 const LOGS: u8 = 4;
 /// Tag of a write-ahead log record that holds a snapshot chunk. All chunks but the last precede the
@@ -26,8 +24,8 @@ const LOGS: u8 = 4;
 const SNAPSHOT_CHUNK: u8 = 5;
 /// Tag of the base record, which holds the full stable state and starts every log, after any
 /// snapshot chunks. Its header has the log's owner and the size of the snapshot or of its last
-/// chunk.
-const BASE: u8 = 3;
+/// chunk. The tag changes with the format of the records, so that another format is refused.
+const BASE: u8 = 6;
 const BASE_HEADER_BYTES: usize = 1 + 8 + 2 + 8 + 8;
 
 /// The reason why stable storage cannot be recovered.
@@ -56,8 +54,9 @@ impl fmt::Display for RecoveryError {
             Self::Log(error) => error.fmt(out),
             Self::ForeignRecord { record } => write!(
                 out,
-                "record {record} of the log is none of this protocol in this group; name the \
-                 protocol, size and parameters that the folder was made for, or another folder"
+                "record {record} of the log is none of this protocol in this group, or has \
+                 another format; use the program, protocol, size and parameters that the folder \
+                 was made for, or another folder"
             ),
             Self::WrongOwner { found, expected } if found.cluster != expected.cluster => write!(
                 out,
@@ -366,7 +365,6 @@ impl<P: Protocol> ReplayedState<P> {
                 }
             }
             [LOGS, known @ ..] => logs.restore(known)?,
-            [OBSOLETE, ..] => {}
             _ => return None,
         }
         Some(())

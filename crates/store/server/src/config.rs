@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::certs::security;
 use crate::keys;
-use crate::peer_admission::VERSIONS;
 use crate::service_config::ServiceConfig;
 use crate::settings::{ServerError, Settings, parse_duration};
 
@@ -34,7 +33,7 @@ pub struct Config {
     pub data: PathBuf,
     /// Interval between the leader's heartbeats; for simplex, the timeout of a view. Defaults to
     /// 100ms.
-    #[serde(default = "heartbeat", alias = "beat")]
+    #[serde(default = "heartbeat")]
     pub heartbeat: String,
     /// Minimum election timeout, at least twice `heartbeat`. Defaults to 1s.
     #[serde(default = "election")]
@@ -53,11 +52,6 @@ pub struct Config {
     /// How this member lies, in a group that `up --traitor` has made. `serve` refuses it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traitor: Option<String>,
-    /// The highest cluster version that this member agrees to. Defaults to the newest that the
-    /// binary supports. Pin it during a rolling upgrade, until the new binary has proved itself on
-    /// all members.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub version: Option<u16>,
     /// Fault injection for debug builds: every sync of the log fails while this file exists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fail_sync: Option<PathBuf>,
@@ -65,9 +59,6 @@ pub struct Config {
     /// outside the log, to test corruption detection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub corrupt_state: Option<PathBuf>,
-    /// Fault injection: messages from the processes named in this file are dropped.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub drop_from: Option<PathBuf>,
     /// Parameters of the protocol, as for `--set`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub set: BTreeMap<String, String>,
@@ -249,15 +240,10 @@ impl Config {
         if f >= initial {
             return invalid(format!("f is {f}, and at most {} of {initial} can fail", initial - 1));
         }
-        let version = self.version.unwrap_or(VERSIONS.newest);
-        if !(VERSIONS.oldest..=VERSIONS.newest).contains(&version) {
-            return invalid(format!("version is {version}, and this program knows {VERSIONS}"));
-        }
         self.check_injected_faults()?;
         let traitor = self.traitor.as_deref().map(str::parse).transpose();
         let certificates = self.certificates.as_ref().map(|at| folder.join(at));
         Ok(Settings {
-            version,
             me,
             group: Group { n: slots, f },
             initial_members: self.member_slots.map(|_| initial),
@@ -270,7 +256,6 @@ impl Config {
             data: folder.join(&self.data),
             fail_sync: self.fail_sync.as_ref().map(|at| folder.join(at)),
             corrupt_state: self.corrupt_state.as_ref().map(|at| folder.join(at)),
-            drop_from: self.drop_from.as_ref().map(|at| folder.join(at)),
             quota_bytes: self.quota.map_or(0, |quota| quota.as_u64()),
             protocol: self.protocol.clone(),
             parameters: self.set.clone().into_iter().collect(),

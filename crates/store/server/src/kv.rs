@@ -39,16 +39,11 @@ use self::leases::LeaseTracker;
 use self::membership::MembershipTracker;
 pub use self::peer_coordination::InitialMembers;
 use self::pending_requests::{BarrierWaiter, HeldReply, PendingWrite};
-use self::snapshot::{
-    CHECKPOINTS_VERSION, CHUNK_BYTES, CHUNKS_VERSION, LoadedSnapshot, PartialSnapshot,
-    StoreSnapshot,
-};
+use self::snapshot::{CHUNK_BYTES, LoadedSnapshot, PartialSnapshot, StoreSnapshot};
 use crate::shared_state::MemberSharedState;
 use crate::shared_state::leadership::LeadershipTracker;
 
-/// Tag of the corruption-check hash message of older binaries, which gets no answer. This and the
-/// following tags mark the messages that members exchange outside the log.
-const OLD_CLAIM: u8 = 0;
+/// The tags of the messages that members exchange outside the log.
 const LEAD: u8 = 1;
 const FORWARD: u8 = 2;
 const ANSWER: u8 = 3;
@@ -239,11 +234,6 @@ impl<L: LogProtocol> KvStateMachine<L> {
         }
     }
 
-    /// Returns the cluster version. No older program can be in a group with traitors.
-    fn version(&self) -> u16 {
-        if L::IS_BYZANTINE { CHUNKS_VERSION } else { self.shared.store().version() }
-    }
-
     /// Records that `slot`, the next of the log, is applied.
     fn advance_applied(&mut self, slot: u64) {
         assert_eq!(slot, self.applied + 1, "the log is applied in order, and without a gap");
@@ -363,13 +353,11 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
     fn on_message(&mut self, from: Process, payload: &[u8]) -> Vec<LogRequest<LogCommand>> {
         self.membership.heard_from(from);
         match payload.split_first() {
-            // Older binaries use a different hash, so their claims get no answer.
-            Some((&kind @ (CLAIM | OLD_CLAIM), claim)) => {
+            Some((&CLAIM, claim)) => {
                 if self.has_left(from) {
                     self.outbox.push_back((from, Bytes::from_static(&[REMOVED])));
                 }
                 let answer = CorruptionCheck::answer(claim, &self.shared.store(), self.applied);
-                let answer = answer.filter(|_| kind == CLAIM);
                 let payload = answer.map(|answer| [&[ANSWER], &answer[..]].concat());
                 self.outbox.extend(payload.map(|payload| (from, payload.into())));
             }
@@ -408,7 +396,7 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
     }
 
     fn chunk_bytes(&self) -> usize {
-        if self.version() < CHUNKS_VERSION { usize::MAX } else { CHUNK_BYTES }
+        CHUNK_BYTES
     }
 
     fn load_chunk(&mut self, from: Process, chunk: &[u8]) -> bool {
@@ -450,10 +438,8 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
         Some(Box::new(self.snapshot.take()?))
     }
 
-    /// Returns whether the snapshot must replace the log at once: if it came from another member,
-    /// or it is due and the cluster version cannot read a background checkpoint.
-    fn replaces_log(&self, is_due: bool) -> bool {
-        self.received_snapshot || is_due && self.version() < CHECKPOINTS_VERSION
+    fn replaces_log(&self) -> bool {
+        self.received_snapshot
     }
 
     fn needs_snapshot(&self, message: &L::Message) -> bool {

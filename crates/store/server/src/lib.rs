@@ -32,7 +32,6 @@ pub use evidence_files::{evidence_file, stored_evidence};
 pub use keys::{PUBLIC_KEYS_FILE, make_keys, read_public_keys};
 pub use kv::{InitialMembers, KvRequest, KvStateMachine};
 pub use node_handle::NodeHandle;
-pub use peer_admission::VERSIONS;
 pub use quorate_transport::certs::client_api::{ClientTlsFiles, ServerTlsFiles};
 pub use serve::{RunningMember, listen, serve_store, start_member};
 pub use service_config::ServiceConfig;

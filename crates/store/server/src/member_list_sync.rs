@@ -1,26 +1,21 @@
-//! Keeps the peers' addresses and the cluster version in step with the member list.
+//! Keeps the peers' addresses in step with the member list.
 
 use std::fs;
 use std::path::Path;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_etcd_api::Replica;
-use quorate_kernel::Process;
-use quorate_mvcc::{Command, Member, Members};
+use quorate_mvcc::{Member, Members};
 use quorate_runtime::NodeEvent;
 use quorate_transport::PeerLinks;
-use quorate_transport::protocol::handshake::HandshakeRefusal;
 use quorate_wal::durable_files::write_file;
 use tokio::time::sleep;
 
-use crate::kv::membership::bit;
 use crate::node_handle::NodeHandle;
-use crate::peer_admission::PeerAdmission;
 use crate::settings::Settings;
 
-/// Interval between checks of the replicated member list for new peer addresses, this member's
-/// removal, or a possible version upgrade.
+/// Interval between checks of the replicated member list for new peer addresses or this member's
+/// removal.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The file in the data directory that caches peer addresses, as one slot and address per line. It
 /// lets a restarted member find peers added after its configuration was written.
@@ -53,13 +48,11 @@ pub(crate) fn known_addresses(settings: &Settings) -> Vec<String> {
     all
 }
 
-/// Updates the links from the member list, and raises the cluster version when possible. Stops the
-/// member once it is removed or does not support the cluster version.
+/// Updates the links from the member list. Stops the member once it is removed.
 pub(crate) async fn follow_member_list(
     handle: NodeHandle,
-    (links, admission): (Arc<PeerLinks>, Arc<PeerAdmission>),
+    links: Arc<PeerLinks>,
     folder: impl AsRef<Path> + Send,
-    refusal: Arc<OnceLock<HandshakeRefusal>>,
 ) {
     let mut last = String::new();
     while !handle.events.is_closed() {
@@ -77,25 +70,5 @@ pub(crate) async fn follow_member_list(
             let _ = handle.events.send(NodeEvent::Stop).await;
             return;
         }
-        if let Some(why) = admission.version_refusal() {
-            let _ = refusal.set(why);
-            let _ = handle.events.send(NodeEvent::Stop).await;
-            return;
-        }
-        raise_version(&handle, &admission).await;
-    }
-}
-
-/// On the leader, proposes a higher cluster version if all members support it.
-async fn raise_version(handle: &NodeHandle, admission: &PeerAdmission) {
-    let known = handle.shared.status();
-    if known.leader != Some(handle.me) || handle.keys.is_some() {
-        return;
-    }
-    let members = (known.voters | known.learners) & !bit(Process(handle.me));
-    let others = (0..u64::BITS as u16).filter(|at| members >> at & 1 == 1);
-    if let Some(version) = admission.next_version(others) {
-        // A failure is retried at the next poll.
-        let _ = handle.propose(Command::Version(version).encode()).await;
     }
 }

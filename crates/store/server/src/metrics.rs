@@ -39,7 +39,6 @@ impl MemberMetrics {
     fn own(&self, scrape: &mut MetricsScrape) {
         let known = self.shared.status();
         let keys = self.shared.store().len() as u64;
-        let version = self.shared.store().version().into();
         let mut gauge = |name, help, value| scrape.gauge(name, help, &[], value);
         gauge("quorate_term", "The term, or the round of the highest ballot.", known.term);
         gauge("quorate_has_leader", "Whether a leader is known.", known.leader.is_some().into());
@@ -49,7 +48,6 @@ impl MemberMetrics {
         gauge("quorate_corrupt", "Whether no majority has this state.", known.corrupt.into());
         let alarmed = known.alarmed.count_ones().into();
         gauge("quorate_alarmed", "Processes whose states differ.", alarmed);
-        gauge("quorate_version", "The cluster version.", version);
         gauge("quorate_keys", "The number of keys.", keys);
         let StallCounts { is_stalled, stalls, slow_syncs } = self.shared.stalls.counts();
         gauge("quorate_stalled", "Whether consensus is stalled (1 s).", is_stalled.into());

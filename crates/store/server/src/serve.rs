@@ -67,8 +67,7 @@ pub struct RunningMember {
     clients: tokio::task::JoinHandle<()>,
     stop_clients: oneshot::Sender<()>,
     admission: tokio::task::JoinHandle<()>,
-    /// The reason why this member must stop, if any: its peers refuse it, or it does not support
-    /// the cluster version.
+    /// The reason why the peers refuse this member, if they do. It must then stop.
     refusal: Arc<OnceLock<HandshakeRefusal>>,
     data: PathBuf,
 }
@@ -190,30 +189,22 @@ pub fn serve_store<L: LogProtocol>(
     let (consensus, logs) = spawn_consensus::<L>(settings, setup, shared.clone(), (inbox, ends))?;
     let (arrivals, arrived) = mpsc::channel(ARRIVAL_CAPACITY);
     let (n, logs) = (settings.group.n, handshake_hooks(logs));
-    let mut hooks = PeerAdmission::new(logs, shared.clone(), n, settings.version);
+    let mut hooks = PeerAdmission::new(logs, shared.clone(), n);
     hooks.voters = settings.keys.as_ref().map(|keys| keys.public.voters().n);
     let hooks = Arc::new(hooks);
     let links = {
         let _on_consensus_thread = consensus.runtime.enter();
         Arc::new(start_links(settings, peers, arrivals, hooks.clone())?)
     };
-    let cut =
-        InjectedPartition { file: settings.drop_from.clone(), from: Vec::new(), read_at: None };
-    consensus.runtime.spawn(forward_messages(arrived, events.clone(), cut));
+    consensus.runtime.spawn(forward_messages(arrived, events.clone()));
     let handle = handle(settings, events, shared, (&links, &hooks));
     let refusal = Arc::new(OnceLock::new());
     let admission =
         admit(handle.clone(), (links.clone(), settings.timing), consensus.start, refusal.clone());
     let admission = tokio::spawn(admission);
     spawn_periodic_tasks(&handle, settings)?;
-    let followed = (links.clone(), hooks);
     let data = settings.data.clone();
-    tokio::spawn(member_list_sync::follow_member_list(
-        handle.clone(),
-        followed,
-        data,
-        refusal.clone(),
-    ));
+    tokio::spawn(member_list_sync::follow_member_list(handle.clone(), links, data));
     let (stop_clients, stops) = oneshot::channel::<()>();
     clients.set_nonblocking(true).map_err(ServerError::System)?;
     let listener = tokio::net::TcpListener::from_std(clients).map_err(ServerError::System)?;
@@ -327,36 +318,11 @@ fn fingerprint(settings: &Settings) -> u64 {
     })
 }
 
-/// A partition injected for testing: a file names the peers whose messages are dropped.
-struct InjectedPartition {
-    file: Option<PathBuf>,
-    from: Vec<u16>,
-    read_at: Option<Instant>,
-}
-
-impl InjectedPartition {
-    /// Returns whether messages from `from` are dropped. Rereads the file periodically.
-    fn blocks(&mut self, from: u16) -> bool {
-        let Some(file) = &self.file else { return false };
-        if self.read_at.is_none_or(|at| at.elapsed() > POLL_INTERVAL) {
-            let text = std::fs::read_to_string(file).unwrap_or_default();
-            let names = text.split_whitespace().filter_map(|name| name.strip_prefix('p'));
-            self.from = names.filter_map(|number| number.parse().ok()).collect();
-            self.read_at = Some(Instant::now());
-        }
-        self.from.contains(&from)
-    }
-}
-
 async fn forward_messages(
     mut arrived: mpsc::Receiver<ReceivedMessage>,
     events: mpsc::Sender<NodeEvent<KvRequest>>,
-    mut cut: InjectedPartition,
 ) {
     while let Some((from, message)) = arrived.recv().await {
-        if cut.blocks(from) {
-            continue;
-        }
         if events.send(NodeEvent::Message(Process(from), message)).await.is_err() {
             return;
         }

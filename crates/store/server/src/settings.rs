@@ -34,15 +34,11 @@ pub struct Settings {
     pub clients: Vec<String>,
     /// The member's data directory, which holds its write-ahead log.
     pub data: PathBuf,
-    /// The highest cluster version that this member agrees to.
-    pub version: u16,
     /// Fault injection: every sync of the log fails while this file exists.
     pub fail_sync: Option<PathBuf>,
     /// Fault injection: when this file appears, the member removes it and changes its store outside
     /// the log.
     pub corrupt_state: Option<PathBuf>,
-    /// Fault injection: messages from the processes named in this file are dropped.
-    pub drop_from: Option<PathBuf>,
     /// The store's quota in bytes; 0 selects the default.
     pub quota_bytes: u64,
     /// The name of the replication protocol that the member runs, such as `raft`.

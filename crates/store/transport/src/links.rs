@@ -14,7 +14,7 @@ use crate::inbox::ReceivedMessage;
 use crate::listener;
 use crate::log_limit::LogLimit;
 use crate::protocol::error::Error;
-use crate::protocol::handshake::{ClusterVersionRange, Hello, LogIdAndLength};
+use crate::protocol::handshake::{Hello, LogIdAndLength};
 use crate::settings::Settings;
 use crate::shared_link_state::{
     ConnectionState, DialOutcome, LastConnectionError, PeerState, SharedLinkState,
@@ -56,7 +56,6 @@ impl PeerLinks {
             to: settings.me,
             delivery: settings.delivery,
             log: LogIdAndLength::default(),
-            versions: ClusterVersionRange::default(),
         };
         let n = settings.peers.len() as u16;
         let answer = |address: &String| match address.is_empty() {

@@ -6,12 +6,9 @@ use std::time::Duration;
 
 use crate::peer_authentication::PeerSecurity;
 use crate::protocol::error::Error;
-use crate::protocol::handshake::{
-    ClusterVersionRange, DeliveryGuarantee, HandshakeRefusal, LogIdAndLength,
-};
+use crate::protocol::handshake::{DeliveryGuarantee, HandshakeRefusal, LogIdAndLength};
 
-/// Callbacks through which each handshake exchanges and checks log identities and supported
-/// versions.
+/// Callbacks through which each handshake exchanges and checks log identities.
 pub trait HandshakeHooks: fmt::Debug + Send + Sync {
     /// Returns the identity and length of this process's log.
     fn own_log(&self) -> LogIdAndLength;
@@ -21,16 +18,6 @@ pub trait HandshakeHooks: fmt::Debug + Send + Sync {
     /// # Errors
     /// If the log was replaced or rolled back, or the peer is refused for another reason.
     fn check_peer_log(&self, from: u16, log: LogIdAndLength) -> Result<(), HandshakeRefusal>;
-
-    /// Returns the cluster versions that this process supports, to be announced in the handshake.
-    fn versions(&self) -> ClusterVersionRange {
-        ClusterVersionRange::default()
-    }
-
-    /// Callback that is given the cluster versions that peer `from` announced in its handshake.
-    fn on_peer_versions(&self, from: u16, versions: ClusterVersionRange) {
-        let _ = (from, versions);
-    }
 
     /// Callback that is given the measured round-trip time of a ping to peer `by`.
     fn on_round_trip(&self, by: u16, took: Duration) {
@@ -54,7 +41,7 @@ pub struct Settings {
     pub delivery: DeliveryGuarantee,
     /// The authentication of peers: none or mutual TLS.
     pub security: PeerSecurity,
-    /// Callbacks that check logs and versions in the handshake and receive round-trip times; `None`
+    /// Callbacks that check logs in the handshake and receive round-trip times; `None`
     /// if the processes have no logs.
     pub hooks: Option<Arc<dyn HandshakeHooks>>,
     /// Capacity of each peer's send queue in bytes. One larger message may be queued in addition.

@@ -10,7 +10,7 @@ use crate::inbox::{PeerInbox, ReceivedMessage};
 use crate::log_limit::LogLimit;
 use crate::outbox::PeerOutbox;
 use crate::protocol::error::DisconnectReason;
-use crate::protocol::handshake::{ClusterVersionRange, HandshakeRefusal, Hello};
+use crate::protocol::handshake::{HandshakeRefusal, Hello};
 use crate::settings::Settings;
 use crate::unauthenticated_connection_limit::UnauthenticatedConnections;
 
@@ -138,21 +138,14 @@ impl SharedLinkState {
     pub(crate) fn hello(&self, to: u16) -> Hello {
         let logs = self.settings.hooks.as_ref();
         let log = logs.map(|logs| logs.own_log()).unwrap_or_default();
-        Hello { to, log, versions: self.versions(), ..self.own }
+        Hello { to, log, ..self.own }
     }
 
-    /// Checks that a dialling peer is compatible, and that the hooks accept its log. If so, reports
-    /// the peer's cluster versions to the hooks.
+    /// Checks that a dialling peer is compatible, and that the hooks accept its log.
     pub(crate) fn admits(&self, hello: &Hello) -> Result<(), HandshakeRefusal> {
-        hello.check_compatible(&Hello { versions: self.versions(), ..self.own }, self.n())?;
+        hello.check_compatible(&self.own, self.n())?;
         let Some(logs) = &self.settings.hooks else { return Ok(()) };
-        logs.check_peer_log(hello.from, hello.log)?;
-        logs.on_peer_versions(hello.from, hello.versions);
-        Ok(())
-    }
-
-    fn versions(&self) -> ClusterVersionRange {
-        self.settings.hooks.as_ref().map(|logs| logs.versions()).unwrap_or_default()
+        logs.check_peer_log(hello.from, hello.log)
     }
 
     pub(crate) fn set_dial_outcome(&self, to: u16, answer: DialOutcome) {

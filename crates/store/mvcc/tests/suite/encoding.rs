@@ -177,19 +177,13 @@ fn decode_errors_are_descriptive() {
 }
 
 #[test]
-fn cluster_version_persists_and_never_decreases() {
-    let mut store = Store::default();
-    let old = store.save();
-    assert_eq!(store.version(), 1);
-    for (version, expected) in [(2, 2), (1, 2), (300, 300)] {
-        let command = Command::Version(version);
-        assert_eq!(Command::decode(&command.encode()), Ok(command.clone()));
-        store.apply(&command).expect("it is never refused");
-        assert_eq!(store.version(), expected);
+fn snapshot_of_another_format_is_refused() {
+    let mut saved = Store::default().save();
+    for version in [saved[7] - 1, saved[7] + 1] {
+        saved[7] = version;
+        assert_eq!(Store::load(&saved), Err(CorruptData::Version));
+        assert_eq!(Store::default().snapshot_decoder().push(&saved), Err(CorruptData::Version));
     }
-    assert_eq!(Store::load(&store.save()).expect("it was saved").version(), 300);
-    // Until the cluster version is raised, snapshots use a format that older binaries can read.
-    assert_eq!((old[7], store.save()[7]), (1, 4));
 }
 
 /// Keys are written and the history is compacted between chunks. The snapshot must still hold the

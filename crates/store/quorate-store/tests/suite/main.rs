@@ -9,7 +9,6 @@ mod open_file_limit;
 #[path = "../../../../quorate/tests/suite/program.rs"]
 mod program;
 mod traitors;
-mod upgrades;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-store");
 

@@ -87,7 +87,7 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
         if self.checkpoints.has_compaction() {
             // A trace contains all records, so while tracing the log must contain them too.
             let is_due = self.storage.has_outgrown_snapshot();
-            let replaces = self.recording.is_some() || self.application.replaces_log(is_due);
+            let replaces = self.recording.is_some() || self.application.replaces_log();
             self.checkpoints.replaces |= replaces;
             if self.checkpoints.replaces {
                 return self.replace_log();

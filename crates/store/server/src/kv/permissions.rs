@@ -21,6 +21,6 @@ pub(super) fn gateway_may(gateway: &PublicKey, command: &Command) -> bool {
         Command::Alarm { .. } | Command::Quota(_) => acts_for(ROOT),
         // Only the votes of f+1 members end a lease, and the members are fixed.
         Command::SetLessorTerm(_) | Command::Expire { .. } => false,
-        Command::Members(_) | Command::Version(_) | Command::AsUser(..) => false,
+        Command::Members(_) | Command::AsUser(..) => false,
     }
 }

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use quorate_etcd_api::{LeaseTtl, Unavailable};
-use quorate_mvcc::{Command, Member, MemberChange, Quota};
+use quorate_mvcc::{Command, Member, MemberChange};
 use quorate_problems::LogRequest;
 use quorate_replication::{LogCommand, LogProtocol};
 use quorate_runtime::BacklogStatus;
@@ -12,7 +12,6 @@ use tokio::sync::oneshot::Sender;
 
 use super::expiry_votes::LeaseCommand;
 use super::pending_requests::{BarrierWaiter, HeldReply, ProposalWaiter};
-use super::snapshot::CHUNKS_VERSION;
 use super::{InitialMembers, KvStateMachine};
 
 /// The maximum number of reads waiting for a read index.
@@ -121,11 +120,7 @@ impl<L: LogProtocol> KvStateMachine<L> {
         }
         let leads = (self.leader == Some(self.me)).then_some(self.leader_term);
         let command = self.leases.tick(now, leads).or_else(|| {
-            // Older binaries treat a larger quota as the default.
-            let store = self.shared.store();
-            let limit =
-                if store.version() < CHUNKS_VERSION { Quota::BYTES_DEFAULT } else { u64::MAX };
-            let quota = Quota { bytes: self.quota.bytes.min(limit), ..self.quota };
+            let (store, quota) = (self.shared.store(), self.quota);
             (leads.is_some() && store.quota().bytes != quota.bytes).then_some(Command::Quota(quota))
         });
         let command = command.or_else(|| self.member_list_update().map(Command::Members));

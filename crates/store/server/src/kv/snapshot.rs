@@ -9,10 +9,7 @@ use quorate_runtime::{Application, SnapshotStream};
 use super::KvStateMachine;
 use super::expiry_votes::ExpiryVotes;
 
-/// The cluster version that introduced background checkpoints.
-pub(super) const CHECKPOINTS_VERSION: u16 = 2;
-/// The cluster version that introduced chunked snapshots, whose chunks have about `CHUNK_BYTES`.
-pub(super) const CHUNKS_VERSION: u16 = 3;
+/// The approximate size of a chunk of a snapshot, in bytes.
 pub(crate) const CHUNK_BYTES: usize = 256 << 10;
 /// Size of a snapshot's header: the last compacted log index and the number of applied slots. In a
 /// group with traitors the votes on leases follow, after their length in 8 bytes.

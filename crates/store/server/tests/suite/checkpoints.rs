@@ -105,10 +105,9 @@ impl SingleNodeCluster {
     }
 }
 
-/// Returns a member with background checkpoints whose first checkpoint is due.
+/// Returns a member whose first checkpoint is due.
 fn about_to_checkpoint(seed: u64) -> SingleNodeCluster {
     let mut member = SingleNodeCluster::start(&MemoryDisk::new(seed), 1);
-    member.propose(&Command::Version(3));
     while !member.node.is_saving() {
         assert!(member.put(), "the disk works");
     }
@@ -143,7 +142,7 @@ fn crash_during_a_checkpoint_loses_nothing() {
         disk.crash();
         let again = SingleNodeCluster::start(&disk, 2);
         let there = again.shared.store().len() as u64;
-        assert!(there + 1 >= answered, "operation {operation}: {there} of {answered} are there");
+        assert!(there >= answered, "operation {operation}: {there} of {answered} are there");
         if done {
             assert!(operation > 10, "it took {operation} operations only");
             return;
@@ -166,7 +165,7 @@ fn snapshot_is_written_once_the_log_outgrows_it() {
     let (disk, answered) = (member.disk.clone(), member.answered);
     drop(member);
     disk.crash();
-    assert!(SingleNodeCluster::start(&disk, 2).shared.store().len() as u64 + 1 >= answered);
+    assert!(SingleNodeCluster::start(&disk, 2).shared.store().len() as u64 >= answered);
 }
 
 impl SingleNodeCluster {
@@ -210,8 +209,6 @@ fn expensive_command_is_applied_in_log_order() {
 fn long_log_is_applied_over_many_commits_after_a_restart() {
     let disk = MemoryDisk::new(1);
     let mut member = SingleNodeCluster::start_with_min_growth(&disk, 1, usize::MAX);
-    member.propose(&Command::Version(3));
-    member.run_until_idle();
     member.put_small(0..40_000);
     member.run_until_idle();
     drop(member);

@@ -29,49 +29,6 @@ pub struct Hello {
     pub delivery: DeliveryGuarantee,
     /// The identity and length of the dialler's log.
     pub log: LogIdAndLength,
-    /// The cluster versions that the dialler's binary supports.
-    pub versions: ClusterVersionRange,
-}
-
-/// The inclusive range of cluster versions that a binary supports. A cluster version covers the
-/// formats of all messages and log entries.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct ClusterVersionRange {
-    /// The oldest cluster version that the binary supports.
-    pub oldest: u16,
-    /// The newest cluster version that the binary supports.
-    pub newest: u16,
-}
-
-impl Default for ClusterVersionRange {
-    /// Returns the range that holds only version 1.
-    fn default() -> Self {
-        Self { oldest: 1, newest: 1 }
-    }
-}
-
-impl ClusterVersionRange {
-    /// Returns whether the two ranges have a version in common.
-    fn overlaps(self, other: Self) -> bool {
-        self.oldest <= other.newest && other.oldest <= self.newest
-    }
-
-    fn number(self) -> u64 {
-        u64::from(self.oldest) << 16 | u64::from(self.newest)
-    }
-
-    fn of(number: u64) -> Self {
-        Self { oldest: (number >> 16) as u16, newest: number as u16 }
-    }
-}
-
-impl fmt::Display for ClusterVersionRange {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self { oldest, newest } if oldest == newest => write!(f, "version {oldest}"),
-            Self { oldest, newest } => write!(f, "versions {oldest} to {newest}"),
-        }
-    }
 }
 
 /// The identity and length of a process's log. Peers remember them to detect a replaced or
@@ -147,13 +104,6 @@ pub enum HandshakeRefusal {
         /// The id that the refused dialler claimed, which is not that of a peer in the group.
         from: u16,
     },
-    /// The two binaries support no common cluster version.
-    Versions {
-        /// The cluster versions that this process supports, none of which the peer does.
-        local: ClusterVersionRange,
-        /// The cluster versions that the peer supports, none of which this process does.
-        remote: ClusterVersionRange,
-    },
     /// The two ends run different protocols or parameters.
     Fingerprint {
         /// This process's hash of the protocol and its parameters, which differs from the peer's.
@@ -196,13 +146,9 @@ pub enum HandshakeRefusal {
 
 impl HandshakeRefusal {
     /// Returns whether this handshake refusal means that the dialler must stop, whatever other
-    /// peers answer: its log was replaced or rolled back, it was removed, or its binary is too old.
+    /// peers answer: its log was replaced or rolled back, or it was removed.
     pub fn is_final(self) -> bool {
-        match self {
-            Self::OtherLog { .. } | Self::OlderLog { .. } | Self::Removed { .. } => true,
-            Self::Versions { local, remote } => local.newest < remote.oldest,
-            _ => false,
-        }
+        matches!(self, Self::OtherLog { .. } | Self::OlderLog { .. } | Self::Removed { .. })
     }
 }
 
@@ -227,11 +173,6 @@ impl fmt::Display for HandshakeRefusal {
             Self::Unknown { from } => {
                 write!(f, "the group has no other process p{from}: give each a number of its own")
             }
-            Self::Versions { local, remote } => write!(
-                f,
-                "this program can take part in {local} of a group, and the other one in {remote}: \
-                 start the older of the two processes with a newer program"
-            ),
             Self::Fingerprint { local, remote } => write!(
                 f,
                 "this process has the configuration {local:016x} and the other {remote:016x}: give \
@@ -270,7 +211,7 @@ impl error::Error for HandshakeRefusal {}
 impl Hello {
     /// Encodes the payload of a `Hello` frame.
     pub fn payload(&self) -> Vec<u8> {
-        let mut out = Vec::with_capacity(49);
+        let mut out = Vec::with_capacity(45);
         out.extend(self.cluster.to_le_bytes());
         out.extend(self.fingerprint.to_le_bytes());
         out.extend(self.incarnation.to_le_bytes());
@@ -279,8 +220,6 @@ impl Hello {
         out.push(self.delivery.number());
         out.extend(self.log.log.to_le_bytes());
         out.extend(self.log.batches.to_le_bytes());
-        out.extend(self.versions.oldest.to_le_bytes());
-        out.extend(self.versions.newest.to_le_bytes());
         out
     }
 
@@ -299,10 +238,6 @@ impl Hello {
             delivery: DeliveryGuarantee::of(u8::from_le_bytes(fields.take()?))
                 .ok_or(FrameError::InvalidPayload { kind: FrameKind::Hello })?,
             log: LogIdAndLength { log: fields.number()?, batches: fields.number()? },
-            versions: ClusterVersionRange {
-                oldest: u16::from_le_bytes(fields.take()?),
-                newest: u16::from_le_bytes(fields.take()?),
-            },
         };
         fields.end()?;
         Ok(hello)
@@ -322,9 +257,6 @@ impl Hello {
         }
         if self.from >= n || self.from == own.from {
             return Err(HandshakeRefusal::Unknown { from: self.from });
-        }
-        if !self.versions.overlaps(own.versions) {
-            return Err(HandshakeRefusal::Versions { local: own.versions, remote: self.versions });
         }
         if self.fingerprint != own.fingerprint {
             return Err(HandshakeRefusal::Fingerprint {
@@ -353,7 +285,6 @@ impl HandshakeRefusal {
             Self::OtherLog { from } => (7, u64::from(from)),
             Self::OlderLog { had, .. } => (8, had),
             Self::Removed { from } => (9, u64::from(from)),
-            Self::Versions { local, .. } => (10, local.number()),
         };
         let mut out = vec![code];
         out.extend(u64::to_le_bytes(local));
@@ -380,7 +311,6 @@ impl HandshakeRefusal {
             7 => Self::OtherLog { from: own.from },
             8 => Self::OlderLog { from: own.from, has: own.log.batches, had: remote },
             9 => Self::Removed { from: own.from },
-            10 => Self::Versions { local: own.versions, remote: ClusterVersionRange::of(remote) },
             _ => return Err(FrameError::InvalidPayload { kind: FrameKind::Refused }),
         })
     }

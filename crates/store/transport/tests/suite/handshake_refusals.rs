@@ -4,9 +4,7 @@ use std::net::TcpListener;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_transport::protocol::handshake::{
-    ClusterVersionRange, HandshakeRefusal, LogIdAndLength,
-};
+use quorate_transport::protocol::handshake::{HandshakeRefusal, LogIdAndLength};
 use quorate_transport::{DeliveryGuarantee, DialOutcome, Error, HandshakeHooks, Settings};
 
 use crate::harness::{group, listeners, settings, start, until};
@@ -172,32 +170,4 @@ async fn replaced_or_rolled_back_log_is_refused_with_a_reason() {
                 .expect("they live"),
         );
     }
-}
-
-/// Handshake hooks that announce a fixed range of cluster versions.
-#[derive(Debug)]
-struct FixedVersions(ClusterVersionRange);
-
-impl HandshakeHooks for FixedVersions {
-    fn own_log(&self) -> LogIdAndLength {
-        LogIdAndLength::default()
-    }
-
-    fn check_peer_log(&self, _: u16, _: LogIdAndLength) -> Result<(), HandshakeRefusal> {
-        Ok(())
-    }
-
-    fn versions(&self) -> ClusterVersionRange {
-        self.0
-    }
-}
-
-#[tokio::test]
-async fn programs_that_have_no_version_in_common_are_told_which_is_older() {
-    let newer = |settings: &mut Settings| {
-        settings.hooks =
-            Some(Arc::new(FixedVersions(ClusterVersionRange { oldest: 2, newest: 3 })));
-    };
-    assert_mutual_refusal(newer, "versions 2 to 3").await;
-    assert_mutual_refusal(newer, "start the older of the two processes with a newer program").await;
 }

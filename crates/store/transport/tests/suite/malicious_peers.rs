@@ -7,7 +7,7 @@ use quorate_transport::protocol::frame::{
     self, FRAME_MAX, Frame, FrameDecoder, FrameKind, VERSION,
 };
 use quorate_transport::protocol::handshake::{
-    ClusterVersionRange, HandshakeRefusal, Hello, LogIdAndLength, read_number,
+    HandshakeRefusal, Hello, LogIdAndLength, read_number,
 };
 use quorate_transport::{DeliveryGuarantee, Settings, certs};
 use rustls::pki_types::pem::PemObject;
@@ -35,8 +35,7 @@ fn victim(change: impl Fn(&mut Settings)) -> (TestEndpoint, String) {
 /// Builds the impersonated peer's `Hello`.
 fn hello(incarnation: u64) -> Hello {
     let (delivery, log) = (DeliveryGuarantee::Reliable, LogIdAndLength::default());
-    let versions = ClusterVersionRange::default();
-    Hello { cluster: 7, fingerprint: 11, incarnation, from: 1, to: 0, delivery, log, versions }
+    Hello { cluster: 7, fingerprint: 11, incarnation, from: 1, to: 0, delivery, log }
 }
 
 fn framed(kind: FrameKind, payload: &[u8]) -> Vec<u8> {

@@ -6,7 +6,7 @@ use quorate_transport::protocol::frame::{
     self, FRAME_MAX, Frame, FrameDecoder, FrameError, FrameKind, HEADER_BYTES, VERSION,
 };
 use quorate_transport::protocol::handshake::{
-    ClusterVersionRange, HandshakeRefusal, Hello, LogIdAndLength, read_number,
+    HandshakeRefusal, Hello, LogIdAndLength, read_number,
 };
 use rand_core::{Rng, SeedableRng};
 use rand_pcg::Pcg64;
@@ -243,10 +243,6 @@ pub(crate) fn hellos(seed: u64, counts: &mut FuzzCoverageCounts) {
         to: draw(1 << 16) as u16,
         delivery: [DeliveryGuarantee::Lossy, DeliveryGuarantee::Reliable][draw(2) as usize],
         log: LogIdAndLength { log: draw(u64::MAX), batches: draw(u64::MAX) },
-        versions: ClusterVersionRange {
-            oldest: draw(1 << 16) as u16,
-            newest: draw(1 << 16) as u16,
-        },
     };
     let payload = hello.payload();
     assert_eq!(Hello::read(Frame { kind: FrameKind::Hello, payload: &payload }), Ok(hello));

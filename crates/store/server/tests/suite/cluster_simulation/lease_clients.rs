@@ -21,10 +21,6 @@ const POLL_TICKS: u64 = 50 * MS;
 /// The time for which a lease client waits for a reply, in simulator ticks.
 const TIMEOUT_TICKS: u64 = 400 * MS;
 
-/// The cluster version to which some runs upgrade; it enables background checkpoints and chunked
-/// snapshots.
-const VERSION: u16 = 3;
-
 /// The reply that a lease client is waiting for.
 enum AwaitedLeaseReply {
     Grant(Receiver<Result<ProposalOutcome, Unavailable>>),
@@ -53,7 +49,6 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
         let clock = self.now + u64::from(p.0) * 7_000 * MS;
         self.post(p, MemberInput::Request(KvRequest::Tick(Duration::from_micros(clock))));
         self.poll_lease_reply(p)?;
-        self.raise_version(p);
         let abandons = self.random_below(12) == 0;
         let now = self.now;
         let tenant = &mut self.lease_clients[p.index()];
@@ -81,15 +76,6 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
         tenant.awaiting = Some((awaiting, now));
         self.post(p, MemberInput::Request(request));
         Ok(())
-    }
-
-    /// Has member `p` propose an upgrade of the cluster version, in runs with an even seed.
-    fn raise_version(&mut self, p: Process) {
-        let version = self.members[p.index()].shared.store().version();
-        if self.seed.is_multiple_of(2) && version < VERSION {
-            let raise = Command::Version(VERSION).encode();
-            self.post(p, MemberInput::Request(KvRequest::Propose(raise, channel().0)));
-        }
     }
 
     /// Handles the reply to the lease client of `p`, if it has arrived.

@@ -172,11 +172,10 @@ impl<L: SimulatedProtocol> Application<L> for MonitoredStore<L> {
         self.inner.flush();
     }
 
-    /// Returns the snapshot chunk size: one byte on even-numbered members if chunking is enabled,
-    /// so that even tiny snapshots are chunked.
+    /// Returns the snapshot chunk size: one byte on even-numbered members, so that even tiny
+    /// snapshots are chunked.
     fn chunk_bytes(&self) -> usize {
-        let chunked = self.inner.chunk_bytes() < usize::MAX && self.me.0.is_multiple_of(2);
-        if chunked { 1 } else { self.inner.chunk_bytes() }
+        if self.me.0.is_multiple_of(2) { 1 } else { self.inner.chunk_bytes() }
     }
 
     fn load_chunk(&mut self, from: Process, chunk: &[u8]) -> bool {
@@ -219,8 +218,8 @@ impl<L: SimulatedProtocol> Application<L> for MonitoredStore<L> {
         self.inner.take_snapshot()
     }
 
-    fn replaces_log(&self, is_due: bool) -> bool {
-        self.inner.replaces_log(is_due)
+    fn replaces_log(&self) -> bool {
+        self.inner.replaces_log()
     }
 
     fn needs_snapshot(&self, message: &L::Message) -> bool {
