@@ -5,15 +5,14 @@
     cargo build --release -p quorate-etcd-api --examples
     benches/etcd/beside.py [--seconds S] [--repeats R] [--clients 1,16,64,256] [--connections own,4]
                          [--ops put,get,get-serializable,watch,watch-stream,put-watched,keep-alive]
-                         [--systems etcd,quorate,alone,simplex,simplex=silent] [--h2load]
+                         [--systems etcd,quorate,simplex,simplex=silent] [--h2load]
                          [--keys N] [--value-bytes B] [--puts N] [--folder DIR] [--json FILE]
                          [--target DIR] [--set KEY=VALUE ...]
 
 Needs etcd (Debian: etcd-server). The systems take turns, each running all rows alone on fresh data,
 so that background load affects all of them. Figures are medians over the repeats. Each group has
 three processes on this machine, a heartbeat interval of 100 ms and an election timeout of 1 s, and
-syncs before it replies. `alone` is a single gRPC server without replication or a disk, which
-measures the cost of the interface. `simplex` has four members and a gateway, which serves all
+syncs before it replies. `simplex` has four members and a gateway, which serves all
 clients; in `simplex=HOW` one member lies, as with `up --traitor p2=HOW`. Data goes into a
 temporary directory in DIR, so put DIR on the disk to be measured. The script removes that directory
 and stops all processes that it starts. --set passes a protocol parameter to `quorate up`.
@@ -55,11 +54,6 @@ def quorate(folder, args):
     return groups.quorate(folder / "group", args.target / "quorate-store", options=options)
 
 
-def alone(folder, args):
-    address = f"127.0.0.1:{groups.ports(1)[0]}"
-    return Group(folder, [[args.target / "examples" / "single_member", address]], [f"http://{address}"])
-
-
 def simplex(traitor):
     return lambda folder, args: groups.quorate(folder / "group", args.target / "quorate-store",
                                                protocol="simplex", traitor=traitor)
@@ -67,7 +61,7 @@ def simplex(traitor):
 
 TRAITORS = ("worst silent two-proposals conflicting-votes censor replay forge false-snapshots "
             "false-answers garbage flood").split()
-SYSTEMS = {"etcd": etcd, "quorate": quorate, "alone": alone, "simplex": simplex(None),
+SYSTEMS = {"etcd": etcd, "quorate": quorate, "simplex": simplex(None),
            **{f"simplex={traitor}": simplex(traitor) for traitor in TRAITORS}}
 
 
@@ -196,7 +190,7 @@ def measure(args, found):
                             rate, p99 = seen["operations_per_second"], seen["p99_ms"]
                             what = f"{system} {op} {clients} {connections}"
                             print(f"{what}: {rate:.0f}/s, p99 {p99:.1f} ms", file=sys.stderr)
-            if system != "alone" and args.puts:
+            if args.puts:
                 (folder / "memory").mkdir()
                 with SYSTEMS[system](folder / "memory", args) as group:
                     filled(args, group)
@@ -253,7 +247,7 @@ def machine(args):
     if "etcd" in args.systems:
         said = subprocess.run(["etcd", "--version"], capture_output=True, text=True).stdout
         versions["etcd"] = said.splitlines()[0]
-    if set(args.systems) - {"etcd", "alone"}:
+    if set(args.systems) - {"etcd"}:
         command = [args.target / "quorate-store", "--version"]
         said = subprocess.run(command, capture_output=True, text=True)
         versions["quorate"] = said.stdout.strip()
@@ -289,13 +283,12 @@ def main():
     if unknown := set(args.systems) - set(SYSTEMS):
         parser.error(f"no such system: {', '.join(unknown)}; there are {', '.join(SYSTEMS)}")
     needed = [args.target / "examples" / "load"]
-    needed += [args.target / "quorate-store"] if set(args.systems) - {"etcd", "alone"} else []
-    needed += [args.target / "examples" / "single_member"] if "alone" in args.systems else []
+    needed += [args.target / "quorate-store"] if set(args.systems) - {"etcd"} else []
     if absent := [str(one) for one in needed if not one.exists()]:
         parser.error(f"{', '.join(absent)} not there: build as the first lines of this file say")
     if "etcd" in args.systems and not shutil.which("etcd"):
         parser.error("etcd is not there: install it (Debian: etcd-server), or leave it out "
-                     "with --systems quorate,alone")
+                     "with --systems quorate")
     about = machine(args)
     for name, said in about.items():
         print(f"{name}: {said}")

@@ -3,7 +3,7 @@
 //! leases, locks, elections, auth, membership and maintenance.
 //!
 //! Implement [`Replica`] and call [`serve`]. Responses, error codes and error texts match etcd
-//! 3.5.30. `examples/single_member.rs` is a complete single-member server.
+//! 3.5.30. `tests/suite/local.rs` has a complete replica of one member.
 //!
 //! ```
 //! use std::sync::Arc;

@@ -24,8 +24,8 @@ async fn start_both() -> (TestServer, ComparedServerClient, EtcdProcess, Compare
 #[ignore = "needs etcd"]
 async fn random_requests_are_answered_as_etcd_answers_them() {
     let (running, mut ours, _etcd, mut theirs) = start_both().await;
-    let requests = std::env::var("QUORATE_REQUESTS").ok().and_then(|text| text.parse().ok());
-    let count = differential::compare(&mut ours, &mut theirs, 1, requests.unwrap_or(3000)).await;
+    let requests = if std::env::var_os("QUORATE_LONG").is_some() { 100_000 } else { 3_000 };
+    let count = differential::compare(&mut ours, &mut theirs, 1, requests).await;
     let count = count.unwrap_or_else(|difference| panic!("{difference}"));
     assert!(count.refused > 300 && count.hashes > 30 && count.events > 500, "{count:?}");
     drop(ours);

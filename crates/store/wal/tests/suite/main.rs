@@ -9,44 +9,47 @@ use quorate_wal::{Error, LockedDirectory, SECTOR_BYTES, Settings, Wal, durable_f
 
 use fault_injection::FaultCounts;
 
-const SEEDS: u64 = 3_000;
+/// Returns the number of random runs of each test.
+fn seeds() -> u64 {
+    if std::env::var_os("QUORATE_LONG").is_some() { 100_000 } else { 1_000 }
+}
 
 #[test]
 fn committed_records_survive_every_crash() {
     let mut tally = FaultCounts::default();
-    for seed in 0..SEEDS {
-        fault_injection::crashes(seed, 5, &mut tally);
+    for seed in 0..seeds() {
+        fault_injection::crashes(seed, 8, &mut tally);
     }
-    assert!(tally.crashes > 5 * SEEDS && tally.torn > SEEDS / 4, "{tally:?}");
-    assert!(tally.batches > 10 * SEEDS && tally.resets > 2 * SEEDS, "{tally:?}");
-    assert!(tally.checkpoints > SEEDS / 5, "{tally:?}");
+    assert!(tally.crashes > 8 * seeds() && tally.torn > seeds() / 4, "{tally:?}");
+    assert!(tally.batches > 10 * seeds() && tally.resets > 2 * seeds(), "{tally:?}");
+    assert!(tally.checkpoints > seeds() / 5, "{tally:?}");
 }
 
 #[test]
 fn a_flipped_bit_is_found() {
     let mut tally = FaultCounts::default();
-    for seed in 0..SEEDS {
+    for seed in 0..seeds() {
         fault_injection::bit_flips(seed, &mut tally);
     }
-    assert!(tally.damaged > SEEDS / 2, "{tally:?}");
+    assert!(tally.damaged > seeds() / 2, "{tally:?}");
 }
 
 #[test]
 fn lost_or_misdirected_write_is_detected() {
     let mut tally = FaultCounts::default();
-    for seed in 0..SEEDS {
+    for seed in 0..seeds() {
         fault_injection::lost_writes(seed, &mut tally);
     }
-    assert!(tally.damaged > SEEDS / 50, "{tally:?}");
+    assert!(tally.damaged > seeds() / 50, "{tally:?}");
 }
 
 #[test]
 fn io_error_poisons_the_log_until_reopened() {
     let mut tally = FaultCounts::default();
-    for seed in 0..SEEDS {
+    for seed in 0..seeds() {
         fault_injection::io_errors(seed, &mut tally);
     }
-    assert!(tally.batches > SEEDS, "{tally:?}");
+    assert!(tally.batches > seeds(), "{tally:?}");
 }
 
 /// Losing one chunk of a snapshot that is written in chunks must not be taken for a torn write.
@@ -142,7 +145,7 @@ fn invalid_segment_is_reported_as_corruption() {
 /// written.
 #[test]
 fn arbitrary_corruption_never_invents_records() {
-    for seed in 0..SEEDS {
+    for seed in 0..seeds() {
         fault_injection::arbitrary_corruption(seed);
     }
 }
