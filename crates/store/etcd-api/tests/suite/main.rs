@@ -10,6 +10,12 @@ mod differential_edge_cases;
 mod etcd;
 mod etcdctl;
 mod fuzz;
+#[allow(dead_code, unreachable_pub)]
+#[path = "../../../../../fuzz/src/corpus.rs"]
+mod fuzz_corpus;
+#[allow(dead_code, unreachable_pub)]
+#[path = "../../../../../fuzz/src/service.rs"]
+mod fuzz_service;
 mod grpc_reflection_client;
 mod historical_watches;
 mod http;

@@ -5,8 +5,9 @@ use quorate_mvcc::{
     KeyRange, PermissionType, Put, Range, SecretHash, Store, Txn, TxnOperation,
 };
 
-use crate::decoder_fuzzing::{self, CorruptionCounts};
+use crate::fuzz_corpus::neighbours;
 use crate::request_generator::RequestGenerator;
+use crate::{fuzz_store, random_stores};
 
 fn secret(text: &str) -> SecretHash {
     SecretHash(text.into())
@@ -197,21 +198,22 @@ fn a_range_is_allowed_if_its_keys_are() {
 /// encoding of another state.
 #[test]
 fn auth_state_round_trips_and_detects_corruption() {
-    let (mut commands, mut snapshots, mut enabled) =
-        (CorruptionCounts::default(), CorruptionCounts::default(), 0);
+    let (mut commands, mut snapshots, mut enabled) = (0, 0, 0);
     for seed in 0..150 {
         let mut generator = RequestGenerator::new(seed);
         (generator.leases, generator.users) = (seed % 2 == 0, true);
-        let mut store = decoder_fuzzing::random_store(&mut generator, 120);
+        let store = random_stores::random_store(&mut generator, 120);
         enabled += u32::from(store.users().is_enabled());
         assert_eq!(Store::load(&store.save()).as_ref(), Ok(&store), "seed {seed}");
-        for _ in 0..20 {
-            commands += decoder_fuzzing::fuzz_command(&mut generator, &mut store);
+        for command in neighbours(&generator.command().encode(), 3) {
+            commands += fuzz_store::run(&[&[], &command]);
         }
-        snapshots += decoder_fuzzing::fuzz_snapshot(&mut generator, 60);
+        for snapshot in neighbours(&store.save(), 150) {
+            snapshots += fuzz_store::run(&[&snapshot]);
+        }
     }
     assert!(enabled > 20, "{enabled} stores with users switched on are too few");
-    assert!(commands.read > 100 && snapshots.read > 20, "{commands:?} {snapshots:?}");
+    assert!(commands > 100 && snapshots > 20, "{commands:?} {snapshots:?}");
 }
 
 /// The hashes of passwords and tokens must not appear in `Debug` output.

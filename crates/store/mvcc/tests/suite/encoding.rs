@@ -5,8 +5,9 @@ use quorate_mvcc::{
     TxnOperation,
 };
 
-use crate::decoder_fuzzing::{self, CorruptionCounts};
+use crate::fuzz_corpus::neighbours;
 use crate::request_generator::RequestGenerator;
+use crate::{fuzz_store, random_stores};
 
 #[test]
 fn decoded_command_equals_direct_request() {
@@ -29,7 +30,7 @@ fn decoded_command_equals_direct_request() {
         generator.revision = one.revision();
         generator.compacted = one.compacted().unwrap_or(0);
     }
-    decoder_fuzzing::assert_equivalent(&one, &other);
+    random_stores::assert_equivalent(&one, &other);
 }
 
 /// Pins the binary encoding of commands to fixed bytes, so that later versions can read existing
@@ -94,8 +95,11 @@ fn oversized_length_prefix_is_rejected() {
 #[test]
 fn every_truncated_command_is_rejected() {
     let mut generator = RequestGenerator::new(2);
-    for _ in 0..300 {
-        let bytes = generator.command().encode();
+    for number in 0..300 {
+        (generator.leases, generator.users) = (number % 2 == 1, number % 3 == 1);
+        let command = generator.command();
+        let bytes = command.encode();
+        assert_eq!(Command::decode(&bytes), Ok(command));
         for cut in 0..bytes.len() {
             assert_eq!(Command::decode(&bytes[..cut]), Err(CorruptData::Truncated));
         }
@@ -107,20 +111,20 @@ fn loaded_snapshot_behaves_like_the_original() {
     for seed in 0..30 {
         let mut generator = RequestGenerator::new(seed);
         generator.leases = seed % 2 == 1;
-        let mut store = decoder_fuzzing::random_store(&mut generator, 100);
+        let mut store = random_stores::random_store(&mut generator, 100);
         let mut loaded = Store::load(&store.save()).expect("it was saved");
-        decoder_fuzzing::assert_equivalent(&store, &loaded);
+        random_stores::assert_equivalent(&store, &loaded);
         for _ in 0..50 {
             let request = generator.random_request();
             let (one, other) = (&mut store, &mut loaded);
             assert_eq!(
-                decoder_fuzzing::execute(one, &request),
-                decoder_fuzzing::execute(other, &request)
+                random_stores::execute(one, &request),
+                random_stores::execute(other, &request)
             );
         }
-        decoder_fuzzing::assert_equivalent(&store, &loaded);
+        random_stores::assert_equivalent(&store, &loaded);
     }
-    decoder_fuzzing::assert_equivalent(
+    random_stores::assert_equivalent(
         &Store::default(),
         &Store::load(&Store::default().save()).expect("saved"),
     );
@@ -131,7 +135,7 @@ fn every_bit_flip_and_truncation_of_a_snapshot_is_rejected() {
     for seed in 0..4 {
         let mut generator = RequestGenerator::new(seed);
         generator.leases = seed % 2 == 1;
-        let bytes = decoder_fuzzing::random_store(&mut generator, 60).save();
+        let bytes = random_stores::random_store(&mut generator, 60).save();
         assert!(bytes.len() > 100);
         for at in 0..bytes.len() * 8 {
             let mut flipped = bytes.clone();
@@ -145,22 +149,22 @@ fn every_bit_flip_and_truncation_of_a_snapshot_is_rejected() {
     }
 }
 
+/// Replays seeds of the fuzz target `store`, and the inputs near them.
 #[test]
 fn corrupted_input_is_rejected_or_canonical() {
-    let (mut commands, mut snapshots) = (CorruptionCounts::default(), CorruptionCounts::default());
-    for seed in 0..400 {
-        let mut generator = RequestGenerator::new(seed);
-        generator.leases = seed % 2 == 1;
-        let mut store = decoder_fuzzing::random_store(&mut generator, 10);
-        for _ in 0..25 {
-            commands += decoder_fuzzing::fuzz_command(&mut generator, &mut store);
+    let (mut commands, mut snapshots) = ([0; 2], [0; 2]);
+    for seed in [18, 20, 30].map(fuzz_store::seed) {
+        let parts: Vec<&[u8]> = seed.iter().map(Vec::as_slice).collect();
+        assert_eq!(fuzz_store::run(&parts), parts.len());
+        for snapshot in neighbours(parts[0], 1) {
+            snapshots[fuzz_store::run(&[&snapshot])] += 1;
         }
-        snapshots += decoder_fuzzing::fuzz_snapshot(&mut generator, 30);
+        for command in parts[1..].iter().flat_map(|command| neighbours(command, 2)) {
+            commands[fuzz_store::run(&[&[], &command])] += 1;
+        }
     }
     // Both outcomes must occur often enough for the test to be meaningful.
-    for tally in [commands, snapshots] {
-        assert!(tally.read > 50 && tally.changed > 2 * tally.read, "{tally:?}");
-    }
+    assert!([commands, snapshots].concat().iter().all(|count| *count > 50));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use quorate_mvcc::{Command, Delete, Event, KeyRange, LONG_WORK, Put, Range, Store, WatchFilter};
 
-use crate::decoder_fuzzing::{assert_equivalent, execute};
+use crate::random_stores::{assert_equivalent, execute};
 use crate::request_generator::RequestGenerator;
 
 fn put(store: &mut Store, key: usize, lease: i64) {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_mvcc::{Command, CommandResult, Error, KeyRange, Put, Range, Store, TTL_MAX};
 
-use crate::decoder_fuzzing;
+use crate::random_stores;
 use crate::request_generator::RequestGenerator;
 
 fn put(key: &[u8], lease: i64) -> Command {
@@ -92,7 +92,7 @@ fn lease_key_sets_match_the_keys_lease_ids() {
     for seed in 0..100 {
         let mut generator = RequestGenerator::new(seed);
         generator.leases = true;
-        let store = decoder_fuzzing::random_store(&mut generator, 80);
+        let store = random_stores::random_store(&mut generator, 80);
         let all = store.range(&Range { key_range: KeyRange::all(), ..Range::default() });
         let mut named = BTreeMap::<i64, BTreeSet<_>>::new();
         for one in all.expect("it can be read").found {

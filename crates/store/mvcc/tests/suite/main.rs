@@ -2,12 +2,18 @@
 //! revision in full.
 
 mod auth;
-mod decoder_fuzzing;
 mod encoding;
+#[allow(dead_code, unreachable_pub)]
+#[path = "../../../../../fuzz/src/corpus.rs"]
+mod fuzz_corpus;
+#[allow(dead_code, unreachable_pub)]
+#[path = "../../../../../fuzz/src/store.rs"]
+mod fuzz_store;
 mod garbage_collection;
 mod leases;
 mod members;
 mod quota;
+mod random_stores;
 mod recorded_requests;
 mod recorded_responses;
 mod reference_model;

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 
 use quorate_mvcc::{KeyRange, Put, Range, Store, ValueSpillArchive, WatchFilter};
 
-use crate::decoder_fuzzing::execute;
+use crate::random_stores::execute;
 use crate::request_generator::RequestGenerator;
 
 /// An in-memory stand-in for the storage to which the store spills old values. If `full_every` is

@@ -6,7 +6,7 @@ use quorate_mvcc::{
     Bytes, Delete, Error, Event, KeyRange, KeyValue, Put, Range, Store, WatchFilter,
 };
 
-use crate::decoder_fuzzing;
+use crate::random_stores;
 use crate::request_generator::RequestGenerator;
 
 /// Returns the key-value pairs in `key_range` at `revision`.
@@ -38,7 +38,7 @@ fn events_are_the_differences_between_revisions() {
     for seed in 0..60 {
         let mut generator = RequestGenerator::new(seed);
         generator.leases = seed % 2 == 0;
-        let store = decoder_fuzzing::random_store(&mut generator, 60);
+        let store = random_stores::random_store(&mut generator, 60);
         let from = store.compacted().unwrap_or(0).max(0) + 1;
         for key_range in [KeyRange::all(), KeyRange::one(b"a"), KeyRange::from(b"aa", b"c")] {
             let filter = WatchFilter { key_range, previous: true, ..WatchFilter::default() };

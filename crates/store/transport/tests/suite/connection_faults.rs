@@ -11,10 +11,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::certs;
+use crate::harness::random_source;
 use crate::harness::{
     TestEndpoint, group, listeners, message, number, send, settings, start, until, within_timeout,
 };
-use crate::stream_fuzzing::random_source;
 
 const MESSAGES: u64 = 10_000;
 /// The upper limit on the number of bytes that one direction of a connection carries before the

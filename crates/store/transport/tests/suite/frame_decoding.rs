@@ -1,40 +1,71 @@
 //! Tests of frame decoding and message reassembly, without sockets.
 
-use quorate_transport::protocol::fragmentation::{MessageReassembler, put_fragment};
+use quorate_transport::protocol::fragmentation::{FRAGMENT_MAX, MessageReassembler, put_fragment};
 use quorate_transport::protocol::frame::{
     self, FRAME_MAX, Frame, FrameDecoder, FrameError, FrameKind, HEADER_BYTES,
 };
 
-use crate::stream_fuzzing::{self, FuzzCoverageCounts};
-
-const SEEDS: u64 = 1_500;
+use crate::fuzz_corpus::neighbours;
+use crate::fuzz_wire;
 
 #[test]
 fn decoding_is_independent_of_chunking() {
-    let mut tally = FuzzCoverageCounts::default();
-    for seed in 0..SEEDS {
-        stream_fuzzing::chunked(seed, &mut tally);
+    let bytes = fuzz_wire::seed(0).concat();
+    let whole = fuzz_wire::run(&[&bytes]);
+    assert_eq!((whole.0.len(), &whole.1), (5, &None));
+    for size in 1..bytes.len() {
+        assert_eq!(fuzz_wire::run(&bytes.chunks(size).collect::<Vec<_>>()), whole, "{size}");
     }
-    assert!(tally.messages > 4 * SEEDS && tally.frames > tally.messages, "{tally:?}");
-    assert!(tally.fragmented > SEEDS / 500, "{tally:?}");
 }
 
 #[test]
-fn corrupted_stream_never_yields_an_unwritten_frame() {
-    let mut tally = FuzzCoverageCounts::default();
-    for seed in 0..SEEDS {
-        stream_fuzzing::mutated(seed, &mut tally);
+fn long_message_is_reassembled_in_bounded_memory() {
+    let message: Vec<u8> = (0..5 * FRAGMENT_MAX / 2).map(|at| (at % 251) as u8).collect();
+    let (mut bytes, mut left) = (Vec::new(), Some(&message[..]));
+    while let Some(rest) = left {
+        left = put_fragment(&mut bytes, 1, rest);
     }
-    assert!(tally.refused > SEEDS / 2 && tally.refused < SEEDS, "{tally:?}");
+    let mut decoder = FrameDecoder::new(FRAME_MAX);
+    let (mut assembler, mut found, mut fed) = (MessageReassembler::new(4 << 20), Vec::new(), 0);
+    for piece in bytes.chunks(9_999) {
+        decoder.read_buffer().extend(piece);
+        fed += piece.len();
+        while let Some(frame) = decoder.frame().expect("it is whole") {
+            found.extend(assembler.take(frame).expect("it is in order"));
+        }
+        // The decoder holds one frame and one read. A vector may have twice the room it needs.
+        assert!(decoder.allocated() <= 2 * (FRAME_MAX + (1 << 16)));
+        assert!(assembler.allocated() <= 2 * fed);
+    }
+    assert!(found == [(1, message.into())]);
 }
 
+/// Replays the inputs near the seeds of the fuzz target `wire`.
 #[test]
-fn hellos_are_read_as_they_were_written_or_refused() {
-    let mut tally = FuzzCoverageCounts::default();
-    for seed in 0..10 * SEEDS {
-        stream_fuzzing::hellos(seed, &mut tally);
+fn corrupted_stream_yields_exactly_the_frames_before_the_damage() {
+    for bytes in (0..5).map(|from| fuzz_wire::seed(from).concat()) {
+        for damaged in neighbours(&bytes, 1) {
+            let intact = bytes.iter().zip(&damaged).take_while(|(one, other)| one == other).count();
+            assert_eq!(fuzz_wire::run(&[&damaged]).0, fuzz_wire::run(&[&bytes[..intact]]).0);
+        }
     }
-    assert!(tally.hellos > SEEDS && tally.hellos < 10 * SEEDS, "{tally:?}");
+}
+
+/// The damage is behind valid checksums, as a hostile peer would send it.
+#[test]
+fn forged_frames_are_read_as_they_were_written_or_refused() {
+    for bytes in (0..5).map(|from| fuzz_wire::seed(from).concat()) {
+        for (kind, payload) in fuzz_wire::run(&[&bytes]).0 {
+            for payload in neighbours(&payload, 1) {
+                fuzz_wire::check_frame(Frame { kind, payload: &payload });
+                fuzz_wire::check_frame(Frame { kind: FrameKind::Last, payload: &payload });
+            }
+        }
+        for header in neighbours(&bytes[..HEADER_BYTES - 4], 1) {
+            let checksum = crc32c::crc32c(&header).to_le_bytes();
+            fuzz_wire::run(&[&header, &checksum, &bytes[HEADER_BYTES..]]);
+        }
+    }
 }
 
 fn decode(bytes: &[u8], max: usize) -> Result<usize, FrameError> {

@@ -8,6 +8,8 @@ use bytes::Bytes;
 use quorate_transport::{
     DeliveryGuarantee, Error, PeerLinks, PeerSecurity, ReceivedMessage, Settings,
 };
+use rand_core::{Rng, SeedableRng};
+use rand_pcg::Pcg64;
 use tokio::sync::mpsc::{self, Receiver};
 
 /// The timeout of each wait, over a hundred times longer than any should take.
@@ -105,4 +107,10 @@ pub(crate) async fn send(links: &PeerLinks, to: u16, bytes: Bytes) {
         assert!(matches!(error, Error::Full { .. }), "{error}");
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
+}
+
+/// Returns a seeded generator of random numbers below a given bound.
+pub(crate) fn random_source(seed: u64) -> impl FnMut(u64) -> u64 {
+    let mut rng = Pcg64::seed_from_u64(seed);
+    move |count| rng.next_u64() % count.max(1)
 }

@@ -16,10 +16,10 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::certs as made;
+use crate::harness::random_source;
 use crate::harness::{
     TestEndpoint, listeners, message, number, settings, start, until, within_timeout,
 };
-use crate::stream_fuzzing::random_source;
 
 /// Starts a process whose peer the test impersonates, and returns it with its address.
 fn victim(change: impl Fn(&mut Settings)) -> (TestEndpoint, String) {
