@@ -4,11 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::cluster_end_to_end::{TestCluster, etcdctl};
-use crate::program::{ProgramOutput, run_args};
-
-fn run(line: &[&str]) -> ProgramOutput {
-    run_args(line)
-}
+use crate::program::run_args as run;
 
 /// A cluster restored from a backup has the backup's keys. A client that saw the revision of a
 /// write made after the backup gets a compaction error from it.

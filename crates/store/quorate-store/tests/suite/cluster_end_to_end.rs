@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::program::{quorate, run_args};
+use crate::program::run_args;
 
 /// The deadline for any wait. It is reached only if something is broken.
 pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -288,26 +288,6 @@ fn garbage_on_a_socket_is_harmless() {
         let _ = noise.write_all(b"GET / HTTP/9.9\r\n\r\n");
     }
     group.wait_for_convergence();
-}
-
-#[test]
-fn invalid_options_are_usage_errors() {
-    for (line, message) in [
-        ("up nonsense", "nonsense"),
-        ("up raft --nodes 0", "between 1 and 64"),
-        ("up raft --traitor p1", "--traitor"),
-        ("up raft --set nonsense=1", "nonsense"),
-        ("up raft --set snapshot", "KEY=VALUE"),
-        ("up raft --set witness=p2", "not for a store"),
-        ("serve --config /nowhere/at/all.toml", "cannot be read"),
-        ("status /nowhere", "cannot be read"),
-        ("certs /tmp --nodes 0", "between 1 and 64"),
-        ("certs /tmp --cluster xyz", "hexadecimal"),
-    ] {
-        let output = quorate(line);
-        assert_eq!(output.code, 2, "{line}: {}", output.err);
-        assert!(output.err.contains(message), "{line}: {}", output.err);
-    }
 }
 
 #[test]

@@ -5,8 +5,6 @@ mod backups;
 mod cluster_end_to_end;
 mod members;
 mod open_file_limit;
-#[allow(dead_code)]
-#[path = "../../../../quorate/tests/suite/program.rs"]
 mod program;
 mod traitors;
 
@@ -14,5 +12,16 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-store");
 
 #[test]
 fn the_short_help_of_every_command_fits_one_screen() {
-    program::commands().iter().for_each(|command| program::check_help(command));
+    let names = quorate_cli::executables::STORE.commands.iter().map(|(name, _)| *name);
+    for command in names.chain(["completions", "man"]) {
+        let short = program::run_args(&[command, "-h"]).out;
+        assert!(short.lines().count() <= 45 && short.contains("Examples:"), "{short}");
+        assert!(program::run_args(&[command, "--help"]).out.contains("Exit codes:"), "{command}");
+    }
+}
+
+#[test]
+fn transcripts() {
+    let cases = trycmd::TestCases::new();
+    cases.register_bin("quorate-store", std::path::Path::new(PROGRAM)).case("tests/*.trycmd");
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use crate::cluster_end_to_end::{TEST_TIMEOUT, TestCluster, etcdctl};
-use crate::program::{assert_rejected, run_args};
+use crate::program::run_args;
 
 fn text(path: &Path) -> String {
     path.display().to_string()
@@ -61,21 +61,4 @@ fn the_store_works_beside_the_worst_traitor_and_names_it() {
     std::fs::remove_file(&public).expect("it exists");
     let status = run_args(&["status", &at]);
     assert!(status.code == 2 && status.err.contains("public.toml"), "{status:#?}");
-}
-
-#[test]
-fn traitors_and_gateways_that_cannot_be_are_refused() {
-    for (line, advice) in [
-        ("up raft --traitor p1", "need simplex"),
-        ("up simplex --traitor p4", "p0 to p3"),
-        ("up simplex --traitor p1,p1=silent", "once at most"),
-        ("up simplex --traitor p1=mean", "it can be worst, silent"),
-        ("up simplex --gateways 0", "a gateway at least"),
-        ("up simplex --nodes 3 -f 1", "f is 0"),
-        ("up simplex --set each=2", "only the parameter snapshot"),
-    ] {
-        let result = run_args(&line.split(' ').collect::<Vec<_>>());
-        assert_rejected(&result, 2, line);
-        assert!(result.err.contains(advice), "{line}: {result:#?}");
-    }
 }
