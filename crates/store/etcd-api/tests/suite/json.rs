@@ -12,10 +12,10 @@ use crate::local::{InjectedReplicaFaults, TestServer};
 
 /// The status and JSON body of an HTTP response.
 #[derive(PartialEq, Debug)]
-struct HttpResponse {
-    status: u16,
+pub(crate) struct HttpResponse {
+    pub(crate) status: u16,
     /// The JSON body of the HTTP response, without the fields that identify the server.
-    json: Json,
+    pub(crate) json: Json,
 }
 
 /// Sends a POST request and returns the connection, from which to read the response.
@@ -58,7 +58,7 @@ fn dechunk(mut chunks: &str) -> String {
     whole
 }
 
-async fn post(url: &str, path: &str, body: &str) -> HttpResponse {
+pub(crate) async fn post(url: &str, path: &str, body: &str) -> HttpResponse {
     let mut response = String::new();
     let mut stream = send(url, path, body).await;
     stream.read_to_string(&mut response).await.expect("it answers");

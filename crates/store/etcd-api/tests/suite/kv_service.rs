@@ -160,31 +160,6 @@ async fn invalid_sort_order_is_rejected() {
     running.stop().await;
 }
 
-/// Returns a put nested in `depth` transactions.
-fn nested(depth: usize) -> TxnRequest {
-    let inner = request_op::Request::RequestPut(put("deep", "1"));
-    (0..depth).fold(TxnRequest::default(), |txn, at| {
-        let request = if at == 0 { inner.clone() } else { request_op::Request::RequestTxn(txn) };
-        let success = vec![RequestOp { request: Some(request) }];
-        TxnRequest { success, ..TxnRequest::default() }
-    })
-}
-
-#[tokio::test]
-async fn txn_nesting_is_limited() {
-    let (running, mut client) = started(InjectedReplicaFaults::default()).await;
-    let done = client.txn(nested(49)).await.expect("it is done").into_inner();
-    assert_eq!(done.header, header(2));
-    for depth in [51, 5000] {
-        let (code, text) = error_of(client.txn(nested(depth)).await);
-        assert_eq!(code, Code::Internal);
-        assert!(text.contains("recursion limit"), "{text}");
-    }
-    let after = client.put(put("a", "1")).await.expect("it still answers").into_inner();
-    assert_eq!(after.header, header(3));
-    running.stop().await;
-}
-
 /// A member whose state has diverged, or that has not yet heard from a leader, rejects even
 /// serializable reads. `Alarm` and `Status` report the divergence.
 #[tokio::test]

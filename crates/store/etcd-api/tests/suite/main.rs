@@ -26,6 +26,7 @@ mod listeners_and_shutdown;
 mod local;
 mod locks;
 mod messages;
+mod nesting;
 mod options;
 mod range_stream;
 #[allow(dead_code)]

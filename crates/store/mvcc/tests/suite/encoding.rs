@@ -60,16 +60,25 @@ fn varints_round_trip_at_their_limits() {
 }
 
 fn nested(depth: usize) -> Command {
-    let mut txn = Txn::default();
+    let put = TxnOperation::Put(Put { key: b"a".into(), ..Put::default() });
+    let mut txn = Txn { success: vec![put], ..Txn::default() };
     for _ in 0..depth {
         txn = Txn { success: vec![TxnOperation::Txn(txn)], ..Txn::default() };
     }
     Command::Txn(txn)
 }
 
+/// The limit is a count, which leaves most of the stack free: this thread has a quarter of one.
 #[test]
 fn txn_nesting_is_limited() {
-    let deep = nested(DEPTH_MAX);
+    let thread = std::thread::Builder::new().stack_size(512 << 10).spawn(check_nesting);
+    thread.expect("a thread can be started").join().expect("the checks pass");
+}
+
+fn check_nesting() {
+    let (deep, mut store) = (nested(DEPTH_MAX), Store::default());
+    assert!(store.work(&deep) > 0 && store.apply(&deep).is_ok() && store.len() == 1);
+    assert_eq!(store.apply(&nested(DEPTH_MAX + 1)), Err(Error::TooManyOperations));
     assert_eq!(Command::decode(&deep.encode()), Ok(deep));
     assert_eq!([0, 1].map(|more| nested(DEPTH_MAX + more).check().is_ok()), [true, false]);
     let bytes = nested(DEPTH_MAX + 1).encode();
