@@ -42,7 +42,7 @@ impl<L: LogProtocol> Member<L> {
             election: Duration::from_millis(4),
         };
         let mut settings = vec![("snapshot".into(), "6".into())];
-        settings.extend(L::DEFAULTS.iter().map(|(key, _)| ((*key).into(), "0".into())));
+        settings.push(("trim".into(), "0".into()));
         let config =
             L::configure_store("", group, timing, &settings).expect("the settings are valid");
         let owner = LogOwner { cluster: 7, process: me, log: 1 + u64::from(me.0) };

@@ -4,7 +4,7 @@
 
 use quorate_fuzz::group::{Member, SETTINGS, run};
 use quorate_fuzz::{parts, run_until_stopped, write_seeds};
-use quorate_protocols::log::{multi_paxos::MultiPaxos, raft::Raft};
+use quorate_protocols::log::raft::Raft;
 use quorate_replication::{LogCommand, LogProtocol};
 use quorate_wal::memory::MemoryDisk;
 use quorate_wal::{Disk, Wal};
@@ -46,10 +46,9 @@ fn start<L: LogProtocol>(kind: u8, parts: &[&[u8]]) {
 }
 
 libfuzzer_sys::fuzz_target!(
-    init: write_seeds(seeds::<Raft<LogCommand>>(0).chain(seeds::<MultiPaxos<LogCommand>>(1))),
+    init: write_seeds(seeds::<Raft<LogCommand>>(0)),
     |input: &[u8]| run_until_stopped(|| match parts(input).as_slice() {
         [[0, kind], parts @ ..] => start::<Raft<LogCommand>>(*kind, parts),
-        [[1, kind], parts @ ..] => start::<MultiPaxos<LogCommand>>(*kind, parts),
         _ => {}
     })
 );

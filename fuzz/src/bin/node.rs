@@ -1,10 +1,10 @@
-//! Fuzzes a member with peer messages of Raft, Multi-Paxos and the store. The first part selects
+//! Fuzzes a member with peer messages of Raft and the store. The first part selects
 //! the protocol and the member, and each further part is an event.
 #![no_main]
 
 use quorate_fuzz::group::{MEMBERS, Member, run};
 use quorate_fuzz::{parts, run_until_stopped, write_seeds};
-use quorate_protocols::log::{multi_paxos::MultiPaxos, raft::Raft};
+use quorate_protocols::log::raft::Raft;
 use quorate_replication::{LogCommand, LogProtocol};
 use quorate_wal::memory::MemoryDisk;
 
@@ -24,10 +24,9 @@ fn replay<L: LogProtocol>(me: u8, events: &[&[u8]]) {
 }
 
 libfuzzer_sys::fuzz_target!(
-    init: write_seeds(seeds::<Raft<LogCommand>>(0).chain(seeds::<MultiPaxos<LogCommand>>(1))),
+    init: write_seeds(seeds::<Raft<LogCommand>>(0)),
     |input: &[u8]| run_until_stopped(|| match parts(input).as_slice() {
         [[0, me], events @ ..] => replay::<Raft<LogCommand>>(*me, events),
-        [[1, me], events @ ..] => replay::<MultiPaxos<LogCommand>>(*me, events),
         _ => {}
     })
 );

@@ -60,8 +60,8 @@ impl Payload for Value {
 /// A client request to a process of a replicated log: the invocation of an operation on the state
 /// machine.
 ///
-/// A write responds when the invoked process outputs [`LogOutput::Command`] for its own command, or
-/// [`LogOutput::Acknowledged`], with the write's sequence number (from 1). A read responds with
+/// A write responds when the invoked process outputs [`LogOutput::Command`] for its own command,
+/// with the write's sequence number (from 1). A read responds with
 /// [`LogOutput::Answer`], with the read's sequence number in this incarnation. Every response names
 /// the slot in which the operation takes effect.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -141,16 +141,6 @@ pub enum LogOutput<C: Payload = Value> {
         /// The result of the read: the last command that the process had applied, if any.
         value: Option<C>,
     },
-    /// The process learned the slot of one of its own commands, whether or not it has applied that
-    /// slot.
-    Acknowledged {
-        /// The slot of the command in the log, from 1.
-        slot: u64,
-        /// The command's sequence number among this process's commands, from 1.
-        number: u64,
-        /// The content of the acknowledged command.
-        payload: C,
-    },
     /// The process became leader of a term, which must have no other leader.
     Leads {
         /// The term of which the process became leader, from 1.
@@ -177,7 +167,7 @@ pub enum LogOutput<C: Payload = Value> {
     Members {
         /// The log slot of the applied membership entry, from 1; 0 for the initial membership.
         slot: u64,
-        /// The voters, learners and witnesses from this membership entry on.
+        /// The voters and learners from this membership entry on.
         members: Arc<Membership>,
     },
     /// A membership change requested from this process has completed or was refused.
@@ -209,7 +199,7 @@ impl<C: Payload> LogOutput<C> {
             Self::Members { slot, .. } => *slot == 0,
             Self::Reset { .. } => true,
             Self::Command { .. } | Self::Noop { .. } | Self::Installed { .. } => false,
-            Self::Answer { .. } | Self::Acknowledged { .. } | Self::Changed { .. } => false,
+            Self::Answer { .. } | Self::Changed { .. } => false,
         }
     }
 }
@@ -243,7 +233,6 @@ impl<C: Payload> Renamed for LogOutput<C> {
                 members.rename(by);
             }
             Self::Answer { value, .. } => value.rename(by),
-            Self::Acknowledged { payload, .. } => payload.rename(by),
             Self::Leads { term } => term.rename(by),
             Self::Stored { after, entries } => {
                 after.rename(by);
@@ -280,9 +269,6 @@ impl<C: Payload> Problem for ReplicatedLog<C> {
             LogOutput::Answer { slot, value: None, .. } => format!("slot {slot}: read nothing"),
             LogOutput::Answer { slot, value: Some(value), .. } => {
                 format!("slot {slot}: read {}", value.show(name))
-            }
-            LogOutput::Acknowledged { slot, number, payload } => {
-                format!("told slot {slot}: {} (command {number})", payload.show(name))
             }
             LogOutput::Leads { term } => format!("leads term {term}"),
             LogOutput::Stored { after, entries } => match entries.last() {
@@ -395,7 +381,7 @@ impl<C: Payload> ReplicatedLog<C> {
             name: "termination",
             aliases: &[],
             text: "every command of a correct member is applied by every correct member; members \
-                are those that the log names last, or everybody, without witnesses",
+                are those that the log names last, or everybody",
             source: "Schneider 1990",
             class: RequirementClass::Liveness,
             monitor: Monitor::Plain(monitors::termination),

@@ -35,7 +35,6 @@ use crate::generals::sm::SignedMessages;
 use crate::log::craq::Craq;
 use crate::log::kafka::Kafka;
 use crate::log::multi_paxos::MultiPaxos;
-use crate::log::paxos_core::MinimalMultiPaxos;
 use crate::log::raft::{self, Raft};
 use crate::log::raft_core::MinimalRaft;
 use crate::log::simplex::Simplex;
@@ -184,7 +183,6 @@ catalogue! {
         Craq,
         Kafka,
         MinimalRaft,
-        MinimalMultiPaxos,
         BasicMulticast,
         ReliableMulticast,
         UniformReliableMulticast,

@@ -50,7 +50,6 @@ pub fn symbolic_code(name: &str) -> Option<SymbolicCode> {
         "tendermint" | "hotstuff" => of_quorums(QUORUM, None),
         "chandra-toueg"
         | "multi-paxos"
-        | "multi-paxos-core"
         | "viewstamped-replication"
         | "zab"
         | "raft"

@@ -1,5 +1,5 @@
-//! Adapts the catalogue's replicated-log protocols (Raft, Multi-Paxos and Simplex) to drive the
-//! key-value store.
+//! Adapts the catalogue's replicated-log protocols (Raft and Simplex) to drive the key-value
+//! store.
 //!
 //! A log entry holds a [`LogCommand`]: the bytes of a store command, with the member that received
 //! it and a token by which that member finds the waiting client.
@@ -15,8 +15,6 @@
 mod command;
 mod evidence;
 mod keys;
-#[cfg(test)]
-mod large_command_election_tests;
 mod protocol_dispatch;
 mod simplex;
 
@@ -25,7 +23,6 @@ use std::time::Duration;
 
 use quorate_kernel::{Domain, Group, Process, Protocol, RecordOf, Setup};
 use quorate_problems::ReplicatedLog;
-use quorate_protocols::log::multi_paxos::{self, MultiPaxos};
 use quorate_protocols::log::raft::{
     self, PlainRaft, Raft, RaftVariant, RaftWithoutPreVote, SingleServerChangeRaft,
 };
@@ -43,11 +40,13 @@ const SNAPSHOT_ENTRIES: &str = "10000";
 /// that arrive together thus reach each follower in one message instead of one each.
 const BATCH: &str = "1024";
 const LINGER: &str = "1";
+/// Raft's log is held in memory, so it is trimmed early, at this weight.
+const TRIM: &str = "8192";
 
 /// Catalogue parameters that a store rejects, because membership and client behaviour are
 /// controlled outside the protocol.
 const UNSUPPORTED_PARAMETERS: &[&str] =
-    &["change", "changes", "each", "members", "sessions", "transfer", "unsafe", "witness"];
+    &["change", "changes", "each", "members", "transfer", "unsafe"];
 
 /// The heartbeat interval and the election timeout.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -119,20 +118,7 @@ pub trait LogProtocol: Protocol<Problem = ReplicatedLog<LogCommand>> {
     fn settings(
         timing: ElectionTiming,
         settings: &[(String, String)],
-    ) -> Result<(Vec<(String, String)>, u64), String> {
-        let own = Self::DEFAULTS.iter().map(|(key, value)| ((*key).into(), (*value).into()));
-        in_ticks(
-            timing,
-            Self::TIMEOUT_IN_HEARTBEATS,
-            &own.chain(settings.iter().cloned()).collect::<Vec<_>>(),
-        )
-    }
-
-    /// The store's defaults for parameters specific to this protocol.
-    const DEFAULTS: &[(&str, &str)] = &[];
-
-    /// True if the protocol takes its election timeout in heartbeats rather than ticks.
-    const TIMEOUT_IN_HEARTBEATS: bool;
+    ) -> Result<(Vec<(String, String)>, u64), String>;
 
     /// Returns the current leader, if it is known.
     fn leader(&self) -> Option<Process>;
@@ -194,43 +180,33 @@ pub trait LogProtocol: Protocol<Problem = ReplicatedLog<LogCommand>> {
     }
 }
 
-/// Converts the heartbeat interval and election timeout to protocol parameters in ticks, and
-/// appends the store's other defaults and `settings`. Returns them with the bound on message delay.
-fn in_ticks(
-    timing: ElectionTiming,
-    in_heartbeats: bool,
-    settings: &[(String, String)],
-) -> Result<(Vec<(String, String)>, u64), String> {
-    if let Some((key, _)) =
-        settings.iter().find(|(key, _)| UNSUPPORTED_PARAMETERS.contains(&key.as_str()))
-    {
-        return Err(format!(
-            "{key} is for runs of the catalogue, and not for a store: leave it out"
-        ));
-    }
-    let ticks = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX >> 20);
-    let heartbeat = ticks(timing.heartbeat).max(2);
-    let timeout =
-        if in_heartbeats { ticks(timing.election) / heartbeat } else { ticks(timing.election) };
-    let timeout = timeout.max(1);
-    let mut all: Vec<(String, String)> = vec![
-        ("beat".into(), heartbeat.to_string()),
-        ("patience".into(), timeout.to_string()),
-        ("snapshot".into(), SNAPSHOT_ENTRIES.into()),
-        ("batch".into(), BATCH.into()),
-        ("linger".into(), LINGER.into()),
-    ];
-    all.extend_from_slice(settings);
-    Ok((all, heartbeat / 2))
-}
-
 impl LogProtocol for Raft<LogCommand> {
-    /// Raft's default parameters in the store: the log is held in memory, so it is trimmed early,
-    /// at a weight of 8,192.
-    const DEFAULTS: &[(&str, &str)] = &[("trim", "8192")];
-    const TIMEOUT_IN_HEARTBEATS: bool = true;
     const HAS_READ_INDEX: bool = true;
     const HAS_MEMBERSHIP_CHANGES: bool = true;
+
+    fn settings(
+        timing: ElectionTiming,
+        settings: &[(String, String)],
+    ) -> Result<(Vec<(String, String)>, u64), String> {
+        if let Some((key, _)) =
+            settings.iter().find(|(key, _)| UNSUPPORTED_PARAMETERS.contains(&key.as_str()))
+        {
+            return Err(format!(
+                "{key} is for runs of the catalogue, and not for a store: leave it out"
+            ));
+        }
+        let ticks = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX >> 20);
+        let heartbeat = ticks(timing.heartbeat).max(2);
+        let defaults = [
+            ("beat".into(), heartbeat.to_string()),
+            ("patience".into(), (ticks(timing.election) / heartbeat).max(1).to_string()),
+            ("snapshot".into(), SNAPSHOT_ENTRIES.into()),
+            ("batch".into(), BATCH.into()),
+            ("linger".into(), LINGER.into()),
+            ("trim".into(), TRIM.into()),
+        ];
+        Ok(([&defaults, settings].concat(), heartbeat / 2))
+    }
 
     fn configure_variant(variant: &str, setup: &Setup) -> Result<raft::Config, String> {
         match variant {
@@ -274,50 +250,5 @@ impl LogProtocol for Raft<LogCommand> {
             _ => return None,
         };
         Some((snapshot.last.index, snapshot.applied_count))
-    }
-}
-
-impl LogProtocol for MultiPaxos<LogCommand> {
-    const TIMEOUT_IN_HEARTBEATS: bool = false;
-    const HAS_READ_INDEX: bool = false;
-    const HAS_MEMBERSHIP_CHANGES: bool = false;
-
-    fn configure_variant(_: &str, setup: &Setup) -> Result<multi_paxos::Config, String> {
-        Self::configure(setup)
-    }
-
-    fn leader(&self) -> Option<Process> {
-        Self::leader(self)
-    }
-
-    fn commit(&self) -> u64 {
-        Self::commit(self)
-    }
-
-    fn last_index(stable: &multi_paxos::PersistentState<LogCommand>) -> u64 {
-        stable.log.last().unwrap_or(stable.snapshot.through)
-    }
-
-    fn compacted(stable: &multi_paxos::PersistentState<LogCommand>) -> (u64, u64) {
-        (stable.snapshot.through, stable.snapshot.applied_count)
-    }
-
-    fn compacts_log(record: &multi_paxos::Record<LogCommand>) -> bool {
-        matches!(record, multi_paxos::Record::Snapshot(..))
-    }
-
-    fn bootstrap_record() -> multi_paxos::Record<LogCommand> {
-        let snapshot = multi_paxos::Snapshot { through: 1, applied_count: 1, ..Default::default() };
-        multi_paxos::Record::Snapshot(snapshot, 0)
-    }
-
-    fn carried_snapshot(message: &multi_paxos::Message<LogCommand>) -> Option<(u64, u64)> {
-        match message {
-            multi_paxos::Message::InstallSnapshot(state)
-            | multi_paxos::Message::Promise(_, Some(state), _) => {
-                Some((state.through, state.applied_count))
-            }
-            _ => None,
-        }
     }
 }

@@ -1,7 +1,6 @@
 //! Selects by name one of the replication protocols that can drive the key-value store.
 
 pub use quorate_protocols::log::STORE_PROTOCOLS;
-use quorate_protocols::log::multi_paxos::MultiPaxos;
 use quorate_protocols::log::raft::Raft;
 use quorate_protocols::log::simplex::Simplex;
 
@@ -22,7 +21,6 @@ pub fn visit_store<V: StoreProtocolVisitor>(name: &str, visitor: V) -> Option<V:
         "raft" | "raft-plain" | "raft-no-prevote" | "raft-single-server" => {
             visitor.visit::<Raft<LogCommand>>()
         }
-        "multi-paxos" => visitor.visit::<MultiPaxos<LogCommand>>(),
         "simplex" => visitor.visit::<Simplex<LogCommand>>(),
         _ => return None,
     })

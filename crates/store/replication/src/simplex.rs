@@ -18,7 +18,6 @@ const DOUBLINGS_MAX: u32 = 5;
 const MEMBER_BATCH_WEIGHT_MAX: usize = 4;
 
 impl LogProtocol for Simplex<LogCommand> {
-    const TIMEOUT_IN_HEARTBEATS: bool = false;
     const HAS_READ_INDEX: bool = false;
     const HAS_MEMBERSHIP_CHANGES: bool = false;
     const IS_BYZANTINE: bool = true;

@@ -278,11 +278,9 @@ impl<L: LogProtocol> Application<L> for KvStateMachine<L> {
         match output {
             // This output is repeated after a crash, when the state on disk is already correct.
             LogOutput::Reset { .. } if self.booting => return,
-            // The store has no client sessions, so it ignores these.
-            LogOutput::Acknowledged { .. }
-            | LogOutput::Leads { .. }
-            | LogOutput::Stored { .. }
-            | LogOutput::Committed { .. } => return,
+            LogOutput::Leads { .. } | LogOutput::Stored { .. } | LogOutput::Committed { .. } => {
+                return;
+            }
             LogOutput::Answer { .. } => self.read_pending = false,
             _ => {}
         }

@@ -1,4 +1,4 @@
-//! The server: one member of the replicated key-value store, driven by Raft, Multi-Paxos or Simplex
+//! The server: one member of the replicated key-value store, driven by Raft or Simplex
 //! over real sockets and disks.
 
 mod certs;

@@ -330,8 +330,7 @@ async fn forward_messages(
 }
 
 /// Requests a read barrier periodically, so that an idle group detects a failed leader, which sends
-/// no heartbeats when idle. Otherwise no lease would expire. With Multi-Paxos each such read is a
-/// log entry.
+/// no heartbeats when idle. Otherwise no lease would expire.
 async fn probe_leader(handle: NodeHandle, every: Duration) {
     while !handle.events.is_closed() {
         sleep(every).await;

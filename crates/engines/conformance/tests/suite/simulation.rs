@@ -198,15 +198,8 @@ fn rule_coverage(descriptor: &ProtocolDescriptor) -> Vec<(&'static str, bool)> {
     for setting in alternatives.chain([("each", "4")]) {
         fired |= rules_fired_with(descriptor, claims, &[setting]);
     }
-    // Sessions expire only if the expiry distance is a few log entries.
-    fired |= rules_fired_with(
-        descriptor,
-        claims,
-        &[("sessions", "yes"), ("expire", "10"), ("each", "8")],
-    );
     // Rules about unknown members fire only if some processes start as non-members.
     fired |= rules_fired_with(descriptor, claims, &[("members", "3"), ("change", "drawn")]);
-    fired |= rules_fired_with(descriptor, claims, &[("witness", "p2")]);
     let rules = &descriptor.rules;
     // A rule whose mutant violates a requirement in the museum must have fired there.
     let mutants = violating_mutants(descriptor.name);

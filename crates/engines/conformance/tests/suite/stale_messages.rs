@@ -4,7 +4,7 @@ use quorate_kernel::engine::{self, HandlerEvent};
 use quorate_kernel::{
     Annotations, Domain, Effects, Group, Process, Protocol, Randomness, Setup, Value,
 };
-use quorate_protocols::log::{kafka, paxos_core, raft_core, viewstamped};
+use quorate_protocols::log::{kafka, multi_paxos, raft_core, viewstamped};
 
 const GROUP: Group = Group { n: 3, f: 1 };
 
@@ -90,7 +90,7 @@ fn a_kafka_follower_ignores_a_reply_about_an_entry_that_it_has_replaced() {
 /// If both commands were open at once, the next leader could choose the second and a no-op.
 #[test]
 fn a_paxos_leader_proposes_a_command_only_after_the_one_before_it_is_chosen() {
-    let mut leader = Driven::<paxos_core::MinimalMultiPaxos>::booted(0);
-    assert!(!leader.receive(1, paxos_core::Message::Forward(1, Value(0))).is_empty());
-    assert!(leader.receive(1, paxos_core::Message::Forward(2, Value(0))).is_empty());
+    let mut leader = Driven::<multi_paxos::MultiPaxos>::booted(0);
+    assert!(!leader.receive(1, multi_paxos::Message::Forward(1, Value(0))).is_empty());
+    assert!(leader.receive(1, multi_paxos::Message::Forward(2, Value(0))).is_empty());
 }

@@ -19,9 +19,6 @@ pub struct EntrySummary {
     pub count: u32,
     /// Whether the log entry holds a cluster membership configuration.
     pub members: bool,
-    /// Whether the entry is in the log of a witness, which stores no commands, so that only `term`
-    /// and `members` are meaningful.
-    pub on_witness: bool,
 }
 
 impl Renamed for EntrySummary {

@@ -57,9 +57,6 @@ impl ReportedLog {
         let joins = |at: &u64| self.term(*at) == other.term(*at);
         let joint = (from..=last).rev().find(joins)?;
         let same = |at: u64| match (self.entry(at), other.entry(at)) {
-            (Some(one), Some(another)) if one.on_witness || another.on_witness => {
-                (one.term, one.members) == (another.term, another.members)
-            }
             (Some(one), Some(another)) => one == another,
             _ => self.term(at) == other.term(at),
         };

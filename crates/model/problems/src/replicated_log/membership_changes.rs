@@ -119,7 +119,7 @@ impl ChangeRefusal {
 /// number within that.
 pub type ChangeId = (Process, u64, u64);
 
-/// A cluster configuration: the voters, learners and witnesses of a replicated log.
+/// A cluster configuration: the voters and learners of a replicated log.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Membership {
     /// The voting members of the cluster; during joint consensus, those of the new configuration.
@@ -129,8 +129,6 @@ pub struct Membership {
     pub old: Option<Vec<Process>>,
     /// The processes that receive the log but do not vote.
     pub learners: Vec<Process>,
-    /// The processes that vote but store no commands. Liveness requirements do not apply to them.
-    pub witnesses: Vec<Process>,
     /// For each process, the id of the last membership change that it requested and that has been
     /// applied.
     pub applied_changes: Vec<ChangeId>,
@@ -138,10 +136,7 @@ pub struct Membership {
 
 impl Renamed for Membership {
     fn rename(&mut self, by: &Renaming) {
-        for list in [&mut self.voters, &mut self.learners, &mut self.witnesses]
-            .into_iter()
-            .chain(&mut self.old)
-        {
+        for list in [&mut self.voters, &mut self.learners].into_iter().chain(&mut self.old) {
             list.rename(by);
             list.sort_unstable();
         }
@@ -151,7 +146,7 @@ impl Renamed for Membership {
 }
 
 impl Membership {
-    /// Formats the cluster's voters, learners and witnesses for display.
+    /// Formats the cluster's voters and learners for display.
     pub fn show(&self) -> String {
         let list = |all: &[Process]| -> String {
             let names: Vec<String> = all.iter().map(|p| format!("{p}")).collect();
@@ -164,14 +159,11 @@ impl Membership {
         if !self.learners.is_empty() {
             text += &format!(", learning {}", list(&self.learners));
         }
-        if !self.witnesses.is_empty() {
-            text += &format!(", witness {}", list(&self.witnesses));
-        }
         text
     }
 
     fn has(&self, p: Process) -> bool {
-        (self.voters.contains(&p) || self.learners.contains(&p)) && !self.witnesses.contains(&p)
+        self.voters.contains(&p) || self.learners.contains(&p)
     }
 }
 
@@ -235,7 +227,7 @@ impl MembershipObservations {
         self.requested.remove(&who);
     }
 
-    /// Returns true if `p` is a member of the latest configuration and not a witness.
+    /// Returns true if `p` is a member of the latest configuration.
     pub(super) fn is_member(&self, p: Process) -> bool {
         self.last.as_ref().is_none_or(|(_, members)| members.has(p))
     }

@@ -77,24 +77,6 @@ pub(super) fn exactly_once<C: Payload>(
             format!("{p} applied in slot {slot} a command that it had applied"),
         );
     }
-    let all =
-        observations.acknowledged_slots.iter().filter(|((p, _), _)| !end.byzantine.contains(*p));
-    for ((p, number), slot) in all {
-        let elsewhere = |appliers: &DistinctSlotOutputs<C>| {
-            let is_it = |output: &LogOutput<C>| match output {
-                LogOutput::Command { client, number: which, .. } => client == p && which == number,
-                _ => false,
-            };
-            !appliers.is_empty() && !appliers.iter().any(|(output, _)| is_it(output))
-        };
-        if observations.slots.get(slot).is_some_and(elsewhere) {
-            let text = format!(
-                "{p} was told that its command {number} stands in slot {slot}, where another thing \
-                 does"
-            );
-            return violation(&[*p], text);
-        }
-    }
     Ok(())
 }
 

@@ -78,9 +78,6 @@ pub struct LogObservations<C: Payload = Value> {
     /// highest log slot of any operation completed at its invocation.
     pub(super) writes: BTreeMap<(Process, u64), CompletedSlotAtInvocation>,
     pub(super) reads: BTreeMap<(Process, u64), CompletedSlotAtInvocation>,
-    /// The slot named in the first `LogOutput::Acknowledged` for each command, by client process
-    /// and sequence number.
-    pub(super) acknowledged_slots: BTreeMap<(Process, u64), u64>,
     /// The number of reads requested from each process in its current incarnation.
     read_counts: Vec<u64>,
     /// The highest log slot of any client operation that has had its response so far.
@@ -223,11 +220,6 @@ impl<C: Payload> LogObservations<C> {
             LogOutput::Answer { number, slot, value } => {
                 return self.answered(who, *number, *slot, value);
             }
-            LogOutput::Acknowledged { slot, number, .. } => {
-                self.acknowledge(who, *number, *slot);
-                _ = self.acknowledged_slots.entry((who, *number)).or_insert(*slot);
-                return;
-            }
             LogOutput::Leads { term } => {
                 self.leaders.entry(*term).or_default().insert(who);
                 return self.logs.leads(who, *term);
@@ -282,7 +274,6 @@ impl<C: Payload> Renamed for LogObservations<C> {
         self.leaders.rename(by);
         self.writes.rename(by);
         self.reads.rename(by);
-        self.acknowledged_slots.rename(by);
         by.by_process(&mut self.read_counts);
         self.stale_responses.rename(by);
         for readers in self.answers.values_mut() {
@@ -312,7 +303,6 @@ impl<C: Payload> Observations<ReplicatedLog<C>> for LogObservations<C> {
             leaders: BTreeMap::new(),
             writes: BTreeMap::new(),
             reads: BTreeMap::new(),
-            acknowledged_slots: BTreeMap::new(),
             read_counts: vec![0; group.size()],
             responded: 0,
             stale_responses: Vec::new(),

@@ -132,21 +132,6 @@ fn a_leader_must_have_the_entries_committed_in_earlier_terms() {
 }
 
 #[test]
-fn an_acknowledgement_must_name_the_slot_of_its_command() {
-    let acknowledged = |slot| LogOutput::Acknowledged { slot, number: 1, payload: Value(0) };
-    let run = || LogRunBuilder::new().applies(1, 1, 0);
-    assert!(!run().outputs(0, acknowledged(1)).violates("exactly-once"));
-    assert!(
-        !run().outputs(0, acknowledged(2)).violates("exactly-once"),
-        "nobody has said what stands there"
-    );
-    let wrong = run().outputs(0, acknowledged(2)).applies(1, 2, 1);
-    assert!(wrong.violates("exactly-once"), "a command of p1 does");
-    let lost = LogRunBuilder::new().outputs(0, acknowledged(1)).applies(1, 1, 2);
-    assert!(lost.violates("durability"), "what one is told of is acknowledged");
-}
-
-#[test]
 fn the_commit_index_must_grow_and_stay_within_the_log() {
     let stored = || LogRunBuilder::new().stores(0, (0, 0), &[(1, 0), (1, 1), (2, 2)]);
     let recedes = |run: &LogRunBuilder| run.violates("monotone-commit");

@@ -23,19 +23,14 @@ pub struct CommandBatch<C: Payload = Value> {
     pub client: Process,
     /// The client's sequence number of the batch's first command, counted from 1.
     pub first: u64,
-    /// The client's session, or 0 if sessions are not used. A batch without commands requests a new
-    /// session to succeed this one.
-    pub session: u64,
     /// The client commands in this batch, in sequence order.
     pub payloads: Arc<[C]>,
 }
 
-/// Prints only the batch's commands, or `session of` and the client if the batch is a session
-/// request.
+/// Prints only the batch's commands.
 impl<C: Payload> Debug for CommandBatch<C> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.payloads[..] {
-            [] => write!(out, "session of {}", self.client),
             [payload] => payload.fmt(out),
             payloads => payloads.fmt(out),
         }
@@ -64,14 +59,6 @@ pub(crate) fn prefix_within_limit<C: Payload>(payloads: &[C]) -> &[C] {
         fits
     };
     &payloads[..payloads.iter().take_while(fits).count()]
-}
-
-/// The content of a log slot: a batch of commands, or `None` for a no-op.
-pub type SlotContent<C = Value> = Option<CommandBatch<C>>;
-
-/// Returns the weight (a measure of size) of a log slot's content. A no-op has weight 1.
-pub(crate) fn weight<C: Payload>(entry: &SlotContent<C>) -> usize {
-    entry.as_ref().map_or(1, CommandBatch::weight)
 }
 
 /// Formats commands as a comma-separated list.
@@ -213,38 +200,14 @@ impl<C: Payload> ProposalQueue<C> {
         others.saturating_add(usize::try_from(own).unwrap_or(usize::MAX))
     }
 
-    /// Drops a client's queued commands, and rewinds its sequence number to its last applied
-    /// command.
-    pub(crate) fn reset_client(&mut self, client: Process, done: &AppliedCommands) {
-        self.batches.retain(|batch| batch.client != client);
-        if let Some(number) = self.last_queued.through.get_mut(client.index()) {
-            *number = done.last_applied(client);
-        }
-    }
-
-    /// Raises the last queued sequence number of a client to at least that of its last applied
-    /// command.
-    pub(crate) fn advance_client(&mut self, client: Process, done: &AppliedCommands) {
-        let (at, done) = (client.index(), done.last_applied(client));
-        if self.last_queued.last_applied(client) < done {
-            self.last_queued.through.resize(self.last_queued.through.len().max(at + 1), 0);
-            self.last_queued.through[at] = done;
-        }
-    }
-
     /// Removes and returns as many queued batches as fit in one message. Before that, one batch of
-    /// the leader's own commands is added to the queue, unless `session` is `None`.
-    pub(crate) fn take(
-        &mut self,
-        (me, session): (Process, Option<u64>),
-        own: &[C],
-        last: u64,
-    ) -> Drain<'_, CommandBatch<C>> {
+    /// the leader's own commands is added to the queue.
+    pub(crate) fn take(&mut self, me: Process, own: &[C], last: u64) -> Drain<'_, CommandBatch<C>> {
         let (first, own) =
             own_commands_from(own, last, self.last_queued.last_applied(me).saturating_add(1));
-        if let Some(session) = session.filter(|_| !own.is_empty()) {
+        if !own.is_empty() {
             let payloads = prefix_within_limit(own).into();
-            self.enqueue(CommandBatch { client: me, first, session, payloads });
+            self.enqueue(CommandBatch { client: me, first, payloads });
         }
         let mut budget = MAX_BATCH_WEIGHT;
         let fits = |batch: &&CommandBatch<C>| {
@@ -264,7 +227,7 @@ mod tests {
 
     fn batch(client: u16, first: u64, count: u16) -> CommandBatch {
         let payloads = (0..count).map(Value).collect();
-        CommandBatch { client: Process(client), first, session: 0, payloads }
+        CommandBatch { client: Process(client), first, payloads }
     }
 
     /// Whether a batch overlaps applied commands, follows them or leaves a gap, each command is

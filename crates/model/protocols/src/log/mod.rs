@@ -13,7 +13,6 @@ mod entry;
 mod heartbeat_backoff;
 pub mod kafka;
 pub mod multi_paxos;
-pub mod paxos_core;
 pub mod raft;
 pub mod raft_core;
 pub mod simplex;
@@ -95,4 +94,4 @@ fn delayed_writes(times: u64, setup: &Setup, inputs: &[Option<Value>]) -> Vec<Re
 
 /// The names of the protocols that can replicate the key-value store.
 pub const STORE_PROTOCOLS: &[&str] =
-    &["raft", "raft-plain", "raft-no-prevote", "raft-single-server", "multi-paxos", "simplex"];
+    &["raft", "raft-plain", "raft-no-prevote", "raft-single-server", "simplex"];

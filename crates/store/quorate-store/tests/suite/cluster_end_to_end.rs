@@ -165,12 +165,6 @@ fn raft_writes_survive_leader_crash() {
 
 #[test]
 #[ignore = "needs etcdctl"]
-fn multi_paxos_writes_survive_leader_crash() {
-    check_writes_survive_leader_crash("multi-paxos");
-}
-
-#[test]
-#[ignore = "needs etcdctl"]
 fn restarted_group_has_its_keys() {
     let folder = tempfile::tempdir().expect("there is room");
     let group = TestCluster::start("up raft --nodes 3", folder.path());
@@ -187,7 +181,7 @@ fn existing_group_is_reused_and_must_match() {
     drop(group);
     let _group = TestCluster::start("up raft --nodes 3", folder.path());
     let path = folder.path().display().to_string();
-    let other = run_args(&["up", "multi-paxos", "--keep", &path]);
+    let other = run_args(&["up", "raft-plain", "--keep", &path]);
     assert_eq!(other.code, 2);
     assert!(other.err.contains("has a group of 3 processes of raft"), "{}", other.err);
 }
@@ -231,7 +225,7 @@ fn lease_survives_leader_changes() {
 #[test]
 #[ignore = "needs etcdctl"]
 fn an_idle_group_replaces_its_leader_and_ends_leases() {
-    for protocol in ["raft", "multi-paxos"] {
+    for protocol in ["raft", "raft-plain"] {
         let folder = tempfile::tempdir().expect("there is room");
         let mut group = TestCluster::start(&format!("up {protocol} --nodes 3"), folder.path());
         let granted = etcdctl(&group, &["lease", "grant", "3"]);

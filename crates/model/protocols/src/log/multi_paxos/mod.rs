@@ -1,459 +1,524 @@
-//! Multi-Paxos: Paxos for a log of commands, with a stable leader.
+//! Multi-Paxos reduced to the rules that its safety needs, with disks that can be corrupted.
 //!
-//! Problem: replicated log. Source: Lamport 1998; Lamport 2001, 3; Howard, Malkhi, Spiegelman 2016
-//! for flexible quorums; Chandra, Griesemer, Redstone 2007 for snapshots and catch-up. Resilience:
-//! safe with any number of crashes and restarts, and with lost and duplicated messages, provided
-//! that stable storage survives; live once a majority (n > 2f) is up and one leader is uncontended.
+//! Problem: replicated log. Source: Lamport 2001, 3; Chandra, Griesemer, Redstone 2007, 5.1 for
+//! corrupted disks. Resilience: safe with any number of crashes and restarts, and with lost and
+//! duplicated messages; live once a majority (n > 2f) is up and one leader is uncontended.
 //!
-//! Each slot of the log is an instance of Paxos. A leader runs phase 1 once for all open slots, and
-//! then needs one round trip to a majority for each command. A new leader first queries a majority,
-//! which intersects every earlier one. So it learns every value that may have been chosen, and
-//! proposes it again in its slot.
+//! Each slot of the log is an instance of Paxos, and a leader runs phase 1 once for all slots. A
+//! process whose disk was corrupted has lost its promises and votes. It must no longer count
+//! towards a quorum, so it becomes a learner.
 //!
-//! What differs: a slot holds a batch of consecutive commands of one client, and one message may
-//! cover many slots. Acknowledgements are cumulative: an acceptor reports the slot up to which it
-//! has accepted everything in the ballot. A client's command takes effect only after its
-//! predecessor; a duplicate or premature command is a no-op on all replicas. When all followers
-//! have applied the whole log, the leader announces that it is quiescing and stops its heartbeats.
-//! Until then, its idle heartbeats back off exponentially.
-//!
-//! | message | from | to | when |
-//! | - | - | - | - |
-//! | Prepare, Promise | candidate, acceptor | acceptors, candidate | phase 1, for all open slots |
-//! | Accept, Accepted | leader, acceptor | acceptors, leader | phase 2, for the next slots |
-//! | Nack | acceptor | proposer | a larger ballot was promised |
-//! | Heartbeat, Applied | leader, follower | followers, leader | there is nothing to propose |
-//! | Forward | client | leader | a command |
-//! | Ask, Learn, InstallSnapshot | follower, leader | leader, follower | commands are missing |
+//! What differs: a run starts with p0 as the leader of the first ballot. Each command has its own
+//! slot and message. To vote again after a corruption, a process would have to join as a new
+//! member, which is not modelled.
 
-use alloc::format;
-use alloc::string::String;
-use alloc::sync::Arc;
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Context, Data, Description, Domain, Group, Process, Protocol, Renamed, Request, Round, Setup,
-    Value, mutants, rules,
+    Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, Group, Links,
+    Parameter, Process, ProcessSet, Protocol, Request, Round, Setup, Timing, Value, mutants, rules,
 };
-use quorate_problems::{LogRequest, Payload, ReplicatedLog};
+use quorate_problems::{LogOutput, LogRequest, ReplicatedLog};
 
-use crate::ballot::Ballot;
-use crate::log::batch::{self, MAX_BATCH_WEIGHT, ProposalQueue};
-pub use crate::log::batch::{AppliedCommands, CommandBatch, SlotContent};
-pub use crate::log::heartbeat_backoff::HeartbeatMode;
+use crate::ballot::{Ballot, majority};
+use crate::log::delayed_writes;
+use alloc::string::String;
 
-mod client;
-mod description;
-mod election;
-mod learning;
-mod replication;
-mod slots;
-pub(crate) mod stable;
+mod data;
 
-pub use election::CandidateState;
-pub use replication::LeaderState;
-pub use slots::SlotMap;
-pub use stable::{PersistentState, Record, Snapshot};
+pub use data::{Command, Config, Durable, Message, Record, SlotContent, Timer, Vote};
 
 rules! {
-    PREPARE = "1a": "choose a ballot larger than all seen, store it, and send Prepare to all, for \
-        every slot that is not known to be chosen";
-    PROMISE = "1b": "store the promise to reject smaller ballots, and report what was accepted in \
-        each of these slots";
-    REFUSE = "nack": "a ballot is smaller than the promised one: reject it, and return the \
-        promised one";
-    ADOPT = "2": "with promises from q1 processes, become leader: in each slot propose what was \
-        accepted in the largest ballot";
-    FILL_GAP = "gap": "no process reported anything for a slot before the last one: the leader \
-        proposes a no-op";
-    ACCEPT = "2a": "the leader proposes the waiting commands for the next slots, in one message";
-    ACCEPTED = "2b": "accept and store, unless a larger ballot was promised; answer with the last \
-        slot before the first gap";
-    CHOSEN = "learn": "the leader learns that a command is chosen once q2 processes have accepted \
-        it";
+    PREPARE = "1a": "no leader was heard for a while: choose a ballot larger than all seen, store \
+        it, and ask all to promise it";
+    PROMISE = "1b": "promise to reject smaller ballots, store that, and report what was accepted \
+        in each slot";
+    ADOPT = "2": "a majority has promised: lead; propose for each slot what was accepted in the \
+        largest ballot, and a no-op where nothing was";
+    ACCEPT = "2a": "the leader proposes a command for the next slot";
+    ACCEPTED = "2b": "accept an entry, and store it, unless a larger ballot was promised";
+    CHOSEN = "learn": "a majority has accepted the entry of a slot: it is chosen";
     FOLLOWER_COMMIT = "commit": "what was accepted in the leader's ballot is chosen, up to the \
         slot that the leader names";
-    APPLY = "apply": "apply chosen commands slot by slot; skip a command that was applied before, \
-        or whose predecessor was not applied";
-    SNAPSHOT = "snapshot": "after enough slots, store a snapshot and delete the log that it covers";
-    CATCH_UP = "ask": "chosen commands are missing here: ask the leader for them";
-    SEND_CHOSEN = "teach": "the leader sends the missing commands, or a snapshot if they were \
-        deleted";
-    INSTALL = "install": "install a snapshot that is ahead of the local state";
-    FORWARD = "forward": "forward client commands to the leader";
-    RETRY = "retry": "commands are not applied after a while: send them again";
-    HEARTBEAT = "beat": "the leader sends heartbeats, which carry the slot up to which the log is \
+    HEARTBEAT = "beat": "the leader sends heartbeats, and retransmits proposals that are not yet \
         chosen";
-    RETRANSMIT = "repeat": "the leader retransmits proposals that have not been acknowledged for a \
-        while";
-    REPORT_APPLIED = "have": "all slots that the leader reports as chosen are applied here: tell \
-        the leader";
-    QUIESCE = "rest": "all followers have applied everything: the leader says so and stops its \
-        heartbeats; a follower that hears this expects none";
-    SUSPECT = "suspect": "no message from a leader for a random time: choose a larger ballot";
+    CATCH_UP = "ask": "chosen entries are missing here: ask the leader for them";
+    SEND_CHOSEN = "teach": "send the chosen entries to a process that asks";
+    FORWARD = "forward": "send the leader a command that is not chosen";
+    LEARNER_ONLY = "damage": "the disk was damaged: promise and accept nothing any more, and only \
+        learn";
 }
 
 mutants! {
-    HALF_QUORUM = "half-quorum" breaks CHOSEN: "calls a value chosen with one process fewer than \
-        q2", "";
+    HALF_QUORUM = "half-quorum" breaks CHOSEN: "calls a value chosen with one process fewer than a \
+        majority", "";
     IGNORES_REPORT = "ignores-report" breaks ADOPT: "proposes its own commands in slots for which \
         others were reported", "";
-    CLOSES_GAPS = "closes-gaps" breaks FILL_GAP: "puts the next command into a gap in place of a \
-        no-op", "";
-    DISKLESS = "reports-nothing" breaks PROMISE: "promises but reports nothing that it accepted, \
-        as after the loss of its disk", "Michael et al. 2017, on recovery without a disk";
+    LOWEST_BALLOT = "lowest-ballot" breaks ADOPT: "proposes what was accepted in the smallest \
+        ballot that was reported", "";
+    REPORTS_NOTHING = "reports-nothing" breaks PROMISE: "promises but reports nothing that it \
+        accepted, as after the loss of its disk", "Michael et al. 2017, on recovery without a disk";
     HEEDS_SMALLER = "heeds-smaller" breaks ACCEPTED: "accepts a ballot although a larger one was \
         promised", "";
     ANY_BALLOT = "any-ballot" breaks FOLLOWER_COMMIT: "calls a value chosen that it accepted in \
         any earlier ballot", "";
-    APPLIES_AGAIN = "applies-again" breaks APPLY: "applies a command each time that it is chosen",
+    APPLIES_AGAIN = "applies-again" breaks ACCEPT, CHOSEN: "proposes and applies a command each \
+        time that it is sent", "";
+    VOTES_AGAIN = "votes-again" breaks LEARNER_ONLY: "takes part again once it has seen that a \
+        slot is chosen which was proposed after its return",
+        "Chandra, Griesemer, Redstone 2007, 5.1; found by Michael et al. 2017";
+    VOTES_AT_ONCE = "votes-at-once" breaks LEARNER_ONLY: "takes part as if nothing had been lost",
         "";
-    LOWEST_BALLOT = "lowest-ballot" breaks ADOPT: "proposes what was accepted in the smallest \
-        ballot that was reported", "";
 }
 
-/// The immutable configuration of Multi-Paxos.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Config {
-    /// The payloads that commands may carry.
-    pub domain: Domain,
-    /// The process that starts the first ballot without waiting for a timeout.
-    pub leader: Process,
-    /// The size of a phase 1 quorum. For safety, `q1 + q2` must exceed n.
-    pub q1: u16,
-    /// The size of a phase 2 quorum.
-    pub q2: u16,
-    /// The number of slots between snapshots. A smaller number keeps the log shorter and takes more
-    /// snapshots.
-    pub snapshot_interval: u64,
-    /// The maximum number of phase 2a messages in flight. Further commands wait in a queue.
-    pub window: u16,
-    /// The number of waiting commands at which the leader proposes them at once, without waiting
-    /// for more.
-    pub batch: u32,
-    /// The longest time that the leader waits to fill a batch.
-    pub linger_ticks: u64,
-    /// The number of times that each process proposes its input in a simulated or checked run.
-    pub writes_per_process: u32,
-    /// The interval between heartbeats. It should exceed a round trip.
-    pub heartbeat_interval_ticks: u64,
-    /// The minimum election timeout, to which a random backoff is added. It should span several
-    /// heartbeats.
-    pub election_timeout_ticks: u64,
-}
-
-/// An acceptor's vote in one slot: a ballot and the entry accepted in it.
-pub type Vote<C = Value> = (Ballot, SlotContent<C>);
-
-/// A message of Multi-Paxos.
+/// The role of a process in Multi-Paxos: follower, candidate or leader.
 #[derive(Clone, Data)]
-#[data(except(Message))]
-pub enum Message<C: Payload = Value> {
-    /// Phase 1a: requests promises for a ballot, for all log slots from the given one on.
-    Prepare(Ballot, u64),
-    /// Phase 1b: the acceptor's snapshot if it covers the first requested slot, and its votes by
-    /// slot.
-    Promise(Ballot, Option<Snapshot>, Vec<(u64, Vote<C>)>),
-    /// Phase 2a: asks acceptors to accept entries for consecutive slots.
-    Accept(AcceptRequest<C>),
-    /// Phase 2b, cumulative: the acceptor has accepted every proposal of this ballot up to the
-    /// given slot.
-    Accepted(Ballot, u64),
-    /// A rejection: the rejected ballot, and the higher ballot that the sender has promised.
-    Nack(Ballot, Ballot),
-    /// A heartbeat of the leader.
-    Heartbeat {
-        /// The leader's ballot.
-        ballot: Ballot,
-        /// The first slot that the leader proposed in this ballot.
-        start: u64,
-        /// The slot up to which the log is chosen.
-        commit: u64,
-        /// The leader's hint of when its next heartbeat will come, if at all.
-        pace: HeartbeatMode,
-    },
-    /// A follower's report, in this ballot, that it has applied all slots up to the given one.
-    Applied(Ballot, u64),
-    /// Message that forwards client commands to the leader, with the sequence number of the first.
-    Forward(u64, Arc<[C]>),
-    /// Requests the chosen entries from the given slot on.
-    CatchUp(u64),
-    /// The reply to `CatchUp`: chosen entries for consecutive slots.
-    Learn {
-        /// The leader's ballot.
-        ballot: Ballot,
-        /// The log slot of the first chosen entry in this message.
-        first: u64,
-        /// The chosen log entries, one per slot, that the follower is missing.
-        entries: Arc<[SlotContent<C>]>,
-        /// The slot up to which the log is chosen.
-        commit: u64,
-    },
-    /// Message that sends a lagging follower a snapshot in place of the log entries that the leader
-    /// has deleted.
-    InstallSnapshot(Snapshot),
-}
-
-/// A phase 2a request: a leader's entries for consecutive slots.
-#[derive(Clone, Data)]
-pub struct AcceptRequest<C: Payload = Value> {
-    /// The leader's ballot.
-    pub ballot: Ballot,
-    /// The first slot that the leader proposed in this ballot.
-    pub start: u64,
-    /// The log slot of the first entry in this accept request.
-    pub first: u64,
-    /// The proposed entries, one per slot.
-    pub entries: Arc<[SlotContent<C>]>,
-    /// The slot up to which the log is chosen.
-    pub commit: u64,
-}
-
-fn format_slots<C: Payload>(
-    first: u64,
-    entries: &[SlotContent<C>],
-    name: &dyn Fn(Value) -> String,
-) -> String {
-    match entries {
-        [None] => format!("slot {first} = no-op"),
-        [Some(batch)] => format!("slot {first} = {}", batch::show(&batch.payloads, name)),
-        _ => format!(
-            "slots {first}-{}",
-            first.saturating_add(entries.len() as u64).saturating_sub(1)
-        ),
-    }
-}
-
-impl<C: Payload> quorate_kernel::Message for Message<C> {
-    fn label(&self, name: &dyn Fn(Value) -> String) -> String {
-        match self {
-            Self::Prepare(ballot, from) => format!("prepare {ballot} from slot {from}"),
-            Self::Promise(ballot, None, votes) => {
-                format!("promise {ballot}, {} votes", votes.len())
-            }
-            Self::Promise(ballot, Some(snapshot), votes) => {
-                format!("promise {ballot}, snapshot to {}, {} votes", snapshot.through, votes.len())
-            }
-            Self::Accept(proposal) => {
-                let format_slots = format_slots(proposal.first, &proposal.entries, name);
-                format!("accept {}: {format_slots}", proposal.ballot)
-            }
-            Self::Accepted(ballot, through) => format!("accepted {ballot} up to slot {through}"),
-            Self::Nack(ballot, promised) => format!("reject {ballot} (promised {promised})"),
-            Self::Heartbeat { ballot, pace: HeartbeatMode::Quiesce, .. } => {
-                format!("quiesce {ballot}")
-            }
-            Self::Heartbeat { ballot, commit, .. } => {
-                format!("heartbeat {ballot}, commit {commit}")
-            }
-            Self::Applied(ballot, commit) => format!("applied {ballot} up to slot {commit}"),
-            Self::Forward(_, payloads) => {
-                format!("command {}", batch::show(payloads, name))
-            }
-            Self::CatchUp(from) => format!("catch-up from slot {from}"),
-            Self::Learn { first, entries, .. } => {
-                format!("chosen {}", format_slots(*first, entries, name))
-            }
-            Self::InstallSnapshot(snapshot) => format!("snapshot to {}", snapshot.through),
-        }
-    }
-
-    fn items(&self, _: Process) -> u64 {
-        match self {
-            Self::Accept(AcceptRequest { entries, .. }) | Self::Learn { entries, .. } => {
-                entries.iter().map(|entry| batch::weight(entry) as u64).sum()
-            }
-            Self::Promise(_, _, votes) => votes.len() as u64,
-            Self::Forward(_, payloads) => payloads.len() as u64,
-            _ => 1,
-        }
-    }
-}
-
-/// A timer of Multi-Paxos.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Timer {
-    /// Fires when no leader has been heard for the election timeout.
-    Election,
-    /// Fires when the leader's next heartbeat is due.
-    Heartbeat,
-    /// Timer that fires when this process should resend its unapplied commands to the leader.
-    Retry,
-    /// Fires when the leader has waited long enough to fill a batch.
-    Linger,
-}
-
-impl Renamed for Timer {}
-
-/// The role of a Multi-Paxos process.
-#[derive(Clone, Data)]
-pub enum Role<C: Payload = Value> {
+pub enum Role {
     /// The process follows a leader, or waits for one.
     Follower,
-    /// The process is a candidate: it runs Paxos phase 1 and waits for promises.
-    Candidate(CandidateState<C>),
-    /// The process is the leader: it has completed Paxos phase 1 and proposes entries.
-    Leader(LeaderState<C>),
+    /// The process is a candidate in Paxos phase 1. Holds the processes that have promised, and the
+    /// highest-ballot vote reported for each slot.
+    Candidate(ProcessSet, BTreeMap<u64, Vote>),
+    /// The process is the leader. Holds the next free slot, and the acceptors of each slot that is
+    /// not yet known to be chosen.
+    Leader(u64, BTreeMap<u64, ProcessSet>),
 }
 
-/// A Multi-Paxos process, which is proposer, acceptor, learner and client.
+/// A process of Multi-Paxos, which is proposer, acceptor and learner.
 #[derive(Clone, Data)]
-pub struct MultiPaxos<C: Payload = Value> {
-    role: Role<C>,
-    /// The current or most recent ballot of this proposer.
+pub struct MultiPaxos {
+    role: Role,
+    /// The process's own ballot while it leads or campaigns; otherwise that of the leader or
+    /// candidate that it last followed. After a start, it is the promised ballot.
     ballot: Ballot,
-    /// The highest round seen in a rejection, or in a Prepare that this process answered with a
-    /// campaign of its own.
-    highest_round_seen: Round,
-    /// The ballot of the most recent known leader.
-    leader_ballot: Ballot,
-    /// The slot up to which this acceptor has accepted every proposal of the current leader's
-    /// ballot.
-    accepted_to: u64,
-    /// The slot up to which the log is chosen and applied.
-    commit: u64,
-    /// The number of applied commands. A slot that holds a no-op or only duplicates counts as one.
-    applied_count: u64,
-    /// The deduplication table of applied commands.
-    applied_commands: AppliedCommands,
-    /// The first slot of the outstanding catch-up request, or 0 if a new request may be sent.
-    catch_up_from: u64,
-    /// The factor by which the election timeout is stretched, or 0 while the leader is quiescent.
-    timeout_multiplier: u32,
+    /// The entries known to be chosen, from slot 1 on.
+    chosen: Vec<SlotContent>,
+    /// After a restart with a corrupted disk, the leader's next free slot, as its first reply to a
+    /// catch-up request reported it; otherwise `None`. Only a mutant votes again once that slot is
+    /// chosen.
+    rejoin_slot: Option<u64>,
 }
 
-type Cx<'a, C> = Context<'a, MultiPaxos<C>>;
+type Cx<'a> = Context<'a, MultiPaxos>;
 
-impl<C: Payload> Protocol for MultiPaxos<C> {
-    type Problem = ReplicatedLog<C>;
+impl MultiPaxos {
+    /// Sets the election timer to a random timeout.
+    fn reset_election_timer(&self, cx: &mut Cx<'_>) {
+        let intervals = 3 + u64::from(cx.choose(2 * u32::from(cx.group.n)));
+        cx.set_timer(Timer::Election, intervals * cx.config.heartbeat_interval_ticks);
+    }
+
+    fn commit_index(&self) -> u64 {
+        self.chosen.len() as u64
+    }
+
+    fn follow(&mut self, ballot: Ballot, cx: &mut Cx<'_>) {
+        if matches!(self.role, Role::Leader(..)) {
+            cx.cancel_timer(Timer::Heartbeat);
+        }
+        self.role = Role::Follower;
+        self.ballot = ballot;
+        self.reset_election_timer(cx);
+    }
+
+    /// Starts phase 1 with a new ballot, unless this process is only a learner.
+    fn campaign(&mut self, cx: &mut Cx<'_>) {
+        self.reset_election_timer(cx);
+        if cx.stable().learner {
+            return;
+        }
+        cx.cite(PREPARE);
+        let round = cx.stable().promised.max(self.ballot).round + 1;
+        self.ballot = Ballot { round, proposer: cx.me };
+        cx.persist(Record::Promised(self.ballot));
+        self.role = Role::Candidate(ProcessSet::new(), BTreeMap::new());
+        let after = self.commit_index();
+        for other in cx.group.others(cx.me) {
+            cx.send(other, Message::Prepare(self.ballot, after));
+        }
+        let votes = accepted_after(after, cx);
+        self.on_promise(cx.me, votes, cx);
+    }
+
+    fn on_prepare(&mut self, from: Process, (ballot, after): (Ballot, u64), cx: &mut Cx<'_>) {
+        if cx.stable().learner || ballot < cx.stable().promised {
+            return;
+        }
+        cx.cite(PROMISE);
+        if ballot > cx.stable().promised {
+            cx.persist(Record::Promised(ballot));
+            self.follow(ballot, cx);
+        }
+        let votes =
+            if cx.has_mutation(REPORTS_NOTHING) { Vec::new() } else { accepted_after(after, cx) };
+        cx.send(from, Message::Promise(ballot, votes));
+    }
+
+    fn on_promise(&mut self, from: Process, votes: Vec<(u64, Vote)>, cx: &mut Cx<'_>) {
+        let Role::Candidate(promised, best) = &mut self.role else { return };
+        promised.insert(from);
+        for (slot, vote) in votes {
+            let known = best.entry(slot).or_insert_with(|| vote.clone());
+            let is_better =
+                if cx.has_mutation(LOWEST_BALLOT) { vote.0 < known.0 } else { vote.0 > known.0 };
+            if is_better {
+                *known = vote;
+            }
+        }
+        if promised.len() < majority(cx.group) {
+            return;
+        }
+        cx.cite(ADOPT);
+        if cx.has_mutation(IGNORES_REPORT) {
+            best.clear();
+        }
+        let best = core::mem::take(best);
+        let first = self.commit_index() + 1;
+        let next = best.last_key_value().map_or(first, |(slot, _)| (*slot + 1).max(first));
+        self.role = Role::Leader(next, BTreeMap::new());
+        cx.cancel_timer(Timer::Election);
+        cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
+        for slot in first..next {
+            let entry = best.get(&slot).and_then(|(_, entry)| entry.clone());
+            self.propose(slot, entry, cx);
+        }
+        for (number, value) in self.unchosen_commands(cx) {
+            self.append(Command { client: cx.me, number, value }, cx);
+        }
+    }
+
+    /// Accepts `entry` in `slot` locally, and sends phase 2a to the others.
+    fn propose(&mut self, slot: u64, entry: SlotContent, cx: &mut Cx<'_>) {
+        cx.persist(Record::Accepted(self.ballot, slot, entry.clone()));
+        for other in cx.group.others(cx.me) {
+            cx.send(other, Message::Accept(self.ballot, slot, entry.clone()));
+        }
+        self.on_accepted(cx.me, slot, cx);
+    }
+
+    /// Proposes `command` in the next slot, if this process is the leader and has not already
+    /// proposed it. The client's command before it must be chosen: the next leader could replace an
+    /// open one with a no-op.
+    fn append(&mut self, command: Command, cx: &mut Cx<'_>) {
+        let Role::Leader(next, _) = &mut self.role else { return };
+        let precedes =
+            |it: &Command| it.client == command.client && it.number == command.number - 1;
+        if command.number > 1 && !self.chosen.iter().flatten().any(precedes) {
+            return;
+        }
+        let entry = Some(command);
+        let open = cx.stable().votes.range(self.chosen.len() as u64 + 1..);
+        let is_known =
+            self.chosen.contains(&entry) || open.into_iter().any(|(_, (_, one))| *one == entry);
+        if is_known && !cx.has_mutation(APPLIES_AGAIN) {
+            return;
+        }
+        cx.cite(ACCEPT);
+        let slot = *next;
+        *next += 1;
+        self.propose(slot, entry, cx);
+    }
+
+    fn on_accept(
+        &mut self,
+        from: Process,
+        (ballot, slot): (Ballot, u64),
+        entry: SlotContent,
+        cx: &mut Cx<'_>,
+    ) {
+        let is_stale = ballot < cx.stable().promised;
+        if cx.stable().learner || (is_stale && !cx.has_mutation(HEEDS_SMALLER)) {
+            return;
+        }
+        cx.cite(ACCEPTED);
+        if cx.stable().votes.get(&slot).is_none_or(|(vote_ballot, _)| *vote_ballot < ballot) {
+            cx.persist(Record::Accepted(ballot, slot, entry));
+        }
+        self.follow(ballot, cx);
+        cx.send(from, Message::Accepted(ballot, slot));
+    }
+
+    fn on_accepted(&mut self, from: Process, slot: u64, cx: &mut Cx<'_>) {
+        let Role::Leader(_, accepted) = &mut self.role else { return };
+        if slot <= self.chosen.len() as u64 {
+            return;
+        }
+        accepted.entry(slot).or_default().insert(from);
+        let quorum =
+            if cx.has_mutation(HALF_QUORUM) { majority(cx.group) - 1 } else { majority(cx.group) };
+        let is_chosen =
+            |slot: &u64| accepted.get(slot).is_some_and(|processes| processes.len() >= quorum);
+        let new: Vec<u64> = (self.chosen.len() as u64 + 1..).take_while(is_chosen).collect();
+        accepted.retain(|slot, _| !new.contains(slot));
+        for slot in &new {
+            cx.cite(CHOSEN);
+            let entry = cx.stable().votes.get(slot).and_then(|(_, entry)| entry.clone());
+            self.learn(entry, cx);
+        }
+        if !new.is_empty() {
+            self.send_heartbeats(cx);
+        }
+    }
+
+    /// Records `entry` as chosen in the next slot and applies it. A duplicate command is a no-op.
+    fn learn(&mut self, entry: SlotContent, cx: &mut Cx<'_>) {
+        let slot = self.commit_index() + 1;
+        let duplicate = entry.is_some() && self.chosen.contains(&entry);
+        cx.output(match entry.as_ref().filter(|_| !duplicate || cx.has_mutation(APPLIES_AGAIN)) {
+            None => LogOutput::Noop { slot },
+            Some(Command { client, number, value }) => LogOutput::Command {
+                slot,
+                client: *client,
+                number: u64::from(*number),
+                payload: *value,
+            },
+        });
+        self.chosen.push(entry);
+    }
+
+    /// Sends a heartbeat with the commit index to all other processes.
+    fn send_heartbeats(&self, cx: &mut Cx<'_>) {
+        for other in cx.group.others(cx.me) {
+            cx.send(other, Message::Heartbeat(self.ballot, self.commit_index()));
+        }
+    }
+
+    fn on_heartbeat(&mut self, from: Process, ballot: Ballot, chosen: u64, cx: &mut Cx<'_>) {
+        if ballot < cx.stable().promised.max(self.ballot) {
+            return;
+        }
+        self.follow(ballot, cx);
+        while self.commit_index() < chosen {
+            let next = cx.stable().votes.get(&(self.commit_index() + 1));
+            let Some((accepted_in, entry)) = next else { break };
+            if *accepted_in != ballot && !cx.has_mutation(ANY_BALLOT) {
+                break;
+            }
+            cx.cite(FOLLOWER_COMMIT);
+            self.learn(entry.clone(), cx);
+        }
+        let needs_rejoin_slot = cx.stable().learner && self.rejoin_slot.is_none();
+        if self.commit_index() < chosen || needs_rejoin_slot {
+            cx.cite(CATCH_UP);
+            cx.send(from, Message::CatchUp(cx.stable().boots, self.commit_index()));
+        }
+        if let Some((number, value)) = self.unchosen_commands(cx).first() {
+            cx.cite(FORWARD);
+            cx.send(from, Message::Forward(*number, *value));
+        }
+    }
+
+    fn on_catch_up(&self, from: Process, (boots, after): (u32, u64), cx: &mut Cx<'_>) {
+        let Role::Leader(next, _) = &self.role else { return };
+        let Some(entries) = self.chosen.get(after as usize..) else { return };
+        cx.cite(SEND_CHOSEN);
+        cx.send(from, Message::Chosen(boots, after, entries.to_vec(), *next));
+    }
+
+    fn on_chosen(
+        &mut self,
+        (boots, after): (u32, u64),
+        (entries, next): (Vec<SlotContent>, u64),
+        cx: &mut Cx<'_>,
+    ) {
+        let known = self.commit_index().saturating_sub(after) as usize;
+        if after <= self.commit_index() {
+            entries.into_iter().skip(known).for_each(|entry| self.learn(entry, cx));
+        }
+        if !cx.stable().learner || boots != cx.stable().boots {
+            return;
+        }
+        cx.cite(LEARNER_ONLY);
+        let rejoin_slot = *self.rejoin_slot.get_or_insert(next);
+        if cx.has_mutation(VOTES_AGAIN) && self.commit_index() >= rejoin_slot {
+            cx.persist(Record::ResumeVoting);
+        }
+    }
+
+    /// Returns this process's commands that are not known to be chosen, with their sequence
+    /// numbers.
+    fn unchosen_commands(&self, cx: &Cx<'_>) -> Vec<(u16, Value)> {
+        let all = (1..).zip(cx.stable().own_commands.iter().copied());
+        let command = |number, value| Some(Command { client: cx.me, number, value });
+        all.filter(|(number, value)| !self.chosen.contains(&command(*number, *value))).collect()
+    }
+
+    /// Sends heartbeats, retransmits all proposals that are not yet chosen, and proposes this
+    /// process's next command if it had to wait.
+    fn on_heartbeat_due(&mut self, cx: &mut Cx<'_>) {
+        let Role::Leader(next, _) = &self.role else { return };
+        cx.cite(HEARTBEAT);
+        cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
+        self.send_heartbeats(cx);
+        for slot in self.commit_index() + 1..*next {
+            let entry = cx.stable().votes.get(&slot).and_then(|(_, entry)| entry.clone());
+            for other in cx.group.others(cx.me) {
+                cx.send(other, Message::Accept(self.ballot, slot, entry.clone()));
+            }
+        }
+        if let Some((number, value)) = self.unchosen_commands(cx).first().copied() {
+            self.append(Command { client: cx.me, number, value }, cx);
+        }
+    }
+}
+
+/// Returns the acceptor's votes in all slots after `slot`.
+fn accepted_after(slot: u64, cx: &Cx<'_>) -> Vec<(u64, Vote)> {
+    let votes = cx.stable().votes.range(slot.saturating_add(1)..);
+    votes.map(|(slot, vote)| (*slot, vote.clone())).collect()
+}
+
+impl Protocol for MultiPaxos {
+    type Problem = ReplicatedLog;
     type Config = Config;
-    type Message = Message<C>;
+    type Message = Message;
     type Timer = Timer;
-    type Stable = PersistentState<C>;
+    type Stable = Durable;
 
     fn domain(config: &Config) -> Domain {
         config.domain
     }
 
-    fn round(&self) -> u32 {
-        self.ballot.round.max(self.leader_ballot.round).0
+    /// Returns the initial stable state, in which the first leader's ballot is already promised.
+    fn initial_stable(config: &Config) -> Durable {
+        let promised = Ballot { round: Round::FIRST, proposer: config.leader };
+        Durable { promised, ..Durable::default() }
     }
 
-    fn start(cx: &mut Cx<'_, C>) -> Self {
-        let mut new = Self {
-            role: Role::Follower,
-            ballot: Ballot::default(),
-            highest_round_seen: Round(0),
-            leader_ballot: Ballot::default(),
-            accepted_to: 0,
-            commit: 0,
-            applied_count: 0,
-            applied_commands: AppliedCommands::default(),
-            catch_up_from: 0,
-            timeout_multiplier: 1,
-        };
-        new.recover(cx);
-        new.reset_election_timer(1, cx);
-        if new.has_pending(cx) {
-            cx.set_timer(Timer::Retry, 2 * cx.config.election_timeout_ticks);
+    fn round(&self) -> u32 {
+        self.ballot.round.0
+    }
+
+    fn start(cx: &mut Cx<'_>) -> Self {
+        let restarted = cx.stable().boots > 0;
+        cx.persist(Record::Boot(restarted && cx.config.damaged));
+        if cx.stable().learner && cx.has_mutation(VOTES_AT_ONCE) {
+            cx.persist(Record::ResumeVoting);
         }
-        let fresh = cx.stable().promised == Ballot::default();
-        if fresh && cx.config.leader == cx.me {
-            new.campaign(cx);
+        let ballot = cx.stable().promised;
+        let mut new = Self { role: Role::Follower, ballot, chosen: Vec::new(), rejoin_slot: None };
+        if !restarted && cx.me == cx.config.leader {
+            new.role = Role::Leader(1, BTreeMap::new());
+            cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
+        } else {
+            new.reset_election_timer(cx);
         }
         new
     }
 
-    fn on_input(&mut self, input: LogRequest<C>, cx: &mut Cx<'_, C>) {
-        if let LogRequest::Write(payload) = input
-            && payload.is_in(cx.config.domain)
-        {
-            self.propose(payload, cx);
-        }
+    fn on_input(&mut self, input: LogRequest, cx: &mut Cx<'_>) {
+        let LogRequest::Write(value) = input else { return };
+        cx.persist(Record::OwnCommand(value));
+        let number = cx.stable().own_commands.len() as u16;
+        self.append(Command { client: cx.me, number, value }, cx);
     }
 
-    fn on_message(&mut self, from: Process, message: Message<C>, cx: &mut Cx<'_, C>) {
-        if from.0 >= cx.group.n || from == cx.me {
-            return;
-        }
+    fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
         match message {
-            Message::Prepare(ballot, first) => self.on_prepare(from, ballot, first, cx),
-            Message::Promise(ballot, snapshot, votes) => {
-                self.on_promise(from, ballot, snapshot, votes, cx)
+            Message::Prepare(ballot, after) => self.on_prepare(from, (ballot, after), cx),
+            Message::Promise(ballot, votes) if ballot == self.ballot => {
+                self.on_promise(from, votes, cx);
             }
-            Message::Accept(proposal) => self.on_accept(from, &proposal, cx),
-            Message::Accepted(ballot, through) => self.on_accepted(from, ballot, through, cx),
-            Message::Nack(ballot, promised) => self.on_nack(ballot, promised, cx),
-            Message::Heartbeat { ballot, start, commit, pace } => {
-                self.on_heartbeat(from, (ballot, start), commit, pace, cx);
+            Message::Accept(ballot, slot, entry) => {
+                self.on_accept(from, (ballot, slot), entry, cx);
             }
-            Message::Applied(ballot, commit) => self.on_applied(from, ballot, commit, cx),
-            Message::Forward(first, payloads) => self.on_forward(from, first, payloads, cx),
-            Message::CatchUp(first) => self.on_catch_up(from, first, cx),
-            Message::Learn { ballot, first, entries, commit } => {
-                self.on_learn(from, ballot, (first, entries), commit, cx);
+            Message::Accepted(ballot, slot) if ballot == self.ballot => {
+                self.on_accepted(from, slot, cx);
             }
-            Message::InstallSnapshot(snapshot) => self.install_snapshot(snapshot, cx),
+            Message::Promise(..) | Message::Accepted(..) => {}
+            Message::Heartbeat(ballot, chosen) => self.on_heartbeat(from, ballot, chosen, cx),
+            Message::CatchUp(boots, after) => self.on_catch_up(from, (boots, after), cx),
+            Message::Chosen(boots, after, entries, next) => {
+                self.on_chosen((boots, after), (entries, next), cx);
+            }
+            Message::Forward(number, value) => {
+                self.append(Command { client: from, number, value }, cx);
+            }
         }
     }
 
-    fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_, C>) {
+    fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_>) {
         match timer {
-            Timer::Election
-                if matches!(self.role, Role::Leader(_)) || self.timeout_multiplier == 0 => {}
-            Timer::Election => {
-                cx.cite(SUSPECT);
-                self.campaign(cx);
-            }
+            Timer::Election => self.campaign(cx),
             Timer::Heartbeat => self.on_heartbeat_due(cx),
-            Timer::Retry => self.retry(cx),
-            Timer::Linger => self.flush(cx),
         }
     }
 
     fn describe() -> Description {
-        description::describe()
+        Description {
+            aliases: &["multipaxos", "multi-paxos-core", "paxos-made-live"],
+            title: "Paxos for each slot of a log, under a leader that runs phase 1 once",
+            source: "Lamport 2001, 3; Chandra, Griesemer, Redstone 2007, 5.1",
+            notes: "A run begins with p0 as the leader of the first ballot. With --set \
+                disks=damaged a restart loses all promises and votes, and the process only learns \
+                from then on. --set each=TIMES says how often each process proposes its value.",
+            timing: Timing::Partial,
+            links: Links::Lossy,
+            restarts: true,
+            faults: Faults::Crash,
+            default_search: Some(DefaultSearch::LEADER),
+            bound: Bound::HALF,
+            rounds: "2 delays a command",
+            messages: "3(n-1) a command",
+            special: Some("leader"),
+            parameters: &[DISKS],
+            mutants: MUTANTS.to_vec(),
+            rules: RULES.to_vec(),
+            claims: claims(),
+            ranges: &[("each", &["2"]), ("disks", &["damaged"])],
+            ..Description::new("multi-paxos")
+        }
     }
 
-    fn configure(setup: &Setup) -> Result<Self::Config, String> {
-        description::configure(setup)
+    fn configure(setup: &Setup) -> Result<Config, String> {
+        setup.check_known_with(&[DISKS], &["each"])?;
+        Ok(Config {
+            domain: setup.domain,
+            leader: setup.special,
+            damaged: setup.choice(&DISKS)? == "damaged",
+            writes_per_process: setup.number("each", 1, 0, 1 << 10)?,
+            heartbeat_interval_ticks: 2 * setup.delay_ticks + 1,
+        })
     }
 
-    /// Returns the client requests of a run: each process's writes, one message delay apart.
     fn requests(
         setup: &Setup,
         config: &Config,
         inputs: &[Option<Value>],
-    ) -> Vec<Request<LogRequest<C>>> {
-        Request::cast(super::write_requests(config.writes_per_process, setup, inputs))
+    ) -> Vec<Request<LogRequest>> {
+        delayed_writes(config.writes_per_process, setup, inputs)
     }
 
-    /// Returns the time allowed for termination: thirty elections, each of which is uncontended
-    /// with probability above 1/2. Eight more timeouts cover the first election, whose timeout may
-    /// be stretched while the group is idle.
+    /// Returns the time allowed for termination: sixteen elections, each of which is uncontended
+    /// with probability above 1/2.
     fn recovery_ticks(group: Group, config: &Config) -> u64 {
-        38 * (config.election_timeout_ticks
-            + 2 * u64::from(group.n) * config.heartbeat_interval_ticks)
+        16 * (4 + 2 * u64::from(group.n)) * config.heartbeat_interval_ticks
     }
 }
 
-fn send_to_others<C: Payload>(cx: &mut Cx<'_, C>, message: impl Fn() -> Message<C>) {
-    for other in cx.group.others(cx.me) {
-        cx.send(other, message());
-    }
-}
+const DISKS: Parameter = Parameter {
+    key: "disks",
+    values: &["kept", "damaged"],
+    text: "damaged: a process that restarts has lost its promises and votes, and knows it",
+};
 
-impl<C: Payload> MultiPaxos<C> {
-    /// Returns the most recent known leader, which is the proposer of the leader's ballot.
-    pub fn leader(&self) -> Option<Process> {
-        match self.role {
-            Role::Leader(_) => Some(self.ballot.proposer),
-            _ => (self.leader_ballot.round.0 > 0).then_some(self.leader_ballot.proposer),
-        }
-    }
+/// The safety requirements, which hold under any number of crashes and restarts.
+const SAFETY_REQUIREMENTS: &[&str] =
+    &["log-agreement", "exactly-once", "in-order", "durability", "linearizability", "integrity"];
 
-    /// Returns the slot up to which the log is chosen and applied.
-    pub fn commit(&self) -> u64 {
-        self.commit
-    }
+fn claims() -> Vec<Claim> {
+    let safe = |requirement: &&'static str| {
+        Claim::new(requirement, Faults::Crash, Bound::ANY)
+            .timed(Timing::Asynchronous)
+            .over(Links::Lossy)
+            .with_restarts()
+    };
+    let applied = Claim::new("termination", Faults::Crash, Bound::HALF)
+        .timed(Timing::Partial)
+        .over(Links::Lossy)
+        .with_restarts()
+        .unless(&[("disks", "damaged")])
+        .breaks(&[(2, 1), (4, 2)]);
+    SAFETY_REQUIREMENTS.iter().map(safe).chain([applied]).collect()
 }

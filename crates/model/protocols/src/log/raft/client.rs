@@ -16,14 +16,8 @@ impl<C: Payload> Raft<C> {
         self.applied_commands.last_applied(cx.me)
     }
 
-    /// Returns the sequence number of this process's last command that is applied here or has a
-    /// reply.
-    fn last_answered(&self, cx: &Cx<'_, C>) -> u64 {
-        self.last_applied_own(cx).max(self.last_replied)
-    }
-
     pub(super) fn has_pending(&self, cx: &Cx<'_, C>) -> bool {
-        self.last_answered(cx) < cx.stable().last_sequence_number
+        self.last_applied_own(cx) < cx.stable().last_sequence_number
     }
 
     /// Returns true if a write, read or membership change of this process is unanswered.
@@ -37,14 +31,7 @@ impl<C: Payload> Raft<C> {
 
     pub(super) fn propose(&mut self, payload: C, cx: &mut Cx<'_, C>) {
         self.begin_request(cx);
-        let first = !self.has_pending(cx);
         cx.persist(Record::OwnCommand(payload));
-        if self.session(cx).is_none() {
-            // One session request is enough until the retry timer fires.
-            return if first {
-                self.request_session(cx)
-            };
-        }
         if matches!(self.role, Role::Leader(_)) {
             return self.flush_or_linger(cx);
         }
@@ -63,16 +50,14 @@ impl<C: Payload> Raft<C> {
     }
 
     /// If another server is known to lead, forwards as many of this process's commands from
-    /// sequence number `first` on as fit in one message. If a session is needed and this process
-    /// has none, requests one instead.
+    /// sequence number `first` on as fit in one message.
     fn forward(&mut self, first: u64, cx: &mut Cx<'_, C>) {
         let Some(leader) = self.leader.filter(|leader| *leader != cx.me) else { return };
-        let Some(session) = self.session(cx) else { return self.request_session(cx) };
         let (first, own) = cx.stable().own_commands_from(first);
         if !own.is_empty() {
             let payloads = Arc::from(prefix_within_limit(own));
             cx.cite(FORWARD);
-            cx.send(leader, Message::Forward { first, session, payloads });
+            cx.send(leader, Message::Forward { first, payloads });
         }
     }
 
@@ -81,37 +66,21 @@ impl<C: Payload> Raft<C> {
         if !self.has_pending(cx) {
             return;
         }
-        let first = self.last_answered(cx).saturating_add(1);
+        let first = self.last_applied_own(cx).saturating_add(1);
         self.forward(first, cx);
     }
 
     pub(super) fn on_forward(
         &mut self,
         from: Process,
-        (first, session): (u64, u64),
+        first: u64,
         payloads: Arc<[C]>,
         cx: &mut Cx<'_, C>,
     ) {
-        let requests_session = payloads.is_empty();
-        if !cx.config.sessions && (requests_session || session > 0) {
-            return;
-        }
-        if requests_session && self.has_session(from, cx) {
-            return;
-        }
-        let is_leader = matches!(self.role, Role::Leader(_));
-        let last = first.saturating_add(payloads.len() as u64).saturating_sub(1);
-        if session > 0
-            && !requests_session
-            && is_leader
-            && self.reply_if_duplicate(from, (last, session), cx)
-        {
-            return;
-        }
         let Role::Leader(leader_state) = &mut self.role else { return };
         if payloads.iter().all(|payload| payload.is_in(cx.config.domain)) {
-            let batch = CommandBatch { client: from, first, session, payloads };
-            match requests_session || cx.has_mutation(APPLIES_AGAIN) {
+            let batch = CommandBatch { client: from, first, payloads };
+            match cx.has_mutation(APPLIES_AGAIN) {
                 true => leader_state.queue.push(batch),
                 false => leader_state.queue.enqueue(batch),
             }
@@ -125,10 +94,6 @@ impl<C: Payload> Raft<C> {
             return;
         }
         cx.cite(RETRY);
-        let is_leader = matches!(self.role, Role::Leader(_));
-        if is_leader && self.has_pending(cx) && self.session(cx).is_none() {
-            self.request_session(cx);
-        }
         self.forward_all(cx);
         self.request_read_index(cx);
         self.send_pending_change(cx);

@@ -5,9 +5,8 @@ use quorate_problems::{LogOutput, Payload};
 
 use super::data::members::{ActiveClusterConfig, ClusterConfig};
 use super::{
-    ANY_TERM, APPLIES_AGAIN, APPLY, AppliedCommands, COMMIT, COMPACT, CONFIG_WHEN_APPLIED,
-    ClientSessions, Cx, DROPS_SESSIONS, EXECUTES_UNKNOWN, HALF_QUORUM, LeaderState,
-    NEW_MAJORITY_ONLY, Raft, Record, Role, Snapshot,
+    ANY_TERM, APPLIES_AGAIN, APPLY, COMMIT, COMPACT, CONFIG_WHEN_APPLIED, Cx, HALF_QUORUM,
+    LeaderState, NEW_MAJORITY_ONLY, Raft, Record, Role, Snapshot,
 };
 use crate::log::batch::LOG_WEIGHT_MAX;
 use crate::log::batch::apply_batch;
@@ -91,12 +90,8 @@ impl<C: Payload> Raft<C> {
                 || !leader_state.is_on_quorum(members, &rule, cx.me, through + 1)
         );
         cx.cite(COMMIT);
-        let had_session = self.session(cx).is_some();
         while self.commit < through && self.apply_next(cx) {}
         self.output_commit(cx);
-        if had_session && self.has_pending(cx) && self.session(cx).is_none() {
-            self.request_session(cx);
-        }
         let commit = self.commit;
         let Role::Leader(leader_state) = &mut self.role else { return };
         leader_state.in_flight.retain(|last| *last > commit);
@@ -113,9 +108,7 @@ impl<C: Payload> Raft<C> {
         let (term, members) = (entry.term, entry.members.clone());
         self.commit = index;
         cx.cite(APPLY);
-        if cx.config.is_witness(cx.me) {
-            // A witness stores no commands, so it has nothing to apply.
-        } else if let Some(members) = members {
+        if let Some(members) = members {
             self.apply_members(ActiveClusterConfig { index, members }, cx);
         } else {
             self.apply_batch(index, cx);
@@ -162,24 +155,11 @@ impl<C: Payload> Raft<C> {
 
     fn apply_batch(&mut self, index: u64, cx: &mut Cx<'_, C>) {
         let pending = self.has_pending(cx);
-        let admitted = self.check_session(index, cx);
-        let executes_unknown = !admitted && cx.has_mutation(EXECUTES_UNKNOWN);
-        let reapply = cx.has_mutation(APPLIES_AGAIN) || executes_unknown;
-        // Without a session for the client, the mutant has no table in which to record the
-        // execution.
-        let mut scratch_table = if executes_unknown {
-            self.applied_commands.clone()
-        } else {
-            AppliedCommands::default()
-        };
-        let done = if executes_unknown { &mut scratch_table } else { &mut self.applied_commands };
-        let slot = self.applied_count.saturating_add(1);
-        let client = if cx.config.sessions { cx.stable().client(index) } else { None };
-        let before = client.map(|client| (client, done.last_applied(client)));
+        let reapply = cx.has_mutation(APPLIES_AGAIN);
+        let done = &mut self.applied_commands;
         let (length, value) = (&mut self.applied_count, &mut self.last_command);
         cx.output_all(|stable| {
             let batch = stable.entry(index).and_then(|entry| entry.batch.as_ref());
-            let batch = batch.filter(|_| admitted || executes_unknown);
             let before = batch.map(|batch| done.last_applied(batch.client));
             let outputs = apply_batch(batch, length, done, reapply);
             if let Some(batch) =
@@ -189,10 +169,6 @@ impl<C: Payload> Raft<C> {
             }
             outputs
         });
-        if let Some((client, before)) = before.filter(|_| admitted) {
-            self.cache_reply(client, before, slot);
-        }
-        self.sync_queue_with_applied(index, cx);
         self.cancel_retry_if_done(pending, cx);
     }
 
@@ -207,10 +183,6 @@ impl<C: Payload> Raft<C> {
             applied_count: self.applied_count,
             applied_commands: self.applied_commands.clone(),
             last_command: self.last_command.clone(),
-            sessions: match cx.has_mutation(DROPS_SESSIONS) {
-                true => ClientSessions::default(),
-                false => self.sessions.clone(),
-            },
             active_config: Some(active).filter(|active| active.index > 0),
         };
         cx.persist(Record::Snapshot(self.term, snapshot.into(), self.last_applied_own(cx)));

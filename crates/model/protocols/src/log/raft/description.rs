@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{
     Bound, Claim, Cost, DefaultSearch, Description, Faults, Group, Links, Parameter, Process,
-    ProcessSet, Request, Setup, Timing, Value, WeakerAssumption,
+    Request, Setup, Timing, Value, WeakerAssumption,
 };
 use quorate_problems::LogRequest;
 
@@ -32,14 +32,6 @@ const READS: Parameter = Parameter {
         clocks run at the same rate",
 };
 
-const SESSIONS: Parameter = Parameter {
-    key: "sessions",
-    values: &["no", "yes"],
-    text: "whether clients register a session before they propose. A session expires after \
-        expire=ENTRIES entries of others, and a duplicate command gets the cached reply. Without \
-        sessions, duplicates are detected for ever",
-};
-
 const TRANSFER: Parameter = Parameter {
     key: "transfer",
     values: &["no", "yes"],
@@ -54,17 +46,7 @@ const CHANGE: Parameter = Parameter {
         parts of one change take effect together; pP: names the requester and @TIME the time",
 };
 
-const WITNESS: Parameter = Parameter {
-    key: "witness",
-    values: &["none"],
-    text: "the voters that store no commands, such as p2 or p2,p4. A witness stores the term of \
-        each entry and votes only for a log that is at least as up to date. It never leads, \
-        applies nothing and takes no requests. With W witnesses and F processes down, the log \
-        stays live if n - W - F is a quorum. Entries that only crashed processes have are waited \
-        for, not lost",
-};
-
-const PARAMETERS: &[Parameter] = &[UNSAFE, READS, TRANSFER, SESSIONS, CHANGE, WITNESS];
+const PARAMETERS: &[Parameter] = &[UNSAFE, READS, TRANSFER, CHANGE];
 
 const NOTES: &str = "This is the Raft of the paper with its later extensions: PreVote, \
     CheckQuorum, and voters that ignore candidates while they hear a leader. In addition, a vote \
@@ -96,9 +78,7 @@ const NOTES: &str = "This is the Raft of the paper with its later extensions: Pr
     then shorter than a round trip, no leader lasts. patience=BEATS sets the \
     minimum election timeout and spread=BEATS the range of its random addition, both in heartbeat \
     intervals.\n\n\
-    Clients: each=TIMES sets how often each process proposes its input. With sessions=yes, a \
-    session expires after expire=ENTRIES entries of others. A command of an expired session is not \
-    executed: the client registers again and proposes it again.";
+    Clients: each=TIMES sets how often each process proposes its input.";
 
 /// Returns the description of the Raft variant `F`.
 pub fn describe<F: RaftVariant>() -> Description {
@@ -126,13 +106,10 @@ pub fn describe<F: RaftVariant>() -> Description {
         ranges: &[
             ("each", &["2", "4", "8", "20"]),
             ("reads", &["index", "lease"]),
-            ("sessions", &["yes"]),
-            ("expire", &["6", "10"]),
             ("transfer", &["yes"]),
             ("members", &["2", "3"]),
             ("change", &["drawn"]),
             ("changes", &["1", "2", "8"]),
-            ("witness", &["p2"]),
             ("snapshot", &["1", "2", "100"]),
             ("window", &["1", "2"]),
             ("batch", &["2"]),
@@ -153,17 +130,13 @@ fn claims<F: RaftVariant>() -> Vec<Claim> {
     };
     let agreed = safe("log-agreement").breaks_under(&[(WeakerAssumption::LossyDisks, (3, 1))]);
     let live = |requirement| {
-        // If only a crashed process and a witness have an entry, no other process can become
-        // leader.
         Claim::new(requirement, Faults::Crash, Bound::HALF)
             .timed(Timing::Partial)
             .over(Links::Lossy)
             .with_restarts()
-            .unless(&[("witness", "")])
     };
     let monotone = safe("monotone-commit").breaks_under(&[(WeakerAssumption::LossyDisks, (3, 1))]);
     let applied = live("termination").breaks(&[(2, 1), (4, 2)]);
-    let with_witnesses = Claim { within: Bound::NO_FAULT, ..live("termination") }.unless(&[]);
     let read = safe("linearizability").unless(&[("reads", "lease")]);
     let leased = safe("linearizability").only("reads", "lease").timed(Timing::Synchronous);
     let safe = SAFETY_REQUIREMENTS.iter().map(|requirement| safe(requirement));
@@ -176,7 +149,7 @@ fn claims<F: RaftVariant>() -> Vec<Claim> {
     };
     let live = ["uniform-agreement", "answers"].map(live);
     let safe = [agreed, monotone, read, leased].into_iter().chain(safe);
-    safe.chain([applied, with_witnesses]).chain(live).chain([results]).collect()
+    safe.chain([applied]).chain(live).chain([results]).collect()
 }
 
 /// The names of Raft's safety requirements that are claimed to hold for every setting, and that
@@ -194,7 +167,7 @@ const SAFETY_REQUIREMENTS: &[&str] = &[
 
 const NUMERIC_KEYS: &[&str] = &[
     "q1", "q2", "snapshot", "window", "batch", "linger", "chunk", "each", "beat", "patience",
-    "expire", "members", "changes", "spread", "trim",
+    "members", "changes", "spread", "trim",
 ];
 
 /// Reads and validates the election and commit quorum sizes for the given number of members.
@@ -247,46 +220,6 @@ fn members(setup: &Setup, allow_unsafe: bool) -> Result<(u16, u16), String> {
     Ok((members as u16, min_voters as u16))
 }
 
-/// Reads and validates the set of witnesses. The other members must form a quorum of each kind, or
-/// else every commit would depend on a witness.
-fn witnesses(setup: &Setup, members: u16, quorum: u16) -> Result<ProcessSet, String> {
-    let Some(list) = setup.text("witness").filter(|text| *text != "none") else {
-        return Ok(ProcessSet::new());
-    };
-    let member = |name: &str| -> Result<Process, String> {
-        let number = name.trim().strip_prefix('p').and_then(|digits| digits.parse::<u16>().ok());
-        let known = number.filter(|number| *number < members).map(Process);
-        known.ok_or_else(|| {
-            format!(
-                "witness cannot have {name:?}: write none, or a list of members of p0 to p{}, as \
-                    in p1,p2",
-                members - 1
-            )
-        })
-    };
-    let all = list.split(',').map(member).collect::<Result<ProcessSet, String>>()?;
-    if all.contains(setup.special) {
-        return Err(format!(
-            "{} cannot lead first: a witness has no commands to send; make another process a \
-             witness",
-            setup.special
-        ));
-    }
-    if setup.text("change").is_some_and(|text| text != "none") {
-        return Err(
-            "witnesses need members that do not change: leave out witness=, or change=".into()
-        );
-    }
-    let most = members - quorum;
-    if all.len() > usize::from(most) {
-        return Err(format!(
-            "at most {most} of {members} members can be witnesses: a quorum of {quorum} must \
-                remain that stores commands"
-        ));
-    }
-    Ok(all)
-}
-
 /// Reads the minimum election timeout, in heartbeat intervals. With leases, it must be at least as
 /// long as a lease.
 fn election_timeout<F: RaftVariant>(setup: &Setup, lease: bool) -> Result<u32, String> {
@@ -314,7 +247,6 @@ pub fn configure<F: RaftVariant>(setup: &Setup) -> Result<Config, String> {
     let each = setup.number("each", 1, 0, 1 << 16)? as u32;
     let first_ticks = (u64::from(each) + 3) * delay;
     let lease = setup.choice(&READS)? == "lease";
-    let witnesses = witnesses(setup, members, q1.max(q2))?;
     Ok(Config {
         domain: setup.domain,
         leader: setup.special,
@@ -339,11 +271,8 @@ pub fn configure<F: RaftVariant>(setup: &Setup) -> Result<Config, String> {
         )? as usize,
         reads_per_process: if setup.choice(&READS)? == "none" { 0 } else { each },
         lease,
-        sessions: setup.choice(&SESSIONS)? == "yes",
-        session_expiry: setup.number("expire", 1 << 16, 2 * u64::from(setup.group.n), 1 << 32)?,
         transfers: u32::from(setup.choice(&TRANSFER)? == "yes"),
         members: Arc::new(ClusterConfig::first_n(members)),
-        witnesses,
         min_voters,
         scripted_changes: scripted_changes::parse_script(setup, members, first_ticks)?,
         // The default exceeds a round trip, so a prompt reply arrives before the second heartbeat
@@ -361,10 +290,6 @@ pub(crate) fn requests(
     config: &Config,
     inputs: &[Option<Value>],
 ) -> Vec<Request<LogRequest>> {
-    let input_of = |(at, input): (usize, &Option<Value>)| {
-        input.filter(|_| !config.is_witness(Process(at as u16)))
-    };
-    let inputs: &Vec<Option<Value>> = &inputs.iter().enumerate().map(input_of).collect();
     let mut all = write_requests(config.writes_per_process, setup, inputs);
     let half = setup.delay_ticks / 2;
     for time in 0..u64::from(config.reads_per_process) {
@@ -391,8 +316,7 @@ pub(crate) fn cost(group: Group, config: &Config, inputs: &[Option<Value>]) -> O
     let plain = config.writes_per_process == 1
         && config.reads_per_process + config.transfers == 0
         && config.batch == 1;
-    let plain = plain && config.scripted_changes.is_empty() && !config.sessions;
-    let plain = plain && config.witnesses.is_empty();
+    let plain = plain && config.scripted_changes.is_empty();
     if !alone || !plain {
         return None;
     }

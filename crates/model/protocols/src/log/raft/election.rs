@@ -265,6 +265,17 @@ impl<C: Payload> Raft<C> {
         cx.send(from, Message::Vote { term: request.term, pre: false, granted, missing });
     }
 
+    /// Returns true if the candidate's log permits a vote. If the vote can carry missing entries, a
+    /// log that is behind is acceptable. The vote is always refused if the local log has an entry
+    /// of the requested term or a later one: that term already has a leader, which may have changed
+    /// the configuration.
+    fn may_vote_by_log(&self, request: VoteRequest, cx: &Cx<'_, C>) -> bool {
+        if cx.stable().last().term >= request.term {
+            return false;
+        }
+        cx.config.pull_log || request.last >= cx.stable().last()
+    }
+
     fn refuse_vote(&mut self, from: Process, request: VoteRequest, cx: &mut Cx<'_, C>) {
         let term = self.term;
         cx.send(from, Message::Vote { term, pre: false, granted: false, missing: None });
@@ -275,11 +286,10 @@ impl<C: Payload> Raft<C> {
     /// since every more up-to-date log has the same ones. The answer to a PreVote holds only the
     /// last entry id and the cluster configuration.
     ///
-    /// Returns `None` if the candidate's log is at least as up to date, or if this server is a
-    /// witness.
+    /// Returns `None` if the candidate's log is at least as up to date.
     fn missing_log(&self, request: VoteRequest, cx: &Cx<'_, C>) -> Option<Arc<VoterLogSuffix<C>>> {
         let (stable, last) = (cx.stable(), cx.stable().last());
-        if last <= request.last || cx.config.is_witness(cx.me) {
+        if last <= request.last {
             return None;
         }
         cx.cite(OFFER_LOG);

@@ -81,15 +81,12 @@ impl<C: Payload> Raft<C> {
         self.store_entries(append, cx);
         let limit = if cx.has_mutation(COMMITS_ALL) { cx.stable().last().index } else { through };
         let commit = append.commit.min(limit);
-        let (before, had_session) = (self.commit, self.session(cx).is_some());
+        let before = self.commit;
         while self.commit < commit && self.apply_next(cx) {
             cx.cite(FOLLOWER_COMMIT);
         }
         if self.commit > before {
             self.output_commit(cx);
-            if self.session(cx).is_some() != had_session {
-                self.forward_all(cx);
-            }
         }
         self.answer_reads(cx);
         self.on_heartbeat_mode(append.pace, append.commit, cx);

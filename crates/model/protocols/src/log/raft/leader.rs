@@ -158,17 +158,12 @@ impl<C: Payload> Raft<C> {
     /// Appends the no-op entry that starts the term, followed by as many waiting commands as fit in
     /// one message.
     pub(super) fn start_term(&mut self, cx: &mut Cx<'_, C>) {
-        let session = self.session(cx);
         let Role::Leader(leader) = &mut self.role else { return };
         let stable = cx.stable();
-        let own =
-            leader.queue.take((cx.me, session), &stable.own_commands, stable.last_sequence_number);
+        let own = leader.queue.take(cx.me, &stable.own_commands, stable.last_sequence_number);
         let batches = core::iter::once(None).chain(own.map(Some));
         let entries = batches.map(|batch| LogEntry::with_batch(self.term, batch)).collect();
         self.append(entries, cx);
-        if session.is_none() && self.has_pending(cx) {
-            self.request_session(cx);
-        }
     }
 
     /// Appends the waiting commands if they fill a batch. Otherwise starts the linger timer, if any
@@ -198,14 +193,9 @@ impl<C: Payload> Raft<C> {
             if full || waiting == 0 || leader.transfer.is_some() {
                 return;
             }
-            let session = self.session(cx);
-            let Role::Leader(leader) = &mut self.role else { return };
             let stable = cx.stable();
-            let batches = leader.queue.take(
-                (cx.me, session),
-                &stable.own_commands,
-                stable.last_sequence_number,
-            );
+            let batches =
+                leader.queue.take(cx.me, &stable.own_commands, stable.last_sequence_number);
             if batches.len() == 0 {
                 return;
             }
@@ -234,7 +224,7 @@ impl<C: Payload> Raft<C> {
             }
             progress.next_index = last.saturating_add(1);
             let reply_to = ReplyTag { round, ..progress.reply_to };
-            let (entries, mode) = (Self::entries_for(other, &entries, cx), HeartbeatMode::Busy);
+            let (entries, mode) = (entries.clone(), HeartbeatMode::Busy);
             cx.send(
                 other,
                 Message::AppendEntries(AppendEntries {
@@ -263,16 +253,12 @@ impl<C: Payload> Raft<C> {
             .filter(|prev| prev.index >= stable.snapshot.last.index)
         else {
             cx.cite(SEND_SNAPSHOT);
-            let snapshot = Self::snapshot_for(to, cx);
+            let snapshot = stable.snapshot.clone();
             progress.next_index = snapshot.last.index.saturating_add(1);
             progress.probing = true;
             return cx.send(to, Message::InstallSnapshot { term, reply_to, snapshot });
         };
-        let entries = Self::entries_for(
-            to,
-            &stable.chunk(progress.next_index, cx.config.max_commands_per_message),
-            cx,
-        );
+        let entries = stable.chunk(progress.next_index, cx.config.max_commands_per_message);
         if !progress.probing {
             progress.next_index = progress.next_index.saturating_add(entries.len() as u64);
         }

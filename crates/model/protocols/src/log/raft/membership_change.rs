@@ -11,7 +11,7 @@ use super::data::members::{ActiveClusterConfig, ClusterConfig};
 use super::data::pending::{PendingMembershipChange, RefusedMembershipChange};
 use super::variants::{CHANGE_BEFORE_TERM, EXCLUDED_NEVER_CAMPAIGNS, STALE_CONFIG, UNREVERTED};
 use super::{
-    AppliedCommands, CATCH_UP, CONFIG_WHEN_APPLIED, COUNTS_FIRST, ClientSessions, Cx, FIND_LEADER,
+    AppliedCommands, CATCH_UP, CONFIG_WHEN_APPLIED, COUNTS_FIRST, Cx, FIND_LEADER,
     FollowerProgress, HEEDS_REMOVED, HeartbeatMode, JOINT, LATEST_CONFIG, LeaderState, LogEntry,
     LogId, Message, NEW_CONFIG, NEW_CONFIG_EARLY, NO_CATCH_UP, NON_VOTER_CAMPAIGNS, REJECT_REMOVED,
     REJOIN, REQUEST_CHANGE, Raft, Record, RequestId, Role, SINGLE_CHANGE, STEP_DOWN, Snapshot,
@@ -372,14 +372,14 @@ impl<C: Payload> Raft<C> {
         }
     }
 
-    /// Returns true if this server may campaign: it is a voter, is not a witness, and is not still
-    /// catching up after it joined with an empty log.
+    /// Returns true if this server may campaign: it is a voter, and is not still catching up after
+    /// it joined with an empty log.
     ///
     /// If votes carry no log entries, a server that an uncommitted configuration excludes may
     /// campaign too, because no other can win if its log is the most up to date (thesis, 4.2.2).
     /// Its own vote does not count.
     pub(super) fn may_campaign(&self, cx: &Cx<'_, C>) -> bool {
-        let log_complete = cx.stable().is_log_complete() && !cx.config.is_witness(cx.me);
+        let log_complete = cx.stable().is_log_complete();
         let open =
             self.active_config.index > self.commit && !cx.has_mutation(EXCLUDED_NEVER_CAMPAIGNS);
         let may = self.active_config.members.is_voter(cx.me) || (open && !cx.config.pull_log);
@@ -480,8 +480,7 @@ impl<C: Payload> Raft<C> {
         cx.persist(Record::Join(self.term, membership, through));
         cx.output(LogOutput::Reset { time: cx.stable().joins });
         (self.commit, self.applied_count, self.last_command) = (0, 0, None);
-        (self.applied_commands, self.sessions) =
-            (AppliedCommands::default(), ClientSessions::default());
+        self.applied_commands = AppliedCommands::default();
         self.active_config = self.config_at(0, cx);
         // The reset state no longer contains this process's applied commands, so they may need to
         // be retried.

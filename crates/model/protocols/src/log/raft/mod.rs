@@ -25,7 +25,7 @@
 //! | AppendEntries | leader | followers | new entries; without entries, a heartbeat |
 //! | AppendAccepted, AppendRejected | follower | leader | answer it |
 //! | InstallSnapshot | leader | follower | the entries that it needs were deleted |
-//! | Forward, Reply | client | leader | a command, and the result of a duplicate |
+//! | Forward | client | leader | commands |
 //! | ReadIndex, ReadIndexReply | client | leader | a read, and the index to wait for |
 //! | TransferLeadership, TimeoutNow | any, leader | leader, any | leadership is handed over |
 //! | ChangeMembers, ChangeResult | any, leader | leader, any | a membership change |
@@ -51,11 +51,9 @@ mod membership_change;
 mod monitor_outputs;
 mod obsolete;
 mod reads;
-mod sessions;
 mod snapshots;
 mod transfer;
 mod variants;
-mod witness;
 
 pub use self::data::config::Config;
 pub use self::data::ids::{ReplyTag, RequestId};
@@ -65,7 +63,6 @@ pub use self::data::pending::OutstandingMembershipChanges;
 pub use self::data::persistent::{LogEntry, LogId, PersistentState, Record, Snapshot};
 pub use self::data::scripted_changes::ScriptedMembershipChange;
 pub(in crate::log) use self::data::scripted_changes::parse_script as changes;
-pub use self::data::session::{CachedReply, ClientSession, ClientSessions};
 pub use crate::log::batch::{AppliedCommands, CommandBatch};
 pub use crate::log::heartbeat_backoff::HeartbeatMode;
 pub use description::{configure, describe};
@@ -145,13 +142,6 @@ rules! {
         members who leads; the leader answers";
     REJOIN = "6 anew": "the first message of a new membership: start with an empty log, and do not \
         vote until the log reaches what was committed then";
-    REQUEST_SESSION = "T6.3 ask": "a client without a session asks for one, and names its last \
-        session";
-    REGISTER = "T6.3 register": "apply a request for a session: the index of the entry names the \
-        new session, unless the client has a newer one";
-    UNKNOWN_SESSION = "T6.3 unknown": "a command belongs to an unknown or expired session: do not \
-        execute it";
-    REPLY = "T6.3 reply": "duplicate command: return the result of the first execution";
     CHECK_QUORUM = "T6.2 quorum": "no quorum has answered for the shortest election timeout: the \
         leader becomes a follower";
     LEASE = "T6.4.1 lease": "a quorum that follows this leader answered a recent heartbeat: serve \
@@ -159,10 +149,7 @@ rules! {
     IGNORE_VOTE_REQUEST = "T4.2.3 stick": "a leader was heard a short while ago: ignore \
         RequestVote and its term";
     OFFER_LOG = "offer": "vote for a candidate whose log is behind, and send it the entries that \
-        it lacks, but not if the voter's log has entries of that term. A witness has no entries to \
-        send, and follows 5.4.1 log";
-    WITNESS_ENTRIES = "bare": "the leader sends a witness entries without commands, and of a \
-        snapshot only the members";
+        it lacks, but not if the voter's log has entries of that term";
     ADOPT = "adopt": "before leading, take over the most up-to-date log of those who voted";
     ASK_NEW_MEMBERS = "named": "a vote names members that were not asked, or a process with a more \
         up-to-date log asks for a vote: ask them for their votes too";
@@ -209,12 +196,6 @@ mutants! {
         heartbeats", "etcd-io/raft 397";
     READS_BEFORE_TERM = "reads-before-term" breaks READ: "reads before an entry of its term is \
         committed", "etcd 7331";
-    DROPS_SESSIONS = "unkept-sessions" breaks REGISTER, COMPACT: "stores snapshots without the \
-        sessions", "";
-    EXECUTES_UNKNOWN = "executes-unknown" breaks UNKNOWN_SESSION: "executes commands of unknown \
-        sessions, even twice", "";
-    REPLIES_ANEW = "replies-anew" breaks REPLY: "answers a duplicate command as if it were \
-        executed again", "";
     KEEPS_LEASE = "keeps-lease" breaks LEASE: "answers reads from its lease after it has sent \
         TimeoutNow", "openraft 1747; etcd-io/raft 99";
     OLD_LEASE = "old-lease" breaks LEASE: "renews its lease with answers from before a silence", "";
@@ -238,8 +219,6 @@ mutants! {
     VOTES_EMPTY = "votes-empty" breaks REJOIN: "votes with an empty log after a removal", "";
     HEEDS_REMOVED = "heeds-removed" breaks REJECT_REMOVED: "votes for processes that were removed",
         "";
-    BLIND_WITNESS = "blind-witness" breaks LOG_UP_TO_DATE: "votes for any candidate if it is a \
-        witness", "";
     KEEPS_TERM = "keeps-term" breaks PRE_VOTE: "repeats its PreVote in the same term after a \
         refusal from a later one", "openraft 1796";
     NON_VOTER_CAMPAIGNS = "stands-outside" breaks TIMEOUT: "starts elections although it is not a \
@@ -306,10 +285,6 @@ pub struct Raft<C: Payload = Value> {
     applied_commands: AppliedCommands,
     /// The last applied command, which is the value that a read returns.
     last_command: Option<C>,
-    sessions: ClientSessions,
-    /// The sequence number of this process's last command that a leader's reply reported as
-    /// executed.
-    last_replied: u64,
     /// The cluster configuration in effect: the latest one in the log.
     active_config: ActiveClusterConfig,
     reads: ClientReadState,
@@ -347,8 +322,6 @@ impl<C: Payload> Protocol for Raft<C> {
             applied_count: 0,
             applied_commands: AppliedCommands::default(),
             last_command: None,
-            sessions: ClientSessions::default(),
-            last_replied: 0,
             active_config: ActiveClusterConfig { index: 0, members: cx.config.members.clone() },
             reads: ClientReadState::default(),
             changes: OutstandingMembershipChanges::default(),
@@ -370,7 +343,6 @@ impl<C: Payload> Protocol for Raft<C> {
 
     fn on_input(&mut self, input: LogRequest<C>, cx: &mut Cx<'_, C>) {
         match input {
-            _ if cx.config.is_witness(cx.me) => {}
             LogRequest::Write(payload) if payload.is_in(cx.config.domain) => {
                 self.propose(payload, cx)
             }
@@ -408,10 +380,9 @@ impl<C: Payload> Protocol for Raft<C> {
             Message::InstallSnapshot { term, reply_to, snapshot } => {
                 self.on_install_snapshot(from, (term, reply_to), &snapshot, cx);
             }
-            Message::Forward { first, session, payloads } => {
-                self.on_forward(from, (first, session), payloads, cx);
+            Message::Forward { first, payloads } => {
+                self.on_forward(from, first, payloads, cx);
             }
-            Message::Reply(reply) => self.on_client_reply(reply, cx),
             Message::ReadIndex(request_id) => self.on_read_index(from, request_id, cx),
             Message::ReadIndexReply(request_id, index) => {
                 self.on_read_index_reply(request_id, index, cx)

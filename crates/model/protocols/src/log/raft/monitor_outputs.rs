@@ -13,15 +13,13 @@ impl From<LogId> for LogPosition {
 }
 
 impl<C: Payload> LogEntry<C> {
-    fn summary(&self, is_witness: bool) -> EntrySummary {
+    fn summary(&self) -> EntrySummary {
         let summary = EntrySummary {
             term: self.term,
             members: self.members.is_some(),
             ..EntrySummary::default()
         };
-        let Some(batch) = &self.batch else {
-            return EntrySummary { on_witness: is_witness, ..summary };
-        };
+        let Some(batch) = &self.batch else { return summary };
         let count = batch.payloads.len() as u32;
         EntrySummary { client: batch.client, first: batch.first, count, ..summary }
     }
@@ -37,8 +35,7 @@ impl<C: Payload> Raft<C> {
     ) {
         let report = cx.is_monitored().then(|| {
             let after = cx.stable().log_id(first.saturating_sub(1)).unwrap_or_default();
-            let is_witness = cx.config.is_witness(cx.me);
-            (after.into(), entries.iter().map(|entry| entry.summary(is_witness)).collect())
+            (after.into(), entries.iter().map(LogEntry::summary).collect())
         });
         cx.persist(Record::Entries(self.term, first, entries));
         if let Some((after, lines)) = report {
@@ -46,11 +43,20 @@ impl<C: Payload> Raft<C> {
         }
     }
 
+    /// Reports the initial configuration to the monitors, unless every process is a voter and no
+    /// membership change is scripted.
+    pub(super) fn output_initial_members(&self, cx: &mut Cx<'_, C>) {
+        let config = cx.config;
+        if !config.scripted_changes.is_empty() || config.members.voter_count() < cx.group.size() {
+            let members = config.members.to_membership().into();
+            cx.output(LogOutput::Members { slot: 0, members });
+        }
+    }
+
     /// Reports the whole log after the snapshot to the monitors.
     pub(super) fn output_log(&self, cx: &mut Cx<'_, C>) {
         let (after, log) = (cx.stable().snapshot.last.into(), &cx.stable().log);
-        let is_witness = cx.config.is_witness(cx.me);
-        let lines = log.iter().map(|entry| entry.summary(is_witness)).collect();
+        let lines = log.iter().map(LogEntry::summary).collect();
         cx.output(LogOutput::Stored { after, entries: lines });
     }
 

@@ -34,10 +34,6 @@ impl<C: Payload> Raft<C> {
         self.applied_count = snapshot.applied_count;
         self.applied_commands = snapshot.applied_commands.clone();
         self.last_command = snapshot.last_command.clone();
-        self.sessions = snapshot.sessions.clone();
-        if cx.config.is_witness(cx.me) {
-            return;
-        }
         let applied = self.applied_commands.iter().collect();
         let members =
             snapshot.active_config.as_ref().map(|active| active.members.to_membership().into());
@@ -50,11 +46,8 @@ impl<C: Payload> Raft<C> {
         }
         cx.cite(INSTALL);
         let (pending, own) = (self.has_pending(cx), snapshot.applied_commands.last_applied(cx.me));
-        let reply = Self::own_reply(&snapshot.sessions, cx);
-        let outputs = self.outputs_for_reply(reply, cx);
         cx.persist(Record::Snapshot(self.term, snapshot.clone(), own));
         self.restore_snapshot(snapshot, cx);
-        self.record_reply(reply, outputs, cx);
         self.output_log(cx);
         self.output_commit(cx);
         self.cancel_retry_if_done(pending, cx);

@@ -25,7 +25,7 @@ impl<C: Payload> Raft<C> {
 
     pub(super) fn on_transfer_leadership(&mut self, from: Process, term: u32, cx: &mut Cx<'_, C>) {
         let Role::Leader(leader_state) = &mut self.role else { return };
-        let eligible = self.active_config.members.is_voter(from) && !cx.config.is_witness(from);
+        let eligible = self.active_config.members.is_voter(from);
         if term != self.term || leader_state.transfer.is_some() || !eligible {
             return;
         }

@@ -101,8 +101,9 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
         let snapshot = 5 + rng.choose(16);
         let mut settings = vec![("snapshot".into(), snapshot.to_string())];
         // Shrink the store's default parameters so that they take effect in a short run.
-        settings
-            .extend(L::DEFAULTS.iter().map(|(key, _)| ((*key).into(), (seed % 3 * 4).to_string())));
+        if !L::IS_BYZANTINE {
+            settings.push(("trim".into(), (seed % 3 * 4).to_string()));
+        }
         let timing = ElectionTiming { heartbeat: HEARTBEAT, election: ELECTION };
         let config = match dynamic_membership {
             true => L::configure_dynamic("", (group, INITIAL_MEMBERS), timing, &settings)?,

@@ -16,13 +16,12 @@ mod nemesis;
 mod sim_member;
 mod statistics;
 
-use quorate_protocols::log::multi_paxos::{Message as Paxos, MultiPaxos};
 use quorate_protocols::log::raft::{Message, Raft};
 use quorate_replication::{LogCommand, LogProtocol};
 
 pub(crate) use statistics::Tally;
 
-/// A replicated log protocol, Raft or Multi-Paxos, on which the simulated store can run.
+/// A replicated log protocol on which the simulated store can run.
 pub(crate) trait SimulatedProtocol: LogProtocol {
     /// Returns whether a message with a snapshot is a leader's `InstallSnapshot` rather than a
     /// vote.
@@ -35,14 +34,8 @@ impl SimulatedProtocol for Raft<LogCommand> {
     }
 }
 
-impl SimulatedProtocol for MultiPaxos<LogCommand> {
-    fn is_install(message: &Paxos<LogCommand>) -> bool {
-        matches!(message, Paxos::InstallSnapshot(_))
-    }
-}
-
 /// The protocols that the simulation supports.
-pub(crate) const PROTOCOLS: &[&str] = &["raft", "multi-paxos"];
+pub(crate) const PROTOCOLS: &[&str] = &["raft"];
 
 /// The protocol name that makes the simulation run Raft with membership changes.
 pub(crate) const MEMBERS: &str = "raft-members";
@@ -52,9 +45,6 @@ pub(crate) const MEMBERS: &str = "raft-members";
 pub(crate) fn simulate(protocol: &str, seed: u64) -> Result<Tally, String> {
     match protocol {
         "raft" => event_loop::ClusterSimulation::<Raft<LogCommand>>::new(seed, false)?.run(),
-        "multi-paxos" => {
-            event_loop::ClusterSimulation::<MultiPaxos<LogCommand>>::new(seed, false)?.run()
-        }
         MEMBERS => event_loop::ClusterSimulation::<Raft<LogCommand>>::new(seed, true)?.run(),
         other => Err(format!("there is no simulation of {other}: take {}", PROTOCOLS.join(" or "))),
     }

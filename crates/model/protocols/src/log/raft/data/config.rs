@@ -3,7 +3,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use quorate_kernel::{Domain, Process, ProcessSet};
+use quorate_kernel::{Domain, Process};
 
 use super::members::ClusterConfig;
 use super::scripted_changes::ScriptedMembershipChange;
@@ -53,12 +53,6 @@ pub struct Config {
     /// The limit on the commands in one catch-up message. The last entry of a message may exceed
     /// it.
     pub max_commands_per_message: usize,
-    /// True if clients register sessions, which expire and cache the replies to duplicate commands
-    /// (Raft thesis, 6.3).
-    pub sessions: bool,
-    /// The number of log entries for which a client session stays live after the last entry that
-    /// used it.
-    pub session_expiry: u64,
     /// The number of times that each process proposes its input in a simulated or checked run.
     pub writes_per_process: u32,
     /// The number of times that each process reads in a simulated or checked run.
@@ -70,8 +64,6 @@ pub struct Config {
     pub transfers: u32,
     /// The initial cluster configuration.
     pub members: Arc<ClusterConfig>,
-    /// The witnesses: members that vote but store no commands.
-    pub witnesses: ProcessSet,
     /// The minimum number of voters that a membership change may leave.
     pub min_voters: u16,
     /// The membership changes requested in a simulated or checked run.

@@ -306,7 +306,6 @@ impl ClusterConfig {
             old: joint.then(|| self.half(JointConfigHalf::Old).collect()),
             learners: learners.collect(),
             applied_changes: self.last_changes.iter().map(last_changes).collect(),
-            ..Membership::default()
         }
     }
 }

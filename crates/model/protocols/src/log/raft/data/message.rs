@@ -10,7 +10,7 @@ use quorate_problems::{ChangeRefusal, MembershipChange, Payload};
 use super::ids::{ReplyTag, RequestId};
 use crate::log::batch;
 use crate::log::heartbeat_backoff::HeartbeatMode;
-use crate::log::raft::{ActiveClusterConfig, CachedReply, LogEntry, LogId, Snapshot};
+use crate::log::raft::{ActiveClusterConfig, LogEntry, LogId, Snapshot};
 
 /// The entries that a candidate's log may lack, which a voter sends with its vote. An answer to
 /// PreVote carries only the voter's last entry id and cluster configuration.
@@ -120,19 +120,13 @@ pub enum Message<C: Payload = Value> {
         /// The leader's snapshot, which the follower is to install.
         snapshot: Arc<Snapshot<C>>,
     },
-    /// Message that forwards client commands to the leader. Without commands, it requests a client
-    /// session.
+    /// Message that forwards client commands to the leader.
     Forward {
         /// The client's sequence number of the first forwarded command.
         first: u64,
-        /// The id of the sender's client session, or of its last one if it requests a new session.
-        /// It is 0 if sessions are not used or the sender has never had one.
-        session: u64,
         /// The client commands that are forwarded to the leader.
         payloads: Arc<[C]>,
     },
-    /// The leader's reply to duplicate commands, with the cached result of their first execution.
-    Reply(CachedReply),
     /// Asks the leader for a read index: the index that must be applied before the read is served.
     ReadIndex(RequestId),
     /// The leader's reply to a ReadIndex request: the request's id, and the log index that must be
@@ -192,9 +186,7 @@ impl<C: Payload> quorate_kernel::Message for Message<C> {
             Self::InstallSnapshot { term, snapshot, .. } => {
                 format!("InstallSnapshot (term {term}) up to entry {}", snapshot.last.index)
             }
-            Self::Forward { payloads, .. } if payloads.is_empty() => "session request".into(),
             Self::Forward { payloads, .. } => format!("command {}", batch::show(payloads, name)),
-            Self::Reply(reply) => format!("reply to command {}", reply.last()),
             Self::ReadIndex(_) => "ReadIndex request".into(),
             Self::ReadIndexReply(_, index) => format!("ReadIndex {index}"),
             Self::TransferLeadership(term) => format!("TransferLeadership (term {term})"),

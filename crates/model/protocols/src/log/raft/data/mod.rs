@@ -8,4 +8,3 @@ pub(crate) mod ids;
 pub(crate) mod message;
 pub(crate) mod pending;
 pub(crate) mod persistent;
-pub(crate) mod session;

@@ -9,7 +9,6 @@ use quorate_problems::Payload;
 
 use super::members::{ActiveClusterConfig, ClusterConfig};
 use crate::log::batch::{AppliedCommands, CommandBatch, own_commands_from};
-use crate::log::raft::ClientSessions;
 
 /// The term and index of a log entry. Comparing the last ids of two logs tells which log is more up
 /// to date (5.4.1).
@@ -34,8 +33,7 @@ impl Debug for LogId {
 pub struct LogEntry<C: Payload = Value> {
     /// The term of the leader that created the entry.
     pub term: u32,
-    /// The client commands; `None` in a configuration entry, in the no-op that starts a term, and
-    /// in a witness's log.
+    /// The client commands; `None` in a configuration entry, and in the no-op that starts a term.
     pub batch: Option<CommandBatch<C>>,
     /// The new cluster configuration, if this is a configuration entry.
     pub members: Option<Arc<ClusterConfig>>,
@@ -83,8 +81,6 @@ pub struct Snapshot<C: Payload = Value> {
     pub applied_commands: AppliedCommands,
     /// The last applied command that the snapshot covers, which is the value that a read returns.
     pub last_command: Option<C>,
-    /// The client sessions, with their cached replies, as of the snapshot's last entry.
-    pub sessions: ClientSessions,
     /// The latest cluster configuration that the snapshot covers, or `None` if it is still the
     /// initial one.
     pub active_config: Option<ActiveClusterConfig>,
@@ -184,11 +180,6 @@ impl<C: Payload> PersistentState<C> {
     pub fn entry(&self, index: u64) -> Option<&LogEntry<C>> {
         let offset = index.checked_sub(self.snapshot.last.index)?.checked_sub(1)?;
         self.log.get(usize::try_from(offset).ok()?)
-    }
-
-    /// Returns the client whose commands are at `index`, if any.
-    pub(in crate::log::raft) fn client(&self, index: u64) -> Option<Process> {
-        self.entry(index)?.batch.as_ref().map(|batch| batch.client)
     }
 
     /// Returns the id of the entry at `index`, if its term is known here.

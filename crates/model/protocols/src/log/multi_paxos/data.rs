@@ -1,4 +1,4 @@
-//! The configuration, stable state, messages and timers of minimal Multi-Paxos.
+//! The configuration, stable state, messages and timers of Multi-Paxos.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -10,7 +10,7 @@ use quorate_kernel::{Data, Domain, Process, Renamed, Stable, Value};
 
 use crate::ballot::Ballot;
 
-/// The immutable configuration of minimal Multi-Paxos.
+/// The immutable configuration of Multi-Paxos.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// The values that commands may carry.
@@ -65,7 +65,7 @@ pub struct Durable {
     pub own_commands: Vec<Value>,
 }
 
-/// A disk record that updates the state in stable storage of a minimal Multi-Paxos process.
+/// A disk record that updates the state in stable storage of a Multi-Paxos process.
 #[derive(Clone, Data)]
 pub enum Record {
     /// Disk record that counts a boot of the process. The flag is true if the disk was corrupted,
@@ -106,7 +106,7 @@ impl Stable for Durable {
     }
 }
 
-/// A message of minimal Multi-Paxos.
+/// A message of Multi-Paxos.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
@@ -162,7 +162,7 @@ impl quorate_kernel::Message for Message {
     }
 }
 
-/// A timer of minimal Multi-Paxos.
+/// A timer of Multi-Paxos.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Timer {
     /// Fires when no leader has been heard for the election timeout.
