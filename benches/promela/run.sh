@@ -17,8 +17,8 @@ for need in spin gcc cargo; do
 done
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-(cd ../.. && cargo build --release --quiet --locked -p quorate-checker --example count_network)
-ours=${CARGO_TARGET_DIR:-../../target}/release/examples/count_network
+cargo build --release --quiet --locked -p bench-checkers --bin count
+ours=${CARGO_TARGET_DIR:-../target}/release/count
 TIMEFORMAT='%U %S'
 
 # Runs a command, and leaves its output in $1 and its CPU seconds in $cpu.
@@ -40,7 +40,7 @@ both() {
     )
     timed "$work/spin" "$work/pan" -m100000 -n "$@"
     spin_cpu=$cpu
-    timed "$work/ours" "$ours" "${model//_/-}-$size"
+    timed "$work/ours" "$ours" "$model" "$size"
     ours_cpu=$cpu
     spin_found=$(awk '/states, stored/ { s = $1 } /transitions \(=/ { t = $1 } END { print s, t }' \
         "$work/spin")

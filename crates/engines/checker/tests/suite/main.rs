@@ -27,6 +27,11 @@ use quorate_kernel::{Domain, Faults, Group, Process, Rounds, Setup, Value};
 use quorate_protocols::{CataloguedRoundProtocol, RoundProtocolVisitor, visit};
 use quorate_simulator::semantics::{FaultModel, RoundSetup};
 
+/// Returns true in the long tier, where tests have their full size.
+fn is_long() -> bool {
+    std::env::var_os("QUORATE_LONG").is_some()
+}
+
 /// A catalogue visitor that model checks a protocol and returns a type-erased summary.
 struct RoundsSearchVisitor {
     group: Group,

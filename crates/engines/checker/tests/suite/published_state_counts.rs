@@ -73,11 +73,11 @@ fn nonblocking_commitment_has_its_published_states() {
 
 /// The counts (distinct states, generated states, depth) are from tlaplus/Examples:
 /// `transaction_commit`, `nbacg_guer01`, `nbacc_ray97` and `bcastByz`. TLC also counts stuttering
-/// steps, and evaluates an action once per witness of its guards. The example `count_network`
+/// steps, and evaluates an action once per witness of its guards. The long tier also
 /// checks `bcastFolklore`, `cf1s_folklore` and `aba_asyn_byz`, which takes minutes.
 #[test]
 fn shared_memory_models_have_their_published_counts() {
-    let quick = |published: &&tla_specs::PublishedCounts| published.2.0 < 100_000;
+    let quick = |published: &&tla_specs::PublishedCounts| published.2.0 < 100_000 || crate::is_long();
     for (name, spec, published, transitions) in tla_specs::PUBLISHED.iter().filter(quick) {
         let (states, generated) = tla_specs::count_like_tlc(*spec);
         let found = counts(&search(&tla_specs::question(spec), 1));
@@ -94,11 +94,16 @@ fn paxos_without_receiving_leaders_has_its_published_counts() {
 }
 
 /// Checks that the state counts of Paxos Commit with one resource manager stay as we recorded them.
-/// For two, tlaplus/Examples publishes `transaction_commit/PaxosCommit`, which the example
-/// `count_network` reproduces in minutes.
 #[test]
 fn paxos_commit_of_one_resource_keeps_its_counts() {
     assert_eq!(counts(&search(&paxos_commit::question(1), 1)), (1_461, 9_936, 15));
+}
+
+/// The counts are from tlaplus/Examples, `transaction_commit/PaxosCommit`.
+#[test]
+#[ignore = "slow: over a million states"]
+fn paxos_commit_of_two_resources_has_its_published_counts() {
+    assert_eq!(counts(&search(&paxos_commit::question(2), 1)), (1_321_761, 16_959_159, 28));
 }
 
 /// The counts are those that SPIN finds for `benches/promela/paxos.pml`, a second implementation of
