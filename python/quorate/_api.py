@@ -9,13 +9,11 @@ from collections.abc import Callable, Iterable, Sequence, ValuesView
 from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, TypeVar
 
 from . import _core
+from ._counts import Oracle
 from ._errors import Place, ProtocolError, caller
 from ._objects import Unfreezable
 from ._problems import PROBLEMS, as_value
 from ._values import Process, Signed, Value, signed
-
-if TYPE_CHECKING:
-    from ._driver import Driver
 
 T = TypeVar("T")
 
@@ -28,12 +26,53 @@ EQUAL_GUESSES_MAX = 300
 #: The class attributes that describe a protocol, and may be lists.
 DECLARATIONS = ("promises", "watch")
 
+#: The number of distinct messages that are kept, to be compared with their annotated type.
+SENT_MAX = 200_000
+
+
+@dataclasses.dataclass(eq=False)
+class Group:
+    """What all steps of a class in one group have in common."""
+
+    cls: Any
+    codec: _core.Codec
+    problem: str
+    in_rounds: bool
+    is_signed: bool
+    n: int
+    f: int
+    values: int
+    #: If there is one, the counts of a `ThresholdRounds` are unknowns.
+    oracle: Oracle | None
+    _last: int | None
+
+    def __post_init__(self) -> None:
+        self.processes = [Process(number) for number in range(self.n)]
+        self._sent: set[_core.Frozen] = set()
+
+    @property
+    def last(self) -> int:
+        if self._last is None:
+            raise ProtocolError("rounds() cannot use self.last.", caller())
+        return self._last
+
+    def process(self, attributes: dict[str, Any], step: Step) -> Any:
+        """Returns a new instance of the class."""
+        process: Any = object.__new__(self.cls)
+        object.__setattr__(process, "__dict__", attributes)
+        object.__setattr__(process, "_quorate", step)
+        return process
+
+    def note_sent(self, message: _core.Frozen) -> None:
+        if len(self._sent) < SENT_MAX:
+            self._sent.add(message)
+
 
 class Step:
     """One execution of a handler: what it reads, draws and causes."""
 
-    def __init__(self, driver: Driver, handler: str, me: int, choices: Sequence[int]) -> None:
-        self.driver, self.handler, self.me, self.choices = driver, handler, me, choices
+    def __init__(self, group: Group, handler: str, me: int, choices: Sequence[int]) -> None:
+        self.group, self.handler, self.me, self.choices = group, handler, me, choices
         self.reads = 0
         self.draws: list[tuple[int, int, int | None]] = []
         self.effects: list[tuple[Any, ...]] = []
@@ -47,27 +86,27 @@ class Step:
 
     def freeze(self, what: str, thing: Any, place: Place | None = None) -> _core.Frozen:
         try:
-            return self.driver.codec.freeze(thing)
+            return self.group.codec.freeze(thing)
         except Unfreezable as error:
             self.refuse(f"This {what} holds {error.what}, which is no data. {error.advice}", place)
         except _core.TooDeep:
             self.refuse(f"This {what} contains itself, or is nested without end.", place)
 
-    def read_size(self, name: str) -> Driver:
-        """Returns the driver, unless a proof for all sizes runs the handler: it has no group."""
-        if self.driver.oracle:
+    def read_size(self, name: str) -> Group:
+        """Returns the group, unless a proof for all sizes runs the handler: that has no size."""
+        if self.group.oracle:
             self.refuse(f"In ThresholdRounds, a handler cannot use {name}. Use counts.")
-        return self.driver
+        return self.group
 
     def message(self, message: Any, place: Place | None = None) -> _core.Frozen:
         frozen = self.freeze("message", message, place)
-        self.driver.note_sent(frozen)
+        self.group.note_sent(frozen)
         return frozen
 
     def process(self, process: Any) -> Process:
         if not isinstance(process, int) or not 0 <= process < self.read_size("a process").n:
-            raise ValueError(f"{process!r} is no process: they are p0 to p{self.driver.n - 1}")
-        return self.driver.processes[process]
+            raise ValueError(f"{process!r} is no process: they are p0 to p{self.group.n - 1}")
+        return self.group.processes[process]
 
     def draw(self, options: int, toss: int | None) -> int:
         """Returns the given result of a random choice, or else a guess."""
@@ -78,12 +117,12 @@ class Step:
         return result
 
     def output(self, method: str, output: Any) -> None:
-        subject = self.driver.subject
-        expected = PROBLEMS[subject.problem].output
+        group = self.group
+        expected = PROBLEMS[group.problem].output
         if method != expected:
-            self.refuse(f"The problem is {subject.problem}. Call self.{expected}, or set problem.")
+            self.refuse(f"The problem is {group.problem}. Call self.{expected}, or set problem.")
         effect = ("output", self.freeze("output", output))
-        if not subject.in_rounds:
+        if not group.in_rounds:
             self.effects.append(effect)
         elif self.handler != "receive":
             self.refuse(f"A process cannot {method} in {self.handler}. Do that in receive.")
@@ -263,13 +302,13 @@ class Base:
     def others(self) -> list[Process]:
         """All processes but this one, in order."""
         me, step = self.me, self._quorate
-        step.lists_of_others.append([it for it in step.driver.processes if it != me])
+        step.lists_of_others.append([it for it in step.group.processes if it != me])
         return step.lists_of_others[-1]
 
     def decide(self, value: Any) -> None:
         """Decides a value: a list for interactive consistency, and a set for lattice agreement."""
         step = self._quorate
-        step.output("decide", PROBLEMS[step.driver.subject.problem].decision(value, step.driver.n))
+        step.output("decide", PROBLEMS[step.group.problem].decision(value, step.group.n))
 
     def follow(self, leader: int) -> None:
         """Names the leader that this process now follows, in leader election."""
@@ -282,7 +321,7 @@ class Base:
     def countersign(self, chain: Signed[T]) -> Signed[T]:
         """Returns `chain` with this process's signature appended."""
         step = self._quorate
-        if not step.driver.subject.is_signed:
+        if not step.group.is_signed:
             step.refuse("Call self.sign or self.countersign by name, in a method of the class.")
         return signed(chain.body, (*chain.signers, self.me))
 
@@ -311,7 +350,7 @@ class Rounds(Base):
     @given
     def last(self) -> int:
         """The number of the last round."""
-        return self._quorate.driver.last
+        return self._quorate.group.last
 
 
 class Protocol(Base):

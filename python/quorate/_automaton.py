@@ -7,18 +7,16 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _core
 from ._api import Step
 from ._counts import Count, Oracle
+from ._declaration import Declaration
 from ._driver import Driver
 from ._errors import ProtocolError
 from ._threshold import alphabet
 from ._values import Value
-
-if TYPE_CHECKING:
-    from ._subject import Subject
 
 #: The largest numbers of states, of paths through all handlers, and of messages in one step.
 STATES_MAX, PATHS_MAX, MESSAGES_MAX = 1_000, 20_000, 32
@@ -28,7 +26,9 @@ STATES_MAX, PATHS_MAX, MESSAGES_MAX = 1_000, 20_000, 32
 BOTTOM = 65535
 
 
-def automaton(subject: Subject, values: list[str]) -> tuple[str, list[list[_core.Frozen]] | None]:
+def automaton(
+    subject: Declaration, values: list[str]
+) -> tuple[str, list[list[_core.Frozen]] | None]:
     """Returns the automaton and the messages of each step, or why there is none and `None`."""
     try:
         reader = _Reader(subject, values)
@@ -39,7 +39,7 @@ def automaton(subject: Subject, values: list[str]) -> tuple[str, list[list[_core
 
 
 class _Reader:
-    def __init__(self, subject: Subject, values: list[str]) -> None:
+    def __init__(self, subject: Declaration, values: list[str]) -> None:
         self.subject, self.values, self.oracle = subject, values, Oracle()
         self.driver = Driver(subject, 2, 0, len(values), None, self.oracle)
         self.states: dict[_core.Frozen, int] = {}

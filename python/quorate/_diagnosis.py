@@ -6,30 +6,28 @@ import contextlib
 import sys
 from collections.abc import Callable
 from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _core
 from ._api import Step
 from ._errors import Place, ProtocolError
+from ._handlers import Call, Handlers, Result
 from ._objects import Unfreezable, descendants, parts
-
-if TYPE_CHECKING:
-    from ._driver import Call, Driver, Result
 
 
 def _executed_lines(
-    driver: Driver, call: Call, until: Callable[[dict[str, Any]], bool] = lambda _: False
+    handlers: Handlers, call: Call, until: Callable[[dict[str, Any]], bool] = lambda _: False
 ) -> list[Place]:
     """Returns the lines of a step, up to the first after which `until` holds of the attributes."""
-    step = Step(driver, call.handler, call.me, call.choices)
-    process = driver.process(driver.codec.thaw(call.state), step)
-    arguments = driver.codec.thaw(call.arguments)
+    step = Step(handlers, call.handler, call.me, call.choices)
+    process = handlers.process(handlers.codec.thaw(call.state), step)
+    arguments = handlers.codec.thaw(call.arguments)
     lines: list[Place] = []
     is_reached = False
 
     def trace(frame: FrameType, event: str, _: Any) -> Any:
         nonlocal is_reached
-        if is_reached or not driver.subject.inspection.is_own(frame.f_code.co_filename):
+        if is_reached or not handlers.subject.inspection.is_own(frame.f_code.co_filename):
             return None
         is_reached = bool(lines) and until(process.__dict__)
         if event == "line" and not is_reached:
@@ -40,51 +38,51 @@ def _executed_lines(
     sys.settrace(trace)
     try:
         with contextlib.suppress(Exception, SystemExit):
-            driver.invoke(call, process, arguments)
+            handlers.invoke(call, process, arguments)
     finally:
         sys.settrace(before)
-    return lines or [driver.subject.head(call.handler)]
+    return lines or [handlers.subject.head(call.handler)]
 
 
-def _error_of(driver: Driver, thing: Any) -> Exception | None:
+def _error_of(handlers: Handlers, thing: Any) -> Exception | None:
     try:
-        driver.codec.freeze(thing, True)
+        handlers.codec.freeze(thing, True)
     except (Unfreezable, _core.Aliased, _core.TooDeep) as error:
         return error
     return None
 
 
-def _last_mention(driver: Driver, lines: list[Place], names: list[str]) -> Place:
-    attributes = driver.subject.inspection.attributes
+def _last_mention(handlers: Handlers, lines: list[Place], names: list[str]) -> Place:
+    attributes = handlers.subject.inspection.attributes
     mentions = {place for name in names for place in attributes.get(name, ())}
     return next((line for line in reversed(lines) if line in mentions), lines[-1])
 
 
 def unfreezable_state(
-    driver: Driver, call: Call, attributes: dict[str, Any], error: Exception
+    handlers: Handlers, call: Call, attributes: dict[str, Any], error: Exception
 ) -> ProtocolError:
     """Explains why the attributes after a step are no state."""
-    lines = _executed_lines(driver, call, lambda now: _error_of(driver, now) is not None)
+    lines = _executed_lines(handlers, call, lambda now: _error_of(handlers, now) is not None)
     if isinstance(error, _core.Aliased):
-        return ProtocolError(_aliased(driver, attributes, error.args[0]), lines[-1])
-    is_culprit = lambda name: type(_error_of(driver, attributes[name])) is type(error)  # noqa: E731
+        return ProtocolError(_aliased(handlers, attributes, error.args[0]), lines[-1])
+    is_culprit = lambda name: type(_error_of(handlers, attributes[name])) is type(error)  # noqa: E731
     name = next(filter(is_culprit, attributes), next(iter(attributes)))
     if not isinstance(error, Unfreezable):
         message = f"self.{name} is nested ever more deeply. Bound it, or keep it flat."
     else:
         verb = "holds" if list(parts(attributes[name])) else "is"
         message = f"self.{name} {verb} {error.what}, which a state cannot hold. {error.advice}"
-    return ProtocolError(message, _last_mention(driver, lines, [name]))
+    return ProtocolError(message, _last_mention(handlers, lines, [name]))
 
 
-def _aliased(driver: Driver, attributes: dict[str, Any], thing: Any) -> str:
+def _aliased(handlers: Handlers, attributes: dict[str, Any], thing: Any) -> str:
     def shown(name: str) -> str:
         return f"self.{name}" if attributes[name] is thing else f"a part of self.{name}"
 
     names = [
         name for name, it in attributes.items() if any(part is thing for part in descendants(it))
     ]
-    kind, shared = type(thing).__name__, driver.subject.inspection.shared.get(id(thing))
+    kind, shared = type(thing).__name__, handlers.subject.inspection.shared.get(id(thing))
     if not names:
         return f"The state holds one {kind} twice. Make two, or copy."
     if shared:
@@ -96,8 +94,8 @@ def _aliased(driver: Driver, attributes: dict[str, Any], thing: Any) -> str:
     return text if text.startswith("self") else f"A{text[1:]}"
 
 
-def changed_by_send(driver: Driver, call: Call, attributes: dict[str, Any]) -> ProtocolError:
-    before, freeze = driver.codec.thaw(call.state), driver.codec.freeze
+def changed_by_send(handlers: Handlers, call: Call, attributes: dict[str, Any]) -> ProtocolError:
+    before, freeze = handlers.codec.thaw(call.state), handlers.codec.freeze
     changed = (
         name
         for name in {**before, **attributes}
@@ -105,32 +103,32 @@ def changed_by_send(driver: Driver, call: Call, attributes: dict[str, Any]) -> P
         != freeze((name in attributes, attributes.get(name)))
     )
     lines = _executed_lines(
-        driver, call, lambda now: bool(_error_of(driver, now)) or freeze(now) != call.state
+        handlers, call, lambda now: bool(_error_of(handlers, now)) or freeze(now) != call.state
     )
     return ProtocolError(
         f"send changed self.{next(changed)}. Change the state in receive.", lines[-1]
     )
 
 
-def changed_others(driver: Driver, call: Call) -> ProtocolError:
-    place = _last_mention(driver, _executed_lines(driver, call), ["others"])
+def changed_others(handlers: Handlers, call: Call) -> ProtocolError:
+    place = _last_mention(handlers, _executed_lines(handlers, call), ["others"])
     message = "self.others cannot be changed. Change a copy: self.peers = list(self.others)."
     return ProtocolError(message, place)
 
 
-def nondeterministic(driver: Driver, call: Call) -> ProtocolError:
+def nondeterministic(handlers: Handlers, call: Call) -> ProtocolError:
     return ProtocolError(
         f"{call.handler} gives different results for the same state and arguments. It may use only "
         "those, and self.choose for chance.",
-        driver.subject.head(call.handler),
+        handlers.subject.head(call.handler),
     )
 
 
-def _normalised(driver: Driver, result: Result) -> Result:
+def _normalised(handlers: Handlers, result: Result) -> Result:
     """Sorts the effects whose order no run can observe. The sort is stable."""
     state, effects, draws, exception = result
-    listed, freeze = driver.codec.thaw(effects), driver.codec.freeze
-    is_fifo = driver.subject.is_fifo
+    listed, freeze = handlers.codec.thaw(effects), handlers.codec.freeze
+    is_fifo = handlers.subject.is_fifo
     has_broadcast = any(effect[0] == "broadcast" for effect in listed)
 
     def key(effect: tuple[Any, ...]) -> _core.Frozen:
@@ -152,13 +150,19 @@ def _agree(one: Result, other: Result) -> bool:
     return is_equal and one[2:] == other[2:]
 
 
-def reconcile(driver: Driver, call: Call, first: Result, others: dict[int, Result]) -> Result:
+def reconcile(
+    handlers: Handlers,
+    run: Callable[[Call, dict[str, Any], Any], tuple[Result, int]],
+    call: Call,
+    first: Result,
+    others: dict[int, Result],
+) -> Result:
     """Returns the result of a step whose runs in other orders differ harmlessly, or refuses it."""
-    driver.subject.inspection.check_shared(call.handler)
-    thaw, result = driver.codec.thaw, _normalised(driver, first)
+    handlers.subject.inspection.check_shared(call.handler)
+    thaw, result = handlers.codec.thaw, _normalised(handlers, first)
 
     def differs(other: Result) -> bool:
-        return not _agree(result, _normalised(driver, other))
+        return not _agree(result, _normalised(handlers, other))
 
     order = next((order for order, other in others.items() if differs(other)), 0)
     if not order:
@@ -168,17 +172,19 @@ def reconcile(driver: Driver, call: Call, first: Result, others: dict[int, Resul
         attributes = thaw(call.state)
         if name:
             attributes[name] = thaw(call.state, order)[name]
-        return differs(driver.run(call, attributes, thaw(call.arguments, order_of_arguments))[0])
+        return differs(run(call, attributes, thaw(call.arguments, order_of_arguments))[0])
 
     has_order = _has_order(thaw(call.state), thaw(call.arguments))
     if not has_order or any(differs_with() for _ in range(20)):
-        raise nondeterministic(driver, call)
+        raise nondeterministic(handlers, call)
     names = list(filter(differs_with, thaw(call.state)))
     culprit = f"self.{names[0]}" if names else "a set or dict"
     if not names and differs_with(order_of_arguments=order):
         culprit += " in the message"
     message = f"The result depends on the order of {culprit}. Use sorted(), min() or max()."
-    raise ProtocolError(message, _last_mention(driver, _executed_lines(driver, call), names[:1]))
+    raise ProtocolError(
+        message, _last_mention(handlers, _executed_lines(handlers, call), names[:1])
+    )
 
 
 def _has_order(attributes: dict[str, Any], arguments: Any) -> bool:

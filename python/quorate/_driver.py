@@ -10,79 +10,39 @@ import inspect
 import os
 import re
 import traceback
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any
 
-from . import _core, _diagnosis, _threshold
-from ._api import READS_ME, Inbox, Step
+from . import _core, _diagnosis
+from ._api import READS_ME, Step
 from ._counts import Oracle
+from ._declaration import Declaration
 from ._errors import Cancelled, Place, ProtocolError
+from ._handlers import Call, Handlers, Result
 from ._lies import MessageType
 from ._objects import Unfreezable, other_orders
-from ._values import Process
-
-if TYPE_CHECKING:
-    from ._subject import Subject
 
 #: The number of steps that are kept, to be run once more after the question.
 AUDITED_MAX = 200
 
-#: The number of distinct messages that are kept, to be compared with their annotated type.
-SENT_MAX = 200_000
 
-
-class Call(NamedTuple):
-    """A handler with its arguments. In `receive` they are the pairs of sender and message."""
-
-    handler: str
-    me: int
-    round: int
-    state: _core.Frozen
-    arguments: _core.Frozen
-    choices: Sequence[int]
-
-
-#: The state afterwards, the effects, the random choices, and the text of an exception.
-Result = tuple[_core.Frozen, _core.Frozen, list[Any], str | None]
-
-
-class Driver:
-    """Runs the handlers of a class in one group."""
+class Driver(Handlers):
+    """Runs the steps of a class in one group, and checks their results."""
 
     def __init__(
         self,
-        subject: Subject,
+        subject: Declaration,
         n: int,
         f: int,
         values: int,
         last: int | None,
         oracle: Oracle | None = None,
     ) -> None:
-        #: If there is one, the counts of a `ThresholdRounds` are unknowns.
-        self.oracle = oracle
-        self.subject, self.codec = subject, subject.codec
-        self.n, self.f, self.values = n, f, values
-        self.processes = [Process(number) for number in range(n)]
-        self._last = last
+        super().__init__(subject, n, f, values, last, oracle)
         self.rounds = self._count_rounds() if subject.in_rounds and not oracle else 0
         self._last = last or self.rounds
         self._message_type: MessageType | None = None
-        self._sent: set[_core.Frozen] = set()
         self._audited: list[tuple[Call, Result]] = []
         self._steps = 0
-
-    @property
-    def last(self) -> int:
-        if self._last is None:
-            raise ProtocolError("rounds() cannot use self.last.", self.subject.head("rounds"))
-        return self._last
-
-    def process(self, attributes: dict[str, Any], step: Step) -> Any:
-        """Returns a new instance of the class."""
-        process: Any = object.__new__(self.subject.cls)
-        object.__setattr__(process, "__dict__", attributes)
-        object.__setattr__(process, "_quorate", step)
-        return process
 
     def _count_rounds(self) -> int:
         counts = []
@@ -112,7 +72,7 @@ class Driver:
             if other != result:
                 differing[order] = other
         if differing:
-            result = _diagnosis.reconcile(self, call, result, differing)
+            result = _diagnosis.reconcile(self, self.run, call, result, differing)
         else:
             self._steps += 1
             if len(self._audited) < AUDITED_MAX:
@@ -120,28 +80,6 @@ class Driver:
             elif self._steps % 64 == 0:
                 self._audited[self._steps // 64 % AUDITED_MAX] = (call, result)
         return *result, reads
-
-    def invoke(self, call: Call, process: Any, arguments: tuple[Any, ...]) -> None:
-        """Calls a handler. Its effects are recorded in its step."""
-        step = process._quorate
-        # An attribute may have the name of a handler.
-        handler = getattr(type(process), call.handler)
-        if self.subject.only_counts and call.handler == "receive":
-            _threshold.receive(process, call.round, Inbox(arguments, step))
-        elif self.subject.only_counts and call.handler == "send":
-            if (message := _threshold.send(process, call.round)) is not None:
-                step.effects.append(("broadcast", step.message(message, self.subject.head("send"))))
-        elif call.handler == "receive":
-            handler(process, call.round, Inbox(arguments, step))
-        elif call.handler != "send":
-            handler(process, *arguments)
-        elif self.subject.sends_to_each:
-            sent = ((to, handler(process, call.round, to)) for to in self.processes)
-            place = self.subject.head("send")
-            sent = ((to, step.message(it, place)) for to, it in sent if it is not None)
-            step.effects.append(("send", dict(sent)))
-        elif (message := handler(process, call.round)) is not None:
-            step.effects.append(("broadcast", step.message(message, self.subject.head("send"))))
 
     def run(self, call: Call, attributes: dict[str, Any], arguments: Any) -> tuple[Result, int]:
         step = Step(self, call.handler, call.me, call.choices)
@@ -221,10 +159,6 @@ class Driver:
             self._message_type = MessageType(handler, in_rounds, self.n, self.f, self.values)
         return self._message_type
 
-    def note_sent(self, message: _core.Frozen) -> None:
-        if len(self._sent) < SENT_MAX:
-            self._sent.add(message)
-
     def audit(self, is_violated: bool) -> None:
         """Checks what a verdict rests on, after the question.
 
@@ -243,7 +177,7 @@ class Driver:
         raise growth_error(self.subject, name, what, count)
 
 
-def growth_error(subject: Subject, name: str, what: str, count: int) -> ProtocolError:
+def growth_error(subject: Declaration, name: str, what: str, count: int) -> ProtocolError:
     """Returns the error for an attribute that makes the number of states infinite."""
     places: list[Place] = subject.inspection.attributes.get(name, [])
     later = [place for place in places if subject.function_at(place) != "start"]

@@ -36,19 +36,19 @@ class ThresholdRounds(Rounds):
 
     def messages(self, step: int) -> Iterable[Any]:
         """Returns all messages of a step, by default the values. A traitor sends any of them."""
-        return map(Value, range(self._quorate.driver.values))
+        return map(Value, range(self._quorate.group.values))
 
     @given
     def n(self) -> Count:  # type: ignore[override]
         """The number of processes."""
-        driver = self._quorate.driver
-        return driver.oracle.unknown(N) if driver.oracle else Count(driver.n)
+        group = self._quorate.group
+        return group.oracle.unknown(N) if group.oracle else Count(group.n)
 
     @given
     def f(self) -> Count:  # type: ignore[override]
         """The number of faulty processes to tolerate."""
-        driver = self._quorate.driver
-        return driver.oracle.unknown(F) if driver.oracle else Count(driver.f)
+        group = self._quorate.group
+        return group.oracle.unknown(F) if group.oracle else Count(group.f)
 
     @given
     def me(self) -> NoReturn:
@@ -61,10 +61,10 @@ class ThresholdRounds(Rounds):
         self._quorate.refuse("In ThresholdRounds, use votes.is_last.")
 
     def rounds(self) -> int:
-        driver = self._quorate.read_size("self.rounds()")
+        group = self._quorate.read_size("self.rounds()")
         linear, divisor = (Count(0) + self.phases())._integral()
         if divisor != 1 or linear["constant"] < 1:
-            size = f"n = {driver.n} and f = {driver.f}"
+            size = f"n = {group.n} and f = {group.f}"
             self._quorate.refuse(f"With {size}, phases() must return a whole number from 1 on.")
         return int(linear["constant"]) * self.phase_rounds
 
@@ -90,7 +90,7 @@ def check_class(cls: Any, problem: str) -> None:
 
 def alphabet(process: Any, step: int) -> list[Any]:
     """Returns the distinct messages of a step. They do not depend on the state."""
-    blank, messages = process._quorate.driver.process({}, process._quorate), []
+    blank, messages = process._quorate.group.process({}, process._quorate), []
     for message in type(process).messages(blank, step):
         if message is not None and message not in messages:
             messages.append(message)
@@ -104,13 +104,13 @@ def _locate(process: Any, round: int) -> tuple[int, int | None]:
     if not cls.has_king or step < cls.phase_rounds - 1:
         return step, None
     process._quorate.reads |= READS_ME
-    return step, phase % (process._quorate.driver.f + 1)
+    return step, phase % (process._quorate.group.f + 1)
 
 
 def send(process: Any, round: int) -> Any:
     """Calls the handler `send`, unless it is the round of another process as king."""
     (step, king), current = _locate(process, round), process._quorate
-    if king not in (None, current.me) and not current.driver.oracle:
+    if king not in (None, current.me) and not current.group.oracle:
         return None
     message = type(process).send(process, step)
     if message is not None and message not in alphabet(process, step):
@@ -121,16 +121,16 @@ def send(process: Any, round: int) -> Any:
 def receive(process: Any, round: int, inbox: Inbox) -> None:
     """Counts the messages of a round, and calls the handler `receive`."""
     (step, king), current, cls = _locate(process, round), process._quorate, type(process)
-    messages, oracle = alphabet(process, step), current.driver.oracle
+    messages, oracle = alphabet(process, step), current.group.oracle
     if oracle:
         counts = [oracle.unknown((4, "count", at)) for at in range(len(messages))]
         number = oracle.unknown(PHASE) * cls.phase_rounds + step + 1
-        blank = current.driver.process({}, current)
+        blank = current.group.process({}, current)
         last = Count(0) + cls.phases(blank) * cls.phase_rounds
         is_king = Count(0) if king is None else oracle.unknown(IS_KING)
     else:
         received = list(inbox.values()) if king is None else [inbox.get(king)]
         counts = [Count(received.count(message)) for message in messages]
-        number, last = Count(round), Count(current.driver.last)
+        number, last = Count(round), Count(current.group.last)
         is_king = Count(int(king == current.me))
     cls.receive(process, step, Votes(zip(messages, counts, strict=True), number, last, is_king))

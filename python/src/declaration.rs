@@ -10,7 +10,7 @@ use crate::codec::Frozen;
 use crate::state::leak;
 use crate::tree::Tree;
 
-/// What a Python class declares. `Subject` in `_subject.py` has checked it.
+/// What a Python class declares. `_declaration.py` has checked it.
 #[derive(FromPyObject)]
 pub(crate) struct Declaration {
     name: String,

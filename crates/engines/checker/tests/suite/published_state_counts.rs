@@ -77,7 +77,8 @@ fn nonblocking_commitment_has_its_published_states() {
 /// checks `bcastFolklore`, `cf1s_folklore` and `aba_asyn_byz`, which takes minutes.
 #[test]
 fn shared_memory_models_have_their_published_counts() {
-    let quick = |published: &&tla_specs::PublishedCounts| published.2.0 < 100_000 || crate::is_long();
+    let quick =
+        |published: &&tla_specs::PublishedCounts| published.2.0 < 100_000 || crate::is_long();
     for (name, spec, published, transitions) in tla_specs::PUBLISHED.iter().filter(quick) {
         let (states, generated) = tla_specs::count_like_tlc(*spec);
         let found = counts(&search(&tla_specs::question(spec), 1));
