@@ -107,10 +107,8 @@ pub(crate) fn check(
     let started = Instant::now();
     let until = experiment.budget.map(|budget| started + budget);
     let must_stop = &|steps| until.map_or(steps > STEPS_MAX, |until| Instant::now() >= until);
-    if files.is_requested() || files.hosts.is_some() || files.export_runs.is_some() {
-        return Err(CommandError::usage(
-            "a proof for all sizes has no checkpoints, hosts or exported runs",
-        ));
+    if files.is_requested() || files.hosts.is_some() {
+        return Err(CommandError::usage("a proof for all sizes has no checkpoints or hosts"));
     }
     let mut report = match experiment.settings.iter().position(|(_, value)| value == OPEN) {
         Some(at) => open_threshold(experiment, at, files, must_stop)?,

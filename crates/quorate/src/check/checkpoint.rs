@@ -41,9 +41,9 @@ pub(crate) fn reject_incompatible_options(
             "hosts share only a plain search: leave out --undecided and --probabilities",
         ));
     }
-    if bounds.max_losses.is_some() && (is_other || files.export_runs.is_some()) {
+    if bounds.max_losses.is_some() && is_other {
         return Err(CommandError::usage(
-            "--undecided, --probabilities and --export-runs do not count losses: leave out --max-losses",
+            "--undecided and --probabilities do not count losses: leave out --max-losses",
         ));
     }
     if files.is_requested() && is_other {
@@ -55,13 +55,12 @@ pub(crate) fn reject_incompatible_options(
     Ok(())
 }
 
-/// Rejects checkpoint, multi-host and export options, which the checker for synchronous rounds
-/// lacks.
+/// Rejects checkpoint and multi-host options, which the checker for synchronous rounds lacks.
 pub(crate) fn refuse_in_rounds(files: &SearchFileArgs) -> Result<(), CommandError> {
-    if files.hosts.is_some() || files.export_runs.is_some() {
+    if files.hosts.is_some() {
         return Err(CommandError::usage(
-            "--hosts and --export-runs are for a search on a network, not in synchronous rounds: \
-             leave them out, or add --timing asynchronous",
+            "--hosts is for a search on a network, not in synchronous rounds: \
+             leave it out, or add --timing asynchronous",
         ));
     }
     if !files.is_requested() {

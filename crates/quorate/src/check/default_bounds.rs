@@ -72,9 +72,7 @@ pub(crate) fn check(
     let is_checked = |name: &str| report.requirements.iter().any(|line| line.name == name);
     let rest: Vec<&str> =
         runner.requirements.iter().map(|one| one.name).filter(|name| !is_checked(name)).collect();
-    let is_plain = !args.files.is_requested()
-        && args.files.hosts.is_none()
-        && args.files.export_runs.is_none();
+    let is_plain = !args.files.is_requested() && args.files.hosts.is_none();
     let is_clean = matches!(report.verdict, Verdict::Proved | Verdict::NoViolation);
     if rest.is_empty() || !is_clean || !is_plain {
         report.notes.extend(left_out_note(&rest));
@@ -341,7 +339,6 @@ fn has_no_explicit_bounds(args: &CheckArgs, experiment: &ExperimentConfig) -> bo
         || byzantine_adversary::are_twins(bounds)
         || args.files.is_requested()
         || args.files.hosts.is_some()
-        || args.files.export_runs.is_some()
         || experiment.no_duplicates
         || experiment.flips > 0
         || experiment.rounds.is_some()

@@ -111,7 +111,6 @@ impl NetworkRunner<'_> {
             self.cross_check(&mut report, &search_options, found, &line)?;
         }
         report.notes.extend(checkpoint::notes(args, &line, found));
-        report.notes.extend(self.export(args)?);
         report.reproduce = line;
         if let Some(last) = args.bounds.probabilities {
             report.probabilities = Some(self.decision_probabilities(args, last)?);
@@ -170,7 +169,6 @@ impl NetworkRunner<'_> {
     /// Returns an error if the options are invalid for a search.
     pub(crate) fn validate_options(&self, args: &SearchArgs<'_>) -> Result<(), CommandError> {
         self.reject_unsupported()?;
-        self.refuse_export(args)?;
         checkpoint::reject_incompatible_options(args.files, args.bounds)?;
         self.search_options(args).map(drop)
     }

@@ -8,7 +8,6 @@ pub(crate) mod default_bounds;
 mod describe_search_bounds;
 #[cfg(feature = "hosts")]
 mod distributed_search_hosts;
-mod export_test_runs;
 pub(crate) mod group_sizes;
 pub(crate) mod message_passing;
 mod portfolio;

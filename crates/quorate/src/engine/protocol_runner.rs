@@ -1,5 +1,5 @@
 //! A type-erased message-passing protocol, with the operations that the commands need: simulate,
-//! search, export and check conformance.
+//! search and check conformance.
 
 use std::sync::Arc;
 
@@ -426,18 +426,6 @@ impl<'e> ProtocolRunner<'e> {
         progress: &quorate_checker::SearchProgress,
     ) -> Result<network::DecisionProbabilities, &'static str> {
         network::decision_probabilities(&self.instance.as_dyn(), options, last, progress)
-    }
-
-    /// Generates test runs that together meet a coverage goal (all transitions or all edges), and
-    /// passes each to `take`.
-    pub(crate) fn export(
-        &self,
-        request: (&network::NetworkSearchOptions, network::CoverageCriterion),
-        progress: &quorate_checker::SearchProgress,
-        name: &dyn Fn(Value) -> String,
-        take: &mut dyn FnMut(&[network::GeneratedTestStep]),
-    ) -> network::TestSuiteStats {
-        network::export_test_runs(&self.instance.as_dyn(), request, progress, name, take)
     }
 
     /// Constructs a run that stays bivalent for `steps` steps.

@@ -1,10 +1,10 @@
-//! The options of `check` for checkpoints, distributed search, exported runs and proofs.
+//! The options of `check` for checkpoints, distributed search and proofs.
 
 use std::path::PathBuf;
 
-use clap::{Args, ValueEnum};
+use clap::Args;
 
-/// The options of `check` that name files: checkpoints, the hosts list, exported runs and proofs.
+/// The options of `check` that name files: checkpoints, the hosts list and proofs.
 #[derive(Args, Clone, Debug, Default)]
 #[command(next_help_heading = "Search")]
 pub(crate) struct SearchFileArgs {
@@ -24,14 +24,6 @@ pub(crate) struct SearchFileArgs {
     /// process. Hosts trust each other: use a private network.
     #[arg(long, value_name = "FILE")]
     pub(crate) hosts: Option<PathBuf>,
-    /// Write runs into this new folder, as tests for another implementation
-    #[arg(long, value_name = "DIR", conflicts_with_all = [
-        "checkpoint", "resume", "hosts", "max_flips", "undecided", "adversary",
-    ])]
-    pub(crate) export_runs: Option<PathBuf>,
-    /// What the exported runs must cover
-    #[arg(long, value_enum, default_value_t, requires = "export_runs")]
-    pub(crate) cover: CoverageGoal,
     /// With --all-sizes: write the certificate of the proof, for `quorate prove verify`
     #[arg(long, value_name = "FILE")]
     pub(crate) certificate: Option<PathBuf>,
@@ -41,14 +33,4 @@ pub(crate) struct SearchFileArgs {
     /// With --all-sizes: plot n against f as SVG, to show what is proved and what breaks
     #[arg(long, value_name = "FILE")]
     pub(crate) plot: Option<PathBuf>,
-}
-
-/// The coverage criterion of exported runs.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
-pub(crate) enum CoverageGoal {
-    /// Each event in each state of each process
-    #[default]
-    Transitions,
-    /// Each event in each state of the whole group: far more runs
-    Edges,
 }

@@ -13,7 +13,6 @@ mod coverage_report;
 mod default_bounds;
 mod distributed_search;
 mod errata;
-mod exported_run_replay;
 mod fuzz;
 mod global_state_invariants;
 mod help;

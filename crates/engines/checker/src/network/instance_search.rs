@@ -18,9 +18,6 @@ use super::question::findings::SearchFindings;
 use super::question::scope::{
     InitialConfig, NetworkQuestion, RequestQueue, SearchScope, TIMER_RATIO_GROUP_MAX,
 };
-use super::test_generation::{
-    CoverageCriterion, GeneratedTestStep, TestSuiteStats, generate_tests,
-};
 use crate::inputs_and_results::{SearchBudget, SearchProgress, StopReason};
 
 /// The default bound on how often other processes' timers fire after GST while one timer is
@@ -284,23 +281,6 @@ pub fn search_instance(
     };
     let plans = findings.counterexamples.iter().map(plan).collect();
     NetworkSearchResult { findings, plans }
-}
-
-/// Generates test runs that together meet a coverage goal, and passes each to `emit`. `name`
-/// formats values.
-pub fn export_test_runs(
-    instance: &TypeErasedInstance<'_>,
-    (options, goal): (&NetworkSearchOptions, CoverageCriterion),
-    progress: &SearchProgress,
-    name: &dyn Fn(Value) -> String,
-    emit: &mut dyn FnMut(&[GeneratedTestStep]),
-) -> TestSuiteStats {
-    // Disable reductions: an implementation may be asymmetric, and must also be tested with
-    // obsolete messages.
-    let scope = SearchScope { symmetry: false, reduce_order: false, ..options.scope.clone() };
-    let options = NetworkSearchOptions { scope, ..options.clone() };
-    let question = build_question(instance, &options, &initial_choices(instance.group, &options));
-    generate_tests(&question, goal, progress, name, emit)
 }
 
 /// Tries to find a run that starts in a bivalent configuration and stays bivalent for `steps`

@@ -16,7 +16,6 @@ mod protocol;
 mod question;
 mod replay_plan;
 mod successors;
-mod test_generation;
 
 pub use self::breadth_first_search::checkpoint::{
     Checkpoint, CheckpointError, CheckpointFile, read_checkpoint,
@@ -38,10 +37,7 @@ pub use self::question::scope::{
     TIMER_RATIO_MAX,
 };
 pub use self::question::symmetry::SymmetryClasses;
-pub use self::test_generation::{
-    CoverageCriterion, GeneratedTestStep, TestStimulus, TestSuiteStats,
-};
 pub use instance_search::{
     DEFAULT_TIMEOUTS, NetworkSearchOptions, NetworkSearchResult, ReplayableBivalentRun, all_inputs,
-    decision_probabilities, export_test_runs, find_bivalent_plan, search_instance,
+    decision_probabilities, find_bivalent_plan, search_instance,
 };
