@@ -5,7 +5,6 @@ use clap::{Parser, Subcommand};
 use crate::errata::args::ErrataArgs;
 use crate::explain::describe_catalogue;
 use crate::input::args::{CheckArgs, ReplayArgs, RunArgs, SweepArgs};
-use crate::trace_conformance::JudgeArgs;
 use quorate_cli::output::OutputFormat;
 
 /// Model-check and simulate agreement protocols under a chosen fault model
@@ -54,11 +53,6 @@ pub(crate) enum Command {
     Prove(crate::prove::ProveArgs),
     /// Repeat a saved run step by step
     Replay(ReplayArgs),
-    /// Check the histories or traces of a real system
-    ///
-    /// A trace is checked for conformance to the protocol's code and against the requirements.
-    /// Histories go to quorate-test, which has more options: quorate judge --help.
-    Judge(JudgeArgs),
     /// Find the cheapest protection against flipped bits that is enough for a mission
     Harden(crate::harden::args::HardenArgs),
     /// Solve an exercise: find a violating run, or answer that there is none

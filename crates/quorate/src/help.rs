@@ -126,16 +126,6 @@ const EXAMPLES: &[CommandExamples] = &[
         ],
     ),
     (
-        "judge",
-        [
-            ("Is a history linearizable?", "quorate judge history.edn --model register"),
-            (
-                "Did real processes follow their protocol?",
-                "quorate judge run/p0.jsonl run/p1.jsonl",
-            ),
-        ],
-    ),
-    (
         "up",
         [
             ("A key-value store on three processes", "quorate up raft"),

@@ -76,7 +76,6 @@ mod stored_command;
 mod subcommand_dispatch;
 mod subject;
 mod sweep;
-mod trace_conformance;
 mod verdict;
 mod vocabulary;
 

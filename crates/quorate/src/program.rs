@@ -22,7 +22,7 @@ use crate::verdict::Verdict;
 use crate::vocabulary::{Translation, translate};
 use crate::{
     commands, course, errata, exercise, harden, help, introductory_tour, prove, sockets,
-    subcommand_dispatch, trace_conformance,
+    subcommand_dispatch,
 };
 
 /// True in the WebAssembly build that runs in the browser, which omits unused commands to keep the
@@ -173,13 +173,9 @@ impl PendingOutput {
 fn dispatch(catalogue: &Catalogue, cli: Cli) -> Result<u8, CommandError> {
     let text = match cli.command {
         None => return introductory_tour::tour(),
-        Some(
-            Command::Judge(_)
-            | Command::Harden(_)
-            | Command::Docs(_)
-            | Command::Course(_)
-            | Command::Grade(_),
-        ) if IN_BROWSER => {
+        Some(Command::Harden(_) | Command::Docs(_) | Command::Course(_) | Command::Grade(_))
+            if IN_BROWSER =>
+        {
             return Err(CommandError::usage("this command needs the installed program"));
         }
         Some(Command::Run(args)) => match &args.next {
@@ -194,7 +190,6 @@ fn dispatch(catalogue: &Catalogue, cli: Cli) -> Result<u8, CommandError> {
         Some(Command::Harden(args)) => return harden::harden(catalogue, &args),
         Some(Command::Errata(args)) => return errata::command(catalogue, &args),
         Some(Command::Prove(args)) => return prove::prove(catalogue, &args),
-        Some(Command::Judge(args)) => return trace_conformance::command(catalogue, &args),
         Some(Command::Up(args)) => return sockets::up(catalogue, &args),
         #[cfg(feature = "sockets")]
         Some(Command::Node { config }) => return sockets::node::serve(catalogue, &config),

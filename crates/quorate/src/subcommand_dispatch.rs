@@ -16,7 +16,7 @@ use quorate_trace::Header;
 /// program handles the command line.
 const OUTPUT_OPTIONS: [&str; 4] = ["--certificate", "--html", "--svg", "--trace"];
 
-/// Returns the program to which these arguments are forwarded, if any. `judge`, `replay`, `up` and
+/// Returns the program to which these arguments are forwarded, if any. `replay`, `up` and
 /// `grade` are shared: whatever needs the code of a protocol in Rust is handled here. `catalogue`
 /// is called only for `up`.
 pub(crate) fn sibling_for(
@@ -30,7 +30,6 @@ pub(crate) fn sibling_for(
     let has = |kind| inputs.clone().any(|(_, arg)| InputFileFormat::of(arg.as_ref()) == kind);
     match command.to_str()? {
         "help" => sibling_for(rest.get(..1)?, catalogue, is_exercise),
-        "judge" if has(InputFileFormat::Trace) => None,
         "replay" if has(InputFileFormat::Drive) => Some(&TEST),
         "run" | "check" | "sweep" | "explain" if rest.iter().any(is_python) => Some(&PYTHON),
         "replay" if inputs.clone().any(|(_, arg)| is_python_trace(arg)) => Some(&PYTHON),

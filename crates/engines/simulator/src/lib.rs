@@ -24,7 +24,6 @@ mod scheduled_events;
 mod seed_sweep;
 pub mod semantics;
 mod simulation;
-mod trace_checker;
 mod trace_recorder;
 
 pub use byzantine_messages::AvailableLies;
@@ -47,5 +46,4 @@ pub use run_setup::RunSetup;
 pub use scheduled_events::{EnabledEvent, ScheduledEvent, pending_events};
 pub use seed_sweep::{SeedSweep, SweepProgress, SweepResult, SweepStats, SweepViolation};
 pub use simulation::{EVENTS_MAX, NEVER};
-pub use trace_checker::TraceRejection;
 pub use trace_recorder::{RECORDED_MAX, TraceRecorder};

@@ -58,7 +58,8 @@ pub struct RunOutcome {
 }
 
 impl RunOutcome {
-    pub(crate) fn new(group: Group) -> Self {
+    /// Returns the summary of a run in which nothing has happened yet.
+    pub fn new(group: Group) -> Self {
         Self {
             end: RunEnd {
                 group,
@@ -93,14 +94,15 @@ impl RunOutcome {
         }
     }
 
-    pub(crate) fn output(&mut self, who: Process, now: u64, round: u32) {
+    /// Notes an output of `who` at time `now`, in its round `round`.
+    pub fn output(&mut self, who: Process, now: u64, round: u32) {
         self.first[who.index()].get_or_insert((now, round));
         self.last[who.index()] = now;
     }
 
     /// Computes the run's decision round and the time of its last output, over the processes
     /// selected by `is_relevant`.
-    pub(crate) fn conclude(&mut self, is_relevant: impl Fn(Process) -> bool) {
+    pub fn conclude(&mut self, is_relevant: impl Fn(Process) -> bool) {
         let who = |at: usize| Process(at as u16);
         let all = self.first.iter().enumerate().filter(|(at, _)| is_relevant(who(*at)));
         let firsts: Option<Vec<(u64, u32)>> = all.map(|(_, first)| *first).collect();
@@ -122,6 +124,16 @@ pub struct SimulatedRun<P: Protocol> {
     pub(crate) monitors: Vec<LivenessMonitor>,
     /// The final part of the run that represents an infinite run, if any.
     pub(crate) suffix: Option<InfiniteSuffix>,
+}
+
+impl<P: Protocol> SimulatedRun<P> {
+    /// Returns a run that took place outside the simulator, for checking its requirements.
+    pub fn observed(
+        outcome: RunOutcome,
+        observations: <P::Problem as Problem>::Observations,
+    ) -> Self {
+        Self { outcome, observations, events: None, monitors: Vec::new(), suffix: None }
+    }
 }
 
 /// A run's recorded history just before each of its first outputs (at most `MAX`), and those

@@ -84,7 +84,7 @@ impl TraceRecorder {
     }
 
     /// Returns the ids of the protocol's pseudocode rules that fired in the current step.
-    pub(crate) fn fired(&self) -> Vec<String> {
+    fn fired(&self) -> Vec<String> {
         let fired = self.rules.iter().enumerate().filter(|(index, _)| self.cited >> index & 1 == 1);
         fired.map(|(_, id)| id.to_string()).collect()
     }
@@ -92,12 +92,6 @@ impl TraceRecorder {
     /// Takes the events recorded since the last call.
     pub fn take_events(&mut self) -> Vec<Event> {
         std::mem::take(&mut self.events)
-    }
-
-    /// Swaps the state of process `who` as last written to the trace with `last_state`, so that
-    /// changes are recorded relative to that.
-    pub(crate) fn swap_last_state(&mut self, who: Process, last_state: &mut Vec<(String, String)>) {
-        std::mem::swap(&mut self.last_state[who.index()], last_state);
     }
 
     /// Adds a trace event that no handler caused, such as a delivery or a fault, and that therefore

@@ -30,7 +30,7 @@ pub const TEST: Executable = Executable {
     name: "quorate-test",
     folder: "crates/judge/quorate-test",
     commands: &[
-        ("judge", "Check the histories or traces of a real system"),
+        ("judge", "Check the histories of a real system"),
         ("trace", "Check the log of an implementation of Raft against its rules"),
         ("drive", "Run Maelstrom nodes on a faulty network and check their history"),
     ],

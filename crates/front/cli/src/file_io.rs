@@ -23,11 +23,7 @@ pub enum InputFileFormat {
     Trace,
     /// The file is a test run of external nodes, saved by the `drive` command.
     Drive,
-    /// The file starts with `{"` after any whitespace, but is neither a Quorate trace nor a run
-    /// saved by `drive`.
-    Object,
-    /// The file is unreadable or does not start with `{"` after any whitespace. A pipe is not
-    /// inspected, since it can be read only once.
+    /// Any other file, or an unreadable one. A pipe is not inspected: it can be read only once.
     Other,
 }
 
@@ -40,12 +36,11 @@ impl InputFileFormat {
         let start = String::from_utf8_lossy(&start);
         if start.chars().take(64).collect::<String>().contains(DRIVE_SCHEMA) {
             Self::Drive
-        } else if !start.trim_ascii_start().starts_with("{\"") {
-            Self::Other
-        } else if start.contains("\"schema\"") || start.contains("\"quorate/trace\"") {
+        } else if start.trim_ascii_start().starts_with("{\"") && start.contains("\"quorate/trace\"")
+        {
             Self::Trace
         } else {
-            Self::Object
+            Self::Other
         }
     }
 }

@@ -23,11 +23,9 @@ struct Cli {
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Check the histories or traces of a real system
+    /// Check the histories of a real system
     ///
-    /// A history is checked against a consistency model, by default linearizability. A trace of one
-    /// of Quorate's protocols is checked against the protocol's code and requirements; that is done
-    /// by the program quorate, which takes only --format and --quiet.
+    /// A history is checked against a consistency model, by default linearizability.
     Judge(judge::args::JudgeArgs),
     /// Check the log of an implementation of Raft against its rules
     ///

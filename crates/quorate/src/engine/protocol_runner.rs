@@ -1,12 +1,12 @@
-//! A type-erased message-passing protocol, with the operations that the commands need: simulate,
-//! search and check conformance.
+//! A type-erased message-passing protocol, with the operations that the commands need: simulate
+//! and search.
 
 use std::sync::Arc;
 
 use quorate_catalogue::{ConfiguredProtocol, ProposalSource, ProposalWorkload, requests};
 use quorate_checker::network::{self, NetworkSearchResult};
 use quorate_kernel::any::{
-    AnyData, AnyMessage, AnyProblem, AnyProtocol, Instrumentation, NO_SUCH_PROCESS, is_no_panic,
+    AnyMessage, AnyProblem, AnyProtocol, Instrumentation, NO_SUCH_PROCESS, is_no_panic,
 };
 use quorate_kernel::{
     Bits, Claim, Cost, Faults, Group, Message, Observations, Problem, Process, Protocol,
@@ -17,9 +17,9 @@ use quorate_simulator::semantics::{ByzantineStrategy, LieChoice, SystemModel};
 use quorate_simulator::{
     ByzantineTwin, CheckedRun, DataSizesInBits, EnabledEvent, FaultPlanGenerator, MessageId,
     ProtocolInstance, RunBounds, RunPlan, ScheduledEvent, ScheduledRequest, ScriptedFaults,
-    SimulatedRun, SimulationRunner, TraceRecorder, TraceRejection, TypeErasedInstance,
+    SimulatedRun, SimulationRunner, TraceRecorder, TypeErasedInstance,
 };
-use quorate_trace::{Event, EventKind, TimingAssumptions, Trace};
+use quorate_trace::Event;
 
 use super::requirement_selection::{SelectedRequirements, select_requirements};
 use crate::input::experiment::ExperimentConfig;
@@ -250,7 +250,7 @@ impl<'e> ProtocolRunner<'e> {
     }
 
     /// Evaluates the requirements on a finished run and formats its decisions.
-    fn to_recorded(&self, ran: SimulatedRun<AnyProtocol>) -> RecordedRun {
+    pub(crate) fn to_recorded(&self, ran: SimulatedRun<AnyProtocol>) -> RecordedRun {
         let name = |value: Value| self.experiment.names.of(value);
         let first = |p: Process| {
             let decision = ran.observations.decision(p);
@@ -258,41 +258,6 @@ impl<'e> ProtocolRunner<'e> {
         };
         let decisions = self.experiment.group.processes().map(first).collect();
         RecordedRun { checked: self.instance.check(&ran), decisions, events: ran.events }
-    }
-
-    /// Replays a trace in causal order and checks that the protocol's code allows every step.
-    pub(crate) fn check_conformance(
-        &self,
-        trace: &Trace,
-        time: &TimingAssumptions,
-        recorder: TraceRecorder,
-    ) -> Result<RecordedRun, TraceRejection> {
-        let experiment = self.experiment;
-        let mut texts: Vec<&str> = Vec::new();
-        for event in &trace.events {
-            if let EventKind::Request { request, .. } = &event.kind {
-                texts.push(request);
-            }
-        }
-        texts.sort_unstable();
-        texts.dedup();
-        let generated = |inputs: &[Option<Value>]| {
-            let generated = requests(&*self.protocol, &experiment.setup(), inputs).into_iter();
-            generated.map(|(_, _, input)| input)
-        };
-        let mut inputs: Vec<AnyData> = generated(&vec![None; self.instance.group.size()]).collect();
-        for value in (0..experiment.domain.size).map(Value) {
-            let name = experiment.names.of(value);
-            // Some requests carry no value but are generated only for a process with an input, so
-            // value 0 is always included.
-            if value.0 == 0 || texts.iter().any(|text| text.contains(&name)) {
-                inputs.extend(generated(&vec![Some(value); experiment.group.size()]));
-            }
-        }
-        self.instance
-            .as_dyn()
-            .check_trace(trace, time, inputs, recorder)
-            .map(|ran| self.to_recorded(ran))
     }
 
     /// Resolves the text of a scripted Byzantine message into the choice that replaces the honest

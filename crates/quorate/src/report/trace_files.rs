@@ -115,6 +115,7 @@ pub(crate) fn read_trace(path: &Path) -> Result<Trace, CommandError> {
 }
 
 /// Reads the trace that one node wrote. Its event indices increase but may have gaps.
+#[cfg(feature = "sockets")]
 pub(crate) fn read_node_trace(path: &Path) -> Result<Trace, CommandError> {
     read_events(path, |index, next_index| index >= next_index)
 }

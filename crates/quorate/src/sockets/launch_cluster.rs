@@ -1,4 +1,4 @@
-//! Launches the nodes of a local cluster, waits for them to finish, and checks their traces.
+//! Launches the nodes of a local cluster, waits for them to finish, and judges their run.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -84,32 +84,16 @@ fn run_cluster(catalogue: &Catalogue, args: &UpArgs, folder: &Path) -> Result<u8
     let question =
         toml::from_str(&text).map_err(|error| CommandError::internal(error.to_string()))?;
     let experiment = ExperimentConfig::read_as(catalogue, question, true)?;
-    crate::engine::network_runner::NetworkRunner::new(&experiment)?;
-    let mut running = start(&scenario, folder)?;
+    let runner = crate::engine::network_runner::NetworkRunner::new(&experiment)?;
+    let cluster = random_id()?;
+    let mut running = start(&scenario, cluster, folder)?;
     let ended = wait(&mut running, &experiment, folder);
     for one in &mut running {
         one.kill();
     }
     ended?;
-    check_traces(catalogue, args, &running, &experiment, folder)
-}
-
-/// Merges and checks the traces of all nodes, prints the report and returns the exit code.
-fn check_traces(
-    catalogue: &Catalogue,
-    args: &UpArgs,
-    running: &[LocalNodeProcess],
-    experiment: &ExperimentConfig,
-    folder: &Path,
-) -> Result<u8, CommandError> {
     let files: Vec<PathBuf> = running.iter().map(|one| trace_of(one, folder)).collect();
-    let result = crate::trace_conformance::judge(catalogue, &files)?;
-    let crate::trace_conformance::TraceConformanceResult { mut report, trace, .. } = result;
-    report.command = "up";
-    report.trace = Some(trace);
-    if report.title.is_none() {
-        report.title.clone_from(&experiment.title);
-    }
+    let report = super::verdict::judge(&runner, cluster, &files)?;
     crate::report::terminal::present(&report, &args.output, &Default::default())?;
     Ok(report.exit_code(None))
 }
@@ -120,12 +104,12 @@ fn trace_of(one: &LocalNodeProcess, folder: &Path) -> PathBuf {
 
 fn start(
     scenario: &ClusterRunOptions,
+    cluster: u64,
     folder: &Path,
 ) -> Result<Vec<LocalNodeProcess>, CommandError> {
     create_dir_all(folder).map_err(system_error)?;
     let peers: Vec<String> =
         addresses(scenario.n, None)?.into_iter().map(|one| one.peers).collect();
-    let cluster = random_id()?;
     let mut all = Vec::new();
     for number in 0..scenario.n {
         let name = format!("p{number}");

@@ -5,6 +5,8 @@
 mod launch_cluster;
 #[cfg(feature = "sockets")]
 pub(crate) mod node;
+#[cfg(feature = "sockets")]
+mod verdict;
 
 use std::path::PathBuf;
 

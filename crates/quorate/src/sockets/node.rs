@@ -96,24 +96,32 @@ pub(crate) fn serve(catalogue: &Catalogue, path: &Path) -> Result<u8, CommandErr
     let own = requests.into_iter().filter(|one| one.process == me);
     let own: Vec<(u64, AnyData)> = own.map(|one| (one.at_ticks, one.input)).collect();
     let recording = recording(&experiment, me, &folder.join(&node_config.trace), (last, over_at))?;
-    let strategy = experiment.traitors.iter().find(|(who, _)| *who == me);
-    let strategy = match strategy {
-        Some((_, TraitorBehaviour::Strategy(strategy))) => Some(*strategy),
-        Some((_, TraitorBehaviour::Worst)) => {
-            Some(quorate_simulator::semantics::ByzantineStrategy::Equivocate)
-        }
-        None => None,
-    };
-    let seed = RuntimeRandomness::from_entropy(cluster)
-        .map_err(|error| CommandError::internal(error.to_string()))?;
     let recovered =
         open_storage(&*protocol, &folder.join(&node_config.data), (me, group.n), cluster)?;
-    let process_setup = ProcessSetup { me, group, config: protocol.config().clone() };
-    let node = Node::new(process_setup, recovered, seed, PassThroughApplication::default());
-    let node = node.map_err(|damage| CommandError::file(damage.to_string()))?;
-    let node = node.with_strategy(strategy).with_recording(Some(recording));
+    let node = new_node(&experiment, &*protocol, me, cluster, recovered)?;
+    let node = node.with_recording(Some(recording));
     let idle = folder.join(format!("{}.idle", node_config.process));
     network_runtime()?.block_on(run_node(node, own, (over_at, idle), (&node_config, me, cluster)))
+}
+
+/// Creates process `me`. Its random choices and lies follow from the cluster's random id, so that
+/// the launcher can repeat them.
+pub(super) fn new_node(
+    experiment: &ExperimentConfig,
+    protocol: &dyn ConfiguredProtocol,
+    me: Process,
+    cluster: u64,
+    storage: RecoveredStorage<AnyProtocol, quorate_wal::LockedDirectory>,
+) -> Result<TypeErasedRuntimeNode, CommandError> {
+    let traitor = experiment.traitors.iter().find(|(who, _)| *who == me);
+    let strategy = traitor.map(|(_, behaviour)| match behaviour {
+        TraitorBehaviour::Strategy(strategy) => *strategy,
+        TraitorBehaviour::Worst => quorate_simulator::semantics::ByzantineStrategy::Equivocate,
+    });
+    let randomness = RuntimeRandomness::seeded(cluster.wrapping_add(me.0.into()), cluster);
+    let setup = ProcessSetup { me, group: experiment.group, config: protocol.config().clone() };
+    let node = Node::new(setup, storage, randomness, PassThroughApplication::default());
+    Ok(node.map_err(|damage| CommandError::file(damage.to_string()))?.with_strategy(strategy))
 }
 
 /// Opens the node's stable storage and recovers its contents, if the protocol stores anything.
@@ -207,7 +215,7 @@ impl MessageSink for TcpMessageSink {
 }
 
 /// A runtime node for any type-erased protocol.
-type TypeErasedRuntimeNode =
+pub(super) type TypeErasedRuntimeNode =
     Node<AnyProtocol, PassThroughApplication<AnyProtocol>, quorate_wal::LockedDirectory>;
 
 /// Connects to the peers, starts in step with them, and runs until all liveness obligations are

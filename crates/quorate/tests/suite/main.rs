@@ -20,7 +20,6 @@ mod impossibility_proofs;
 mod invalid_command_lines;
 mod invalid_scenario_files;
 mod json;
-mod judging_saved_traces;
 mod known_verdicts;
 mod library_api;
 mod message_passing_model_checks;

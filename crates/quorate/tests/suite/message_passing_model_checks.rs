@@ -134,8 +134,6 @@ fn two_copies_of_a_traitor_break_three_in_a_run_that_replays() {
     let replay = run_args(&["replay", &saved, "--format", "json"]);
     assert_eq!(replay.code, 0, "{replay:#?}");
     assert_eq!(replay.json()["notes"][0], "Replayed: every event is as it was.");
-    let judged = run_args(&["judge", &saved]);
-    assert!(judged.err.contains("use quorate replay"), "{judged:#?}");
 }
 
 /// If timed rounds run over a network without delay bounds, signatures do not compensate for late

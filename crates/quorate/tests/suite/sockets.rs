@@ -2,7 +2,7 @@
 
 use crate::program::{assert_rejected, quorate};
 
-/// Real processes agree despite a Byzantine one, and their traces conform to the protocol's code.
+/// Real processes agree despite a Byzantine one.
 #[test]
 fn real_processes_agree_despite_a_liar() {
     for (line, requirement) in [
@@ -19,9 +19,15 @@ fn real_processes_agree_despite_a_liar() {
             let one = all.iter().find(|one| one["name"] == name);
             one.map(|one| one["verdict"].as_str().unwrap_or_default().to_string())
         };
-        assert_eq!(verdict("allowed").as_deref(), Some("holds"), "{line}: {json:#}");
         assert_eq!(verdict(requirement).as_deref(), Some("holds"), "{line}: {json:#}");
     }
+}
+
+/// The silent lieutenant counts as a vote for retreat. A late order has the same effect.
+#[test]
+fn three_real_generals_fail_with_a_traitor() {
+    let result = quorate("up om --nodes 3 -f 1 --inputs attack --traitor p2=silent");
+    assert_eq!(result.code, 11, "{result:#?}");
 }
 
 #[test]

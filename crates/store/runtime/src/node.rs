@@ -207,8 +207,7 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
     }
 
     /// Returns whether a trace is recorded. The node then commits after each step and handles
-    /// messages to itself first, as the simulator does, so that trace validation need not guess the
-    /// order.
+    /// messages to itself first, as the simulator does, so that the trace determines the steps.
     pub(crate) fn is_recorded(&self) -> bool {
         self.recording.is_some()
     }
@@ -216,15 +215,25 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
     /// Fires all timers that are due, or only the first while tracing.
     pub fn fire_timers(&mut self, now: u64) {
         while let Some(timer) = self.due_timer(now) {
-            self.timers.remove(&timer);
-            if let Some(recording) = &mut self.recording {
-                recording.timer(now, &timer);
-            }
-            self.step(HandlerEvent::Timer(timer), now);
+            self.fire(timer, now);
             if self.is_recorded() {
                 return;
             }
         }
+    }
+
+    /// Fires one timer, whether or not it is due.
+    pub fn fire(&mut self, timer: P::Timer, now: u64) {
+        self.timers.remove(&timer);
+        if let Some(recording) = &mut self.recording {
+            recording.timer(now, &timer);
+        }
+        self.step(HandlerEvent::Timer(timer), now);
+    }
+
+    /// Returns the timers that are set.
+    pub fn timers(&self) -> impl Iterator<Item = &P::Timer> {
+        self.timers.keys()
     }
 
     /// Returns the timer with the earliest expired deadline.

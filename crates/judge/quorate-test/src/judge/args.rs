@@ -28,7 +28,7 @@ pub(crate) fn one_of<T: Copy + Send + Sync + 'static>(
 /// model.
 #[derive(Args, Debug)]
 pub(crate) struct JudgeArgs {
-    /// Recorded histories, or the trace of a run (one file, or one per process)
+    /// Recorded histories
     ///
     /// A history can be a Jepsen log, EDN or JSON with one event per line or one list of events,
     /// the records of etcd's robustness tests, or the sessions of dbcop or Plume. For a folder, the

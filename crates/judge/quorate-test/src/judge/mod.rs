@@ -25,7 +25,7 @@ use self::args::JudgeArgs;
 use self::load::{LoadedHistory, OperationsOrTransactions, load_histories};
 use self::witness_svg::witness_svg;
 use quorate_cli::command_error::{CommandError, exit};
-use quorate_cli::executables::{QUORATE, name};
+use quorate_cli::executables::name;
 use quorate_cli::file_io::{InputFileFormat, check_output, write};
 use quorate_cli::output::OutputFormat as Output;
 use quorate_cli::output::{Verdict, coloured};
@@ -54,12 +54,16 @@ pub(crate) struct HistoryReport {
     reproduce: String,
 }
 
-/// Runs `quorate-test judge` and returns the exit code. Histories are checked here; protocol traces
-/// are passed on to the program `quorate`, which has the protocols.
+/// Runs `quorate-test judge` and returns the exit code.
 pub(crate) fn command(args: &JudgeArgs) -> Result<u8, CommandError> {
     let named: Vec<&Path> = args.files.iter().map(|file| file.as_path()).collect();
-    if named.iter().any(|file| InputFileFormat::of(file) == InputFileFormat::Trace) {
-        return QUORATE.forward();
+    if let Some(trace) =
+        named.iter().find(|file| InputFileFormat::of(file) == InputFileFormat::Trace)
+    {
+        return Err(CommandError::file(format!(
+            "{} is the trace of a run, not a history of clients: use quorate replay",
+            trace.display()
+        )));
     }
     args.svg.as_ref().map_or(Ok(()), |path| check_output(path, &named))?;
     let report = check_files(args)?;

@@ -5,11 +5,10 @@ use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};
 
 use quorate_catalogue::{ConfiguredProtocol, entry};
-use quorate_conformance::groups_within;
 use quorate_kernel::any::{AnyConfig, AnyData, AnyObservations, AnyProtocol};
 use quorate_kernel::{
-    Domain, Group, Observation, Observations, Process, ProcessSet, Protocol, Randomness, Request,
-    RunEnd, Setup, Value,
+    Claim, Domain, Group, Observation, Observations, Process, ProcessSet, Protocol, Randomness,
+    Request, RunEnd, Setup, Value,
 };
 use quorate_protocols::{ProtocolDescriptor, descriptors};
 use quorate_runtime::{
@@ -241,19 +240,14 @@ fn run(
 fn runs_as_bytes(descriptor: &ProtocolDescriptor) {
     let mut runs = 0;
     for n in 2..=5 {
-        let groups: BTreeSet<u16> = descriptor
-            .claims
-            .iter()
-            .flat_map(groups_within)
-            .filter(|group| group.n == n)
-            .map(|group| group.f)
-            .collect();
+        let largest_f = |claim: &Claim| (0..n).rfind(|&f| (claim.within.admits)(Group { n, f }));
+        let groups: BTreeSet<u16> = descriptor.claims.iter().filter_map(largest_f).collect();
         for f in groups {
             let group = Group { n, f };
             let names = descriptor
                 .claims
                 .iter()
-                .filter(|claim| groups_within(claim).contains(&group))
+                .filter(|claim| largest_f(claim) == Some(f))
                 .map(|claim| claim.requirement)
                 .collect();
             runs += u64::from(run(descriptor, group, &names, false).is_some());
