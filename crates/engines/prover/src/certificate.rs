@@ -62,8 +62,8 @@ impl Certificate {
     }
 }
 
-/// A solvability question: can n processes, at most f of them faulty, solve k-set agreement on k +
-/// 1 input values within a given number of rounds?
+/// A solvability question: can n processes, at most f of them faulty, solve binary consensus
+/// within a given number of rounds?
 #[derive(Serialize, Deserialize, Clone, Copy, PartialEq, Eq, Debug)]
 #[serde(deny_unknown_fields)]
 pub struct Question {
@@ -77,15 +77,6 @@ pub struct Question {
     pub f: u16,
     /// The number of rounds by which processes must decide.
     pub rounds: u16,
-    /// Whether agreement is uniform: faulty processes that decide must agree too.
-    pub uniform: bool,
-    /// The maximum number of distinct decisions. The inputs are 0, 1, ..., k.
-    #[serde(default = "one", skip_serializing_if = "is_one")]
-    pub k: u16,
-    /// Early-deciding deadlines: entry i is the round by which all correct processes decide if i
-    /// processes are faulty. Without an entry, the deadline is the last round.
-    #[serde(default, skip_serializing_if = "SmallByteList::is_empty")]
-    pub early: SmallByteList,
     /// With [`RoundModel::Loss`], the loss patterns allowed in each round; the last entry also
     /// applies to later rounds, and an empty list allows all. Each entry is a bit mask: 1 for no
     /// loss, 2 for the loss of p0's message, 4 for that of p1's, 8 for both.
@@ -93,35 +84,11 @@ pub struct Question {
     pub losses: SmallByteList,
 }
 
-fn one() -> u16 {
-    1
-}
-
-fn is_one(k: &u16) -> bool {
-    *k == 1
-}
-
 impl Question {
-    /// Returns the question for non-uniform consensus in a fixed number of rounds.
+    /// Returns the question for consensus in a fixed number of rounds.
     #[must_use]
     pub fn new(model: RoundModel, n: u16, f: u16, rounds: u16) -> Self {
-        Self {
-            model,
-            n,
-            f,
-            rounds,
-            uniform: false,
-            k: 1,
-            early: SmallByteList::default(),
-            losses: SmallByteList::default(),
-        }
-    }
-
-    /// Returns the round by which all correct processes must decide if `faulty` processes are
-    /// faulty.
-    #[must_use]
-    pub fn deadline(&self, faulty: usize) -> u16 {
-        self.early.get(faulty).map_or(self.rounds, u16::from)
+        Self { model, n, f, rounds, losses: SmallByteList::default() }
     }
 }
 
@@ -185,11 +152,6 @@ impl From<SmallByteList> for Vec<u8> {
 pub enum RoundModel {
     /// Crash faults: in its last round, a faulty process reaches any subset of the others.
     Crash,
-    /// Send omissions: in any round, a faulty process may fail to send to any of the others.
-    Omission,
-    /// General omissions: in any round, a faulty process may fail to send or to receive any
-    /// message.
-    GeneralOmission,
     /// Two generals who both send in every round. The question lists the allowed loss patterns.
     Loss,
     /// Two generals who both send in every round. At most f messages are lost.
@@ -230,14 +192,6 @@ pub enum Answer {
         /// executions, some process cannot tell them apart, so both must have the same decision.
         chain: Vec<ChainLink>,
     },
-    /// No algorithm solves k-set agreement: under any decision function, the listed processes
-    /// decide k + 1 values in an odd number of these executions.
-    #[serde(rename = "impossible-by-parity")]
-    Parity {
-        /// The executions of the parity (Sperner-style) impossibility proof, each with the
-        /// processes whose decisions are counted.
-        simplices: Vec<Simplex>,
-    },
     /// An algorithm exists that solves the agreement problem in the given number of rounds.
     Solvable {
         /// The algorithm that solves the problem, as a decision for each full-information view of a
@@ -254,26 +208,6 @@ pub struct ChainLink {
     pub execution: Execution,
     /// The process that cannot distinguish this execution from the next. `None` in the last link.
     pub same: Option<u16>,
-    /// The round by which that process has decided and up to which its views are equal. `None`
-    /// means the last round.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub round: Option<u16>,
-}
-
-/// An execution with k + 1 chosen deciding processes, whose final views are the vertices of a
-/// simplex.
-///
-/// An entry with fewer processes does not count towards the parity. It shows that these processes
-/// are correct with their views, and so must decide.
-#[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Debug)]
-#[serde(deny_unknown_fields)]
-pub struct Simplex {
-    /// The inputs and faults of the execution.
-    pub execution: Execution,
-    /// The k + 1 chosen processes whose final views are the vertices of the simplex. Other
-    /// processes may decide in the execution too. An entry that only shows that a view must decide
-    /// lists fewer.
-    pub who: Vec<u16>,
 }
 
 /// An execution of the full-information protocol, determined by its inputs and faults.
@@ -290,7 +224,7 @@ pub struct Execution {
     pub faults: Vec<String>,
 }
 
-/// An algorithm as a table from views to decisions. A process that has decided sends nothing more.
+/// An algorithm as a table from views to decisions.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Debug)]
 #[serde(deny_unknown_fields)]
 pub struct DecisionMap {
@@ -299,12 +233,8 @@ pub struct DecisionMap {
     pub names: bool,
     /// The views of rounds 1, 2, ... Each view is a list of indices into the previous round. With
     /// names, it has the owner first, then one index per process, or -1 if nothing was received. In
-    /// round 0, the view of process p with input v has index (k + 1)p + v, or v without names.
+    /// round 0, the view of process p with input v has index 2p + v, or v without names.
     pub views: Vec<Vec<Vec<i32>>>,
     /// The decision for each view of the last round.
     pub decisions: Vec<u8>,
-    /// The early decision for each view of each round before the last, or -1 for none. A process
-    /// decides only once.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub earlier: Vec<Vec<i8>>,
 }

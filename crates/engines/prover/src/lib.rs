@@ -8,11 +8,6 @@
 //! one from an execution that must decide 1. This mechanises the indistinguishability argument of
 //! Fischer and Lynch (1982) and of Dwork and Moses (1990).
 //!
-//! For k-set agreement with k > 1, connectivity is not enough. The prover then tries the algorithm
-//! that decides the least value heard of, and looks for an impossibility proof in the style of
-//! Sperner's lemma: a set of executions of which an odd number decide k + 1 values under every
-//! decision function.
-//!
 //! [`prove`] builds the graph and finds either a chain of executions from 0 to 1 or a decision for
 //! every view. [`verify`] checks the result and shares no code with the search.
 //!
@@ -38,11 +33,11 @@ mod search;
 mod verify;
 
 pub use certificate::{
-    Answer, Certificate, ChainLink, DecisionMap, Execution, Question, RoundModel, SCHEMA, Simplex,
+    Answer, Certificate, ChainLink, DecisionMap, Execution, Question, RoundModel, SCHEMA,
     SmallByteList, VERSION,
 };
-pub use picture::{CoveringRingGroup, chain_svg, complex_svg, ring_svg, view_graph_svg};
-pub use render_text::{draw_chain, draw_simplices};
+pub use picture::{CoveringRingGroup, chain_svg, ring_svg, view_graph_svg};
+pub use render_text::draw_chain;
 pub use search::{
     DrawableView, DrawableViewGraph, ExecutionsExamined, ProofSearchLimits, ProofSearchResult,
     ProofSearchStatistics, SearchStopped, drawable_graph, prove, prove_by,

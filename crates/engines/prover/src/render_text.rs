@@ -1,9 +1,9 @@
-//! Renders an indistinguishability chain or a set of simplices as text.
+//! Renders an indistinguishability chain as text.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use crate::certificate::{ChainLink, Question, RoundModel, Simplex};
+use crate::certificate::{ChainLink, Question, RoundModel};
 use crate::replayed_execution::ReplayedExecution;
 
 /// The line width, in characters, at which a list of faults is wrapped.
@@ -30,30 +30,6 @@ pub fn draw_chain(question: &Question, chain: &[ChainLink], limit: usize) -> Str
     out
 }
 
-/// Renders the executions of a set of simplices, with the processes of each simplex and the values
-/// that each has heard of. Executions beyond `limit` are only counted.
-#[must_use]
-pub fn draw_simplices(question: &Question, simplices: &[Simplex], limit: usize) -> String {
-    let mut out = String::new();
-    let names: Vec<String> = (0..question.n).map(|p| format!("p{p:<2}")).collect();
-    let _ = writeln!(out, "          {}", names.concat().trim_end());
-    for (at, Simplex { execution: run, who }) in simplices.iter().enumerate().take(limit) {
-        let link = ChainLink { execution: run.clone(), same: None, round: None };
-        execution(&mut out, question, at, simplices.len(), &link);
-        let Some(scene) = ReplayedExecution::new(question, run) else { continue };
-        let heard = |p: &u16| {
-            let values: Vec<String> = scene.values(*p).iter().map(u8::to_string).collect();
-            format!("p{p} ({})", values.join(" "))
-        };
-        let heard: Vec<String> = who.iter().map(heard).collect();
-        let _ = writeln!(out, "{:10}have heard of: {}", "", heard.join(", "));
-    }
-    if simplices.len() > limit {
-        let _ = writeln!(out, "   ... {} more executions ...", simplices.len() - limit);
-    }
-    out
-}
-
 fn execution(out: &mut String, question: &Question, at: usize, count: usize, link: &ChainLink) {
     let scene = ReplayedExecution::new(question, &link.execution);
     // The input of a Byzantine process is irrelevant.
@@ -76,11 +52,7 @@ fn execution(out: &mut String, question: &Question, at: usize, count: usize, lin
         let sees = scene.as_ref().and_then(|scene| scene.heard_in_one_round(p));
         let sees = sees.map(|heard| format!(" ({heard})")).unwrap_or_default();
         let next = at + 1;
-        let by = match link.round.filter(|round| *round < question.rounds) {
-            Some(round) => format!(" after round {round}, and has decided"),
-            None => String::new(),
-        };
-        let _ = writeln!(out, "  |  p{p} cannot tell run {at} from run {next}{by}{sees}");
+        let _ = writeln!(out, "  |  p{p} cannot tell run {at} from run {next}{sees}");
     }
 }
 

@@ -58,17 +58,6 @@ impl ReplayedExecution {
         forced_decision(&self.question, &self.replayed)
     }
 
-    /// Returns the final view of a process as text.
-    pub(crate) fn view(&self, p: u16) -> Option<String> {
-        self.replayed.final_view(p).map(|views| self.views.text(views))
-    }
-
-    /// Returns the input values that occur in the final view of a process.
-    pub(crate) fn values(&self, p: u16) -> Vec<u8> {
-        let heard = self.replayed.final_view(p).map_or(0, |views| self.views.values(views));
-        (0..32).filter(|value| heard >> value & 1 == 1).collect()
-    }
-
     /// Lists, as text, the messages that process `p` receives, if the execution has a single round.
     pub(crate) fn heard_in_one_round(&self, p: u16) -> Option<String> {
         let last = self.replayed.final_view(p).filter(|_| self.question.rounds == 1)?;

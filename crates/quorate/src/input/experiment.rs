@@ -12,10 +12,9 @@ use quorate_kernel::{
 use quorate_protocols::{MutantInfo, ProtocolDescriptor};
 use quorate_simulator::semantics::{BitFlipProtection, UNBOUNDED, ValueNames};
 
-use super::decision_table_protocol::{reject_timed_table, resolve_protocol};
 use super::option_parsers::{
-    read_domain, read_faults, read_group, read_inputs, read_mutant, read_process, read_protection,
-    read_scripted_faults, read_traitor, reject_duplicate_faults,
+    find_protocol, read_domain, read_faults, read_group, read_inputs, read_mutant, read_process,
+    read_protection, read_scripted_faults, read_traitor, reject_duplicate_faults,
 };
 use super::question::ExpectedVerdict;
 use super::question::Question;
@@ -248,10 +247,9 @@ impl ExperimentConfig {
         is_timed_model: bool,
     ) -> Result<Self, CommandError> {
         let CatalogueEntry { descriptor, code, invariants, properties, is_user_defined } =
-            resolve_protocol(catalogue, &mut question)?;
+            resolve_protocol(catalogue, &question)?;
         imply_lossy_links(&mut question)?;
         let is_timed_model = is_timed_model || is_timed(&question, &descriptor);
-        reject_timed_table(&descriptor, is_timed_model)?;
         let group = read_group(&descriptor, question.n, question.f)?;
         let (domain, names) = read_domain(&descriptor, question.values.as_ref())?;
         let distinguished = read_commander(&question, &descriptor, group)?;
@@ -392,4 +390,17 @@ fn read_commander(
         }
         Some(name) => read_process(name, group),
     }
+}
+
+/// Returns the protocol that a question names.
+fn resolve_protocol(
+    catalogue: &Catalogue,
+    asked: &Question,
+) -> Result<CatalogueEntry, CommandError> {
+    let entry =
+        find_protocol(catalogue, asked.protocol.as_deref().unwrap_or_default(), asked.signed)?;
+    // A protocol that does not need its rounds has a form without them, and no mutants.
+    let is_untimed = asked.timing.is_some_and(|it| it != quorate_kernel::Timing::Synchronous);
+    let untimed = catalogue.find(&format!("{}-asynchronous", entry.descriptor.name));
+    Ok(untimed.filter(|_| is_untimed && asked.mutant.is_none()).unwrap_or(entry).clone())
 }

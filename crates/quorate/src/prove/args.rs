@@ -20,7 +20,7 @@ pub(crate) struct ProveArgs {
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum ProveSubcommand {
-    /// How many rounds does agreement need if processes crash or omit messages?
+    /// How many rounds does agreement need if processes crash?
     Rounds(ProveRoundBoundArgs),
     /// Is agreement possible with Byzantine processes?
     Traitors(ProveByzantineArgs),
@@ -30,16 +30,6 @@ pub(crate) enum ProveSubcommand {
     Asynchrony(ProveAsynchronyArgs),
     /// Verify a certificate, with a checker that shares no code with the search
     Verify(VerifyCertificateArgs),
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-pub(crate) enum BenignFaultModel {
-    /// A process stops; its last messages may reach only some of the others
-    Crash,
-    /// A process does not send some of its messages
-    Omission,
-    /// A process does not send some of its messages, or does not receive some
-    GeneralOmission,
 }
 
 /// The group size options `-n` and `-f`.
@@ -53,30 +43,15 @@ pub(crate) struct GroupSizeArgs {
     pub(crate) f: u16,
 }
 
-/// The options of `prove rounds`, which decides whether a number of rounds suffices despite crashes
-/// or omissions.
+/// The options of `prove rounds`, which decides whether a number of rounds suffices despite
+/// crashes.
 #[derive(Args, Debug)]
 pub(crate) struct ProveRoundBoundArgs {
     #[command(flatten)]
     pub(crate) size: GroupSizeArgs,
-    /// Number of rounds after which all decide [default: f, or f/k]
+    /// Number of rounds after which all decide [default: f]
     #[arg(long, value_name = "R")]
     pub(crate) rounds: Option<u16>,
-    /// The fault model
-    #[arg(long, value_enum, default_value_t = BenignFaultModel::Crash)]
-    pub(crate) faults: BenignFaultModel,
-    /// Require that faulty processes agree too, if they decide
-    #[arg(long)]
-    pub(crate) uniform: bool,
-    /// Allow up to k different decisions, with k + 1 values
-    #[arg(short, long, value_name = "K", default_value_t = 1)]
-    pub(crate) k: u16,
-    /// Early deciding: the round of decision if 0, 1, ... f processes fail, as in 2,2,3
-    ///
-    /// A single number D means round f' + D if f' processes fail, but no later than --rounds
-    /// (default f + 1).
-    #[arg(long, value_name = "ROUNDS", conflicts_with_all = ["k", "whole"])]
-    pub(crate) early: Option<String>,
     /// Build the whole indistinguishability graph, even if a part of it decides the question
     #[arg(long)]
     pub(crate) whole: bool,
@@ -162,14 +137,11 @@ pub(crate) struct ProveAsynchronyArgs {
     #[arg(long, value_enum, default_value_t = CommunicationModel::Messages)]
     pub(crate) by: CommunicationModel,
     /// All must decide the value of p0 (Byzantine generals)
-    #[arg(long, conflicts_with_all = ["k", "by"])]
+    #[arg(long, conflicts_with = "by")]
     pub(crate) order: bool,
     /// Number of rounds after which all decide
     #[arg(long, value_name = "R", default_value_t = 2)]
     pub(crate) rounds: u16,
-    /// Allow up to k different decisions, with k + 1 values
-    #[arg(short, long, value_name = "K", default_value_t = 1)]
-    pub(crate) k: u16,
     /// With a protocol: the value that each process proposes, in order (0,1,-) [default: all]
     #[arg(long, value_name = "V,V,...", requires = "protocol")]
     pub(crate) inputs: Option<CommaSeparatedList>,

@@ -1,7 +1,7 @@
 //! Writes certificates of solvability or impossibility to files, and implements `prove verify`,
 //! which checks them.
 
-use std::io::{BufWriter, Write};
+use std::io::{BufReader, BufWriter, Write};
 use std::path::Path;
 
 use quorate_catalogue::Catalogue;
@@ -9,11 +9,24 @@ use quorate_prover::{Answer, Certificate};
 use serde_json::json;
 
 use super::args::VerifyCertificateArgs;
-use crate::input::read_certificate::read;
 use quorate_cli::command_error::{CommandError, exit};
 use quorate_cli::output::OutputFormat;
 use quorate_cli::output::print;
 use quorate_cli::text::plural;
+
+/// The maximum size of a proof certificate file that is read, in bytes.
+const BYTES_MAX: u64 = 4 << 30;
+
+fn read(path: &Path) -> Result<Certificate, CommandError> {
+    let name = path.display();
+    let file = std::fs::File::open(path)
+        .map_err(|error| CommandError::file(format!("{name} cannot be read: {error}")))?;
+    if file.metadata().is_ok_and(|data| data.len() > BYTES_MAX) {
+        return Err(CommandError::file(format!("{name} is too large to be a certificate")));
+    }
+    serde_json::from_reader(BufReader::new(file))
+        .map_err(|error| CommandError::file(format!("{name}: this is not a certificate: {error}")))
+}
 
 pub(super) fn write(path: &Path, certificate: &Certificate) -> Result<(), CommandError> {
     let failed = |error: &dyn std::fmt::Display| {
@@ -23,9 +36,7 @@ pub(super) fn write(path: &Path, certificate: &Certificate) -> Result<(), Comman
     let mut file = BufWriter::new(file);
     match &certificate.answer {
         // Pretty-print impossibility certificates, which people also read.
-        Answer::Impossible { .. } | Answer::Parity { .. } => {
-            serde_json::to_writer_pretty(&mut file, certificate)
-        }
+        Answer::Impossible { .. } => serde_json::to_writer_pretty(&mut file, certificate),
         Answer::Solvable { .. } => serde_json::to_writer(&mut file, certificate),
     }
     .map_err(|error| failed(&error))?;
@@ -47,7 +58,7 @@ pub(super) fn verify(
     let verified =
         verified.map_err(|why| CommandError::file(format!("{path_text}: refused: {why}")))?;
     let (verdict, what) = match certificate.answer {
-        Answer::Impossible { .. } | Answer::Parity { .. } => ("impossible", "execution"),
+        Answer::Impossible { .. } => ("impossible", "execution"),
         Answer::Solvable { .. } => ("solvable", "state"),
     };
     let question = super::report::question_text(&certificate.question);

@@ -11,8 +11,8 @@ use quorate_prover::{
 };
 
 use super::args::{
-    BenignFaultModel, CommunicationModel, GroupSizeArgs, ProofOutputArgs, ProveAsynchronyArgs,
-    ProveByzantineArgs, ProveRoundBoundArgs, ProveTwoArmiesArgs,
+    CommunicationModel, GroupSizeArgs, ProofOutputArgs, ProveAsynchronyArgs, ProveByzantineArgs,
+    ProveRoundBoundArgs, ProveTwoArmiesArgs,
 };
 use super::loss_patterns::read_loss;
 use super::report::{ProofRequest, ProofResult};
@@ -26,76 +26,16 @@ use quorate_cli::units::{read_bytes, read_time};
 
 /// The largest number of processes that `prove` accepts.
 const N_MAX: u16 = 12;
-/// The largest k of k-set agreement that `prove` accepts.
-const K_MAX: u16 = 7;
 /// The largest number of rounds that `prove` accepts.
 const ROUNDS_MAX: u16 = 64;
 
 pub(super) fn rounds(args: &ProveRoundBoundArgs) -> Result<u8, CommandError> {
     let GroupSizeArgs { n, f } = args.size;
-    let model = match args.faults {
-        BenignFaultModel::Crash => RoundModel::Crash,
-        BenignFaultModel::Omission => RoundModel::Omission,
-        BenignFaultModel::GeneralOmission => RoundModel::GeneralOmission,
-    };
-    let early = match &args.early {
-        Some(text) => read_early(text, f, args.rounds)?,
-        None => SmallByteList::default(),
-    };
-    let last = early.all().last().copied().map(u16::from);
-    let rounds = last.or(args.rounds).unwrap_or((f / args.k.max(1)).max(1));
-    let question =
-        Question { uniform: args.uniform, k: args.k, early, ..Question::new(model, n, f, rounds) };
-    let mut line = format!("quorate prove rounds -n {n} -f {f}");
-    match &args.early {
-        Some(_) => {
-            let each: Vec<String> = early.all().iter().map(ToString::to_string).collect();
-            let _ = write!(line, " --early {}", each.join(","));
-        }
-        None => {
-            let _ = write!(line, " --rounds {rounds}");
-        }
-    }
-    match args.faults {
-        BenignFaultModel::Crash => {}
-        BenignFaultModel::Omission => line.push_str(" --faults omission"),
-        BenignFaultModel::GeneralOmission => line.push_str(" --faults general-omission"),
-    }
-    if args.k != 1 {
-        let _ = write!(line, " --k {}", args.k);
-    }
-    for (given, option) in [(args.uniform, " --uniform"), (args.whole, " --whole")] {
-        line.push_str(if given { option } else { "" });
-    }
+    let rounds = args.rounds.unwrap_or(f.max(1));
+    let question = Question::new(RoundModel::Crash, n, f, rounds);
+    let whole = if args.whole { " --whole" } else { "" };
+    let line = format!("quorate prove rounds -n {n} -f {f} --rounds {rounds}{whole}");
     prove_and_report(ProofRequest { theorem: "rounds", question, line }, args.whole, &args.output)
-}
-
-/// Parses `--early` into the decision deadline for each number of failures from 0 to f.
-fn read_early(text: &str, f: u16, rounds: Option<u16>) -> Result<SmallByteList, CommandError> {
-    let bad = |why: &str| CommandError::usage(format!("--early {text}: {why}"));
-    let each = text.split(',').map(|number| number.parse::<u8>().ok().filter(|round| *round > 0));
-    let mut each: Vec<u8> = each
-        .collect::<Option<_>>()
-        .ok_or_else(|| bad("give rounds from 1 to 255, one for each number of failures"))?;
-    if let ([more], 1..) = (&each[..], f) {
-        let last = rounds.unwrap_or(f.saturating_add(1));
-        let by = |fail: u16| fail.saturating_add(u16::from(*more)).min(last);
-        each = (0..=f).map(|fail| by(fail).min(255) as u8).collect();
-        // With f failures, the deadline is the last round.
-        if let Some(end) = each.last_mut() {
-            *end = last.min(255) as u8;
-        }
-    } else if rounds.is_some_and(|rounds| each.last().map(|last| u16::from(*last)) != Some(rounds))
-    {
-        return Err(bad("the last of these is the number of rounds: leave out --rounds"));
-    }
-    if each.len() != usize::from(f) + 1 {
-        return Err(bad(&format!("give {} rounds, for 0 to {f} failures", f + 1)));
-    }
-    if !each.is_sorted() {
-        return Err(bad("the rounds must not decrease with more failures"));
-    }
-    SmallByteList::try_from(each).map_err(bad)
 }
 
 pub(super) fn traitors(args: &ProveByzantineArgs) -> Result<u8, CommandError> {
@@ -183,7 +123,7 @@ pub(super) fn asynchrony(args: &ProveAsynchronyArgs) -> Result<u8, CommandError>
         }
         CommunicationModel::Snapshot => (RoundModel::Snapshot, " --by snapshot"),
     };
-    let (n, f, rounds, k) = (args.n.unwrap_or(3), args.f.unwrap_or(1), args.rounds, args.k);
+    let (n, f, rounds) = (args.n.unwrap_or(3), args.f.unwrap_or(1), args.rounds);
     if args.f.is_some() && args.by != CommunicationModel::Messages {
         return Err(CommandError::usage(
             "the snapshot models are wait-free, for any number of slow processes: leave out -f",
@@ -194,16 +134,13 @@ pub(super) fn asynchrony(args: &ProveAsynchronyArgs) -> Result<u8, CommandError>
             "if nobody may be late, rounds are synchronous: take -f 1 or more, or prove rounds",
         ));
     }
-    let question = Question { k, ..Question::new(model, n, f, rounds) };
+    let question = Question::new(model, n, f, rounds);
     let f = if f == 1 { String::new() } else { format!(" -f {f}") };
-    let mut line = format!("quorate prove asynchrony -n {n}{f}{by} --rounds {rounds}");
-    if k != 1 {
-        let _ = write!(line, " --k {k}");
-    }
+    let line = format!("quorate prove asynchrony -n {n}{f}{by} --rounds {rounds}");
     prove_and_report(ProofRequest { theorem: "asynchrony", question, line }, false, &args.output)
 }
 
-/// Checks that n, f, k and the number of rounds are within the prover's limits.
+/// Checks that n, f and the number of rounds are within the prover's limits.
 fn validate_size(question: &Question) -> Result<(), CommandError> {
     let Question { n, f, rounds, .. } = *question;
     if !(2..=N_MAX).contains(&n) {
@@ -214,12 +151,6 @@ fn validate_size(question: &Question) -> Result<(), CommandError> {
     if f >= n && question.model != RoundModel::LossFew {
         return Err(CommandError::usage(format!(
             "f = {f} of n = {n} processes leaves nobody to agree: take f < n"
-        )));
-    }
-    if !(1..=K_MAX).contains(&question.k) {
-        return Err(CommandError::usage(format!(
-            "agreement on k = {} of k + 1 values cannot be proved: take 1 to {K_MAX}",
-            question.k
         )));
     }
     if !(1..=ROUNDS_MAX).contains(&rounds) {

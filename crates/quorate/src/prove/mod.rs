@@ -6,7 +6,6 @@ mod bivalent_run;
 mod certificate_files;
 mod commands;
 mod covering_argument;
-mod literature_notes;
 mod loss_patterns;
 mod report;
 mod svg_output;

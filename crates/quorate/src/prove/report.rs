@@ -4,8 +4,7 @@ use std::fmt::Write;
 use std::path::PathBuf;
 
 use quorate_prover::{
-    Answer, ExecutionsExamined, ProofSearchResult, Question, RoundModel, SearchStopped, Simplex,
-    draw_chain, draw_simplices,
+    Answer, ExecutionsExamined, ProofSearchResult, Question, RoundModel, SearchStopped, draw_chain,
 };
 use serde_json::{Value as Json, json};
 
@@ -38,19 +37,8 @@ pub(super) struct ProofResult {
 
 /// Summarises a solvability question in one line: problem, group size, model and rounds.
 pub(super) fn question_text(question: &Question) -> String {
-    let Question { model, n, f, rounds, uniform, k, early, losses } = *question;
-    let rounds = match early.all() {
-        [] => plural(rounds.into(), "round"),
-        each => {
-            let each: Vec<String> = each.iter().map(ToString::to_string).collect();
-            format!("decided by round {} if 0 to {f} fail", each.join(", "))
-        }
-    };
-    let problem = match k {
-        1 => "consensus".to_string(),
-        k => format!("{k}-set agreement"),
-    };
-    let uniform = if uniform { format!("uniform {problem}") } else { problem };
+    let Question { model, n, f, rounds, losses } = *question;
+    let rounds = plural(rounds.into(), "round");
     match model {
         RoundModel::Loss | RoundModel::LossFew => {
             let lost = match model {
@@ -64,7 +52,7 @@ pub(super) fn question_text(question: &Question) -> String {
             format!("coordinated attack, 2 armies, {messages} in turn")
         }
         RoundModel::Late => format!(
-            "{uniform}, n = {n}, asynchronous, each may miss {} in a round, {rounds}",
+            "consensus, n = {n}, asynchronous, each may miss {} in a round, {rounds}",
             others(f)
         ),
         RoundModel::LateOrder => format!(
@@ -72,19 +60,19 @@ pub(super) fn question_text(question: &Question) -> String {
             others(f)
         ),
         RoundModel::LateSigned => format!(
-            "{uniform}, n = {n}, f = {f}, byzantine faults, signed messages, each may miss {} in a \
+            "consensus, n = {n}, f = {f}, byzantine faults, signed messages, each may miss {} in a \
              round, {rounds}",
             others(f)
         ),
         RoundModel::ImmediateSnapshot => {
-            format!("{uniform}, n = {n}, wait-free, an immediate snapshot a round, {rounds}")
+            format!("consensus, n = {n}, wait-free, an immediate snapshot a round, {rounds}")
         }
         RoundModel::Snapshot => {
-            format!("{uniform}, n = {n}, wait-free, a snapshot a round, {rounds}")
+            format!("consensus, n = {n}, wait-free, a snapshot a round, {rounds}")
         }
         _ => {
             let signed = if model == RoundModel::Signed { ", signed messages" } else { "" };
-            format!("{uniform}, n = {n}, f = {f}, {} faults{signed}, {rounds}", faults(model))
+            format!("consensus, n = {n}, f = {f}, {} faults{signed}, {rounds}", faults(model))
         }
     }
 }
@@ -96,8 +84,6 @@ fn others(count: u16) -> String {
 fn faults(model: RoundModel) -> &'static str {
     match model {
         RoundModel::Crash => "crash",
-        RoundModel::Omission => "omission",
-        RoundModel::GeneralOmission => "general-omission",
         RoundModel::Byzantine | RoundModel::Signed | RoundModel::LateSigned => "byzantine",
         _ => "none",
     }
@@ -106,10 +92,7 @@ fn faults(model: RoundModel) -> &'static str {
 impl ProofResult {
     fn verdict_word(&self) -> &'static str {
         match &self.proof {
-            Ok(ProofSearchResult {
-                answer: Answer::Impossible { .. } | Answer::Parity { .. },
-                ..
-            }) => "impossible",
+            Ok(ProofSearchResult { answer: Answer::Impossible { .. }, .. }) => "impossible",
             Ok(ProofSearchResult { answer: Answer::Solvable { .. }, .. }) => "solvable",
             Err(_) => "inconclusive",
         }
@@ -155,21 +138,11 @@ impl ProofResult {
         match &proof.answer {
             Answer::Impossible { chain } => {
                 let most = if output.verbose { usize::MAX } else { PRINTED_CHAIN_MAX };
-                let plain = !question.uniform && question.early.is_empty();
-                let shortest = proof.method == ExecutionsExamined::Whole && plain;
+                let shortest = proof.method == ExecutionsExamined::Whole;
                 let _ = writeln!(out, "{}", wrapped(&chain_text(chain.len(), shortest), "  "));
                 let _ = writeln!(out, "\n{}", draw_chain(question, chain, most).trim_end());
                 if chain.len() > most {
                     let _ = writeln!(out, "\n-v prints the whole chain");
-                }
-            }
-            Answer::Parity { simplices } => {
-                let most = if output.verbose { usize::MAX } else { PRINTED_CHAIN_MAX + 1 };
-                let _ = writeln!(out, "{}", wrapped(&parity_text(simplices, question.k), "  "));
-                let drawn = draw_simplices(question, simplices, most);
-                let _ = writeln!(out, "\n{}", drawn.trim_end());
-                if simplices.len() > most {
-                    let _ = writeln!(out, "\n-v prints all of them");
                 }
             }
             Answer::Solvable { table } => {
@@ -198,10 +171,6 @@ impl ProofResult {
         let counts = &proof.counts;
         let means = match proof.method {
             ExecutionsExamined::Whole => "",
-            ExecutionsExamined::FewExecutions if self.request.question.k > 1 => {
-                " (only those with sorted proposals and few crashes a round, which suffice for an \
-                 impossibility)"
-            }
             ExecutionsExamined::FewExecutions => {
                 " (only those with sorted proposals and at most one crash a round, which suffice \
                  for a chain)"
@@ -234,12 +203,9 @@ impl ProofResult {
 
     /// Returns notes that relate the prover's answer to known theorems in the literature.
     fn notes(&self) -> Vec<String> {
-        let Question { model, n, f, rounds, uniform, k, losses, .. } = self.request.question;
+        let Question { model, n, f, rounds, losses } = self.request.question;
         let Ok(proof) = &self.proof else { return Vec::new() };
         let impossible = !matches!(proof.answer, Answer::Solvable { .. });
-        if k > 1 || !self.request.question.early.is_empty() {
-            return super::literature_notes::literature_notes(&self.request.question, impossible);
-        }
         let note = match model {
             RoundModel::Loss
                 if impossible && losses.all() == [super::loss_patterns::AT_MOST_ONE] =>
@@ -285,9 +251,6 @@ impl ProofResult {
                 "consensus on what the correct processes propose needs n > 2f, signed or not; a \
                  signed order of one general reaches all for any n > f: quorate explain sm"
             }
-            RoundModel::GeneralOmission if impossible && uniform && n <= 2 * f => {
-                "uniform agreement despite general omissions needs n > 2f (Perry, Toueg 1986)"
-            }
             _ if matches!(self.request.theorem, "rounds" | "traitors")
                 && impossible
                 && rounds <= f
@@ -304,7 +267,7 @@ impl ProofResult {
     }
 
     fn json(&self) -> Json {
-        let Question { model, n, f, rounds, uniform, k, early, .. } = self.request.question;
+        let Question { model, n, f, rounds, .. } = self.request.question;
         let timing = match model {
             RoundModel::Late | RoundModel::LateOrder | RoundModel::LateSigned => "asynchronous",
             RoundModel::Snapshot | RoundModel::ImmediateSnapshot => "asynchronous",
@@ -312,30 +275,20 @@ impl ProofResult {
         };
         let signed = matches!(model, RoundModel::Signed | RoundModel::LateSigned);
         let word = self.verdict_word();
-        let agreement = match (k, uniform) {
-            (1, false) => "agreement",
-            (1, true) => "uniform-agreement",
-            _ => "k-agreement",
-        };
         let is_byzantine =
             matches!(model, RoundModel::Byzantine | RoundModel::Signed | RoundModel::LateSigned);
-        let validity = match k {
-            1 if is_byzantine => "integrity",
-            1 => "validity-all",
-            _ => "validity-proposed",
-        };
         let (agreement, validity) = match model {
             RoundModel::LateOrder => ("ic1", "ic2"),
-            _ => (agreement, validity),
+            _ if is_byzantine => ("agreement", "integrity"),
+            _ => ("agreement", "validity-all"),
         };
         let names = [agreement, validity, "termination"];
         let requirements =
             names.map(|name| json!({"name": name, "verdict": word, "witness": null}));
         let counts = self.proof.as_ref().map(|proof| proof.counts).unwrap_or_default();
-        let (chain, simplices) = match self.proof.as_ref().map(|proof| &proof.answer) {
-            Ok(Answer::Impossible { chain }) => (json!(chain), Json::Null),
-            Ok(Answer::Parity { simplices }) => (Json::Null, json!(simplices)),
-            _ => (Json::Null, Json::Null),
+        let chain = match self.proof.as_ref().map(|proof| &proof.answer) {
+            Ok(Answer::Impossible { chain }) => json!(chain),
+            _ => Json::Null,
         };
         let mut notes = self.notes();
         notes.extend(self.proof.as_ref().err().map(|stopped| stopped_text(*stopped)));
@@ -347,8 +300,6 @@ impl ProofResult {
             "n": n,
             "f": f,
             "rounds": rounds,
-            "k": k,
-            "early": early,
             "model": {
                 "timing": timing, "faults": faults(model), "signed": signed,
                 "rounds": model,
@@ -364,7 +315,6 @@ impl ProofResult {
             "bytes": counts.bytes,
             "means": self.proof.as_ref().ok().map(|proof| means_name(proof.method)),
             "chain": chain,
-            "simplices": simplices,
             "certificate": self.certificate,
             "notes": notes,
             "reproduce": self.request.line,
@@ -390,27 +340,12 @@ fn chain_text(executions: usize, shortest: bool) -> String {
     )
 }
 
-fn parity_text(simplices: &[Simplex], k: u16) -> String {
-    let deciding = |simplex: &&Simplex| simplex.who.len() == usize::from(k) + 1;
-    let count = simplices.iter().filter(deciding).count();
-    format!(
-        "however an algorithm decides, {} processes decide {} different values in an odd number of \
-         these {} executions, so in at least one (Sperner's lemma: a process can decide only a \
-         value that it has heard of, and every inner face belongs to two executions or to none)",
-        k + 1,
-        k + 1,
-        grouped(count as u128)
-    )
-}
-
 fn stopped_text(stopped: SearchStopped) -> String {
     let more = match stopped {
         SearchStopped::Time => "give more --budget, or take a smaller size",
         SearchStopped::Memory => "give more --memory, or take a smaller size",
         SearchStopped::Size => "take a smaller size",
-        SearchStopped::Inconclusive => {
-            "ask prove rounds for other numbers of rounds, faults or values"
-        }
+        SearchStopped::Inconclusive => "take other numbers of processes or faults",
         SearchStopped::UnsupportedByzantineCount => {
             "take -f 1, or use quorate prove rounds: its lower bounds for f crashes hold for f \
              traitors too"

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use quorate_prover::{
     Answer, ChainLink, CoveringRingGroup, ExecutionsExamined, ProofSearchLimits, ProofSearchResult,
-    Question, RoundModel, chain_svg, complex_svg, drawable_graph, ring_svg, view_graph_svg,
+    Question, RoundModel, chain_svg, drawable_graph, ring_svg, view_graph_svg,
 };
 
 use super::args::ProofOutputArgs;
@@ -28,13 +28,6 @@ pub(super) fn write(
                     "there is a chain to draw only for an impossibility: leave out --svg",
                 ));
             }
-            (Answer::Parity { simplices }, _) => complex_svg(question, simplices, &title)
-                .ok_or_else(|| {
-                    CommandError::usage(
-                        "these executions make no triangle that can be drawn: leave out --svg, or \
-                         take -k 2 and fewer processes",
-                    )
-                })?,
             (Answer::Impossible { chain }, ExecutionsExamined::Covering)
                 if !matches!(question.model, RoundModel::Late | RoundModel::LateSigned) =>
             {

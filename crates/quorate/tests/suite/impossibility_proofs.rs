@@ -121,94 +121,6 @@ fn every_protocol_breaks_in_one_of_three_runs_of_the_ring() {
 }
 
 #[test]
-fn an_algorithm_that_was_found_runs_and_is_checked_like_any_other() {
-    let folder = temp_folder("proofs-run");
-    for (arguments, runs) in [
-        ("rounds -n 3 -f 1 --rounds 2", Some(200)),
-        ("rounds -n 3 -f 2 --rounds 2", Some(776)),
-        ("rounds -n 4 -f 1 --rounds 2", Some(1_040)),
-        ("rounds -n 3 -f 1 --rounds 2 --faults omission", None),
-        ("rounds -n 3 -f 1 --early 1", Some(200)),
-        ("rounds -n 4 -f 2 --early 2,2,3 --uniform", Some(24_592)),
-        ("rounds -n 3 -f 1 --rounds 2 --faults general-omission --uniform", None),
-        ("traitors -n 4 -f 1", None),
-    ] {
-        let file =
-            folder.join(format!("{}.json", arguments.replace(' ', ""))).display().to_string();
-        assert_eq!(quorate(&format!("prove {arguments} -q --certificate {file}")).code, 0);
-        let checked = quorate(&format!("check {file} --format json"));
-        assert_eq!(checked.code, 0, "{arguments}: {checked:?}");
-        let checked = checked.json();
-        assert_eq!(checked["verdict"], "proved", "{arguments}");
-        assert!(runs.is_none_or(|runs| checked["work"]["runs"] == runs), "{arguments}: {checked}");
-    }
-    let file = folder.join("a.json").display().to_string();
-    quorate(&format!("prove rounds --rounds 2 -q --certificate {file}"));
-    let trace = folder.join("run.jsonl").display().to_string();
-    let result = quorate(&format!("run {file} --inputs 0,1,1 --crash p0@1:p2 --trace {trace}"));
-    assert_eq!(result.code, 0, "{result:?}");
-    assert_eq!(quorate(&format!("replay {trace}")).code, 0);
-    // Check with one more crash than the table was built for.
-    let beyond = quorate(&format!("check {file} -f 2"));
-    assert_eq!(beyond.code, 12, "{beyond:?}");
-    assert_eq!(run_printed(beyond.line("this run:").expect("a run is shown")).code, 12);
-    for (line, code, why) in [
-        (format!("run {file} -n 4"), 2, "for n = 3"),
-        (format!("run {file} --rounds 1"), 2, "decides after 2 rounds, and not before"),
-        (format!("sweep {file} --runs 10"), 2, "synchronous rounds"),
-        ("run /nowhere.json".into(), 3, "cannot be read"),
-    ] {
-        let result = quorate(&line);
-        assert_eq!(result.code, code, "{line}: {result:?}");
-        assert!(result.err.contains(why), "{line}: {}", result.err);
-    }
-    quorate(&format!("prove rounds -q --certificate {file}"));
-    assert!(quorate(&format!("run {file}")).err.contains("no algorithm exists"));
-}
-
-#[test]
-fn simplices_are_shown_written_and_verified() {
-    let file = temp_folder("proofs-sets").join("a.json").display().to_string();
-    let arguments = "asynchrony -n 3 -k 2 --by immediate-snapshot --rounds 1";
-    let result = quorate(&format!("prove {arguments} --certificate {file}"));
-    assert_eq!((result.code, &*result.err), (0, ""));
-    assert_eq!(result.out.matches("have heard of").count(), 13, "{}", result.out);
-    assert!(run_printed(result.line("verify:").unwrap()).out.starts_with("verified: impossible"));
-    assert!(run_printed(result.line("reproduce:").unwrap()).out.starts_with("impossible: 2-set"));
-    let verdict = quorate(&format!("prove {arguments} --format json")).json();
-    assert_eq!(verdict["simplices"].as_array().unwrap().len(), 13);
-    assert_eq!((&verdict["k"], &verdict["verdict"]), (&2.into(), &"impossible".into()));
-    assert_eq!(quorate(&format!("run {file}")).code, 2);
-    // A table for 2-set agreement can be run too, but the bound of two values is not checked.
-    quorate(&format!("prove rounds -n 3 -f 1 -k 2 -q --certificate {file}"));
-    let run = quorate(&format!("run {file} --inputs 2,1,0 --format json")).json();
-    let decided: Vec<&str> = run["processes"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|process| process["output"].as_str().unwrap())
-        .collect();
-    assert_eq!(decided, ["0", "0", "0"], "{run}");
-    let checked = quorate(&format!("check {file} --format json")).json();
-    assert_eq!(checked["verdict"], "proved", "{checked}");
-    assert_eq!(checked["work"]["runs"], 27 * 13, "{checked}");
-    assert!(quorate(&format!("run {file} --values 2")).err.contains("for 3 values, not 2"));
-}
-
-#[test]
-fn an_early_decision_is_checked_against_its_deadlines() {
-    let file = temp_folder("proofs-early").join("a.json").display().to_string();
-    let result = quorate(&format!("prove rounds -n 3 -f 1 --early 1,2 -q --certificate {file}"));
-    assert!(result.out.contains("decided by round 1, 2 if 0 to 1 fail"), "{}", result.out);
-    let checked = quorate(&format!("check {file}"));
-    assert!(checked.out.contains("deadline"), "{}", checked.out);
-    assert!(checked.out.contains("comes in round 1 at the latest"), "{}", checked.out);
-    let chain = quorate("prove rounds -n 4 -f 2 --early 1,3,3 --uniform");
-    assert!(chain.out.contains("after round 1, and has decided"), "{}", chain.out);
-    assert!(chain.out.contains("takes until round f' + 2"), "{}", chain.out);
-}
-
-#[test]
 fn prove_asynchrony_gives_the_same_bivalent_run_as_check() {
     let result = quorate("prove asynchrony paxos --undecided 12");
     assert_eq!((result.code, &*result.err), (0, ""));
@@ -272,9 +184,6 @@ fn pictures_of_a_proof_are_written() {
     assert!(read(&svg).contains("has 1"));
     assert_eq!(quorate(&format!("prove traitors --protocol om -q --svg {svg}")).code, 0);
     assert!(read(&svg).contains("decides retreat"));
-    let line = "prove asynchrony -n 3 -k 2 --by immediate-snapshot --rounds 1";
-    assert_eq!(quorate(&format!("{line} -q --svg {svg}")).code, 0);
-    assert_eq!(read(&svg).matches(">0 1 2<").count(), 3);
     assert_eq!(quorate(&format!("prove rounds --rounds 2 --svg {svg}")).code, 2);
     assert_eq!(quorate(&format!("prove rounds -n 5 -f 2 --graph {graph}")).code, 2);
 }
@@ -291,30 +200,12 @@ fn limits_give_inconclusive_and_expect_sets_the_exit_code() {
         ("prove rounds --expect impossible -q", 0),
         ("prove rounds --expect solvable -q", 1),
         ("prove rounds --rounds 2 --expect solvable -q", 0),
-        ("prove rounds -n 2 -f 1 --faults general-omission --uniform --expect impossible -q", 0),
-        ("prove rounds -n 3 -f 1 --faults omission --rounds 2 --expect solvable -q", 0),
         ("prove two-armies --rounds 3 --expect impossible -q", 0),
         ("prove asynchrony --by snapshot -n 2 --rounds 1 --expect impossible -q", 0),
         ("prove two-armies --loss one-a-round --expect impossible -q", 0),
         ("prove two-armies --loss of-p0 --rounds 1 --expect solvable -q", 0),
         ("prove two-armies --loss 2 --rounds 2 --expect impossible -q", 0),
         ("prove two-armies --loss 2 --rounds 3 --expect solvable -q", 0),
-        ("prove rounds -n 3 -f 2 -k 2 --rounds 1 --expect solvable -q", 0),
-        ("prove rounds -n 5 -f 2 -k 2 --rounds 1 --expect impossible -q", 0),
-        ("prove rounds -n 5 -f 2 -k 2 --rounds 2 --expect solvable -q", 0),
-        ("prove asynchrony -n 3 -k 2 --by snapshot --rounds 1 --expect impossible -q", 0),
-        ("prove asynchrony -n 3 -k 2 --rounds 1 --expect solvable -q", 0),
-        ("prove rounds -n 4 -f 2 --early 1 --expect solvable -q", 0),
-        ("prove rounds -n 4 -f 2 --early 1 --uniform --expect impossible -q", 0),
-        ("prove rounds -n 4 -f 2 --early 2 --uniform --expect solvable -q", 0),
-        ("prove rounds -n 4 -f 2 --early 2,2,3 --uniform --expect solvable -q", 0),
-        ("prove rounds -n 3 -k 0", 2),
-        ("prove rounds -n 3 -k 8", 2),
-        ("prove rounds -n 4 -f 2 --early 1,2", 2),
-        ("prove rounds -n 4 -f 2 --early 2,1,3", 2),
-        ("prove rounds -n 4 -f 2 --early 0,1,3", 2),
-        ("prove rounds -n 4 -f 2 --early 1,2,3 --rounds 2", 2),
-        ("prove rounds -n 4 -f 2 --early 300", 2),
         ("prove two-armies --loss none,p0,p1/none --rounds 1 --expect impossible -q", 0),
         ("prove two-armies --loss none,p0,p1/none --rounds 2 --expect solvable -q", 0),
         ("prove two-armies --loss both,none --rounds 1 --expect solvable -q", 0),

@@ -24,8 +24,8 @@ const LANE_HEIGHT: i32 = 30;
 pub fn chain_svg(question: &Question, chain: &[ChainLink], title: &str) -> String {
     let (n, rounds) = (i32::from(question.n), i32::from(question.rounds));
     let end = START + rounds * ROUND_WIDTH;
-    // Leave room for the "same in run" captions, which are longer with early decisions.
-    let text = end + if question.early.is_empty() { 160 } else { 240 };
+    // Leave room for the "same in run" captions.
+    let text = end + 160;
     let width = (text + 470).max(820);
     let row = (n * LANE_HEIGHT + 44).max(110);
     let mut pen = SvgWriter::default();
@@ -51,9 +51,8 @@ pub fn chain_svg(question: &Question, chain: &[ChainLink], title: &str) -> Strin
             continue;
         }
         let Some(scene) = ReplayedExecution::new(question, &link.execution) else { continue };
-        let by = |link: &ChainLink| Some((link.same?, link.round.unwrap_or(question.rounds)));
-        let before = at.checked_sub(1).and_then(|before| by(&chain[before]));
-        let slot = DiagramSlot { at, y, end, before, after: by(link) };
+        let before = at.checked_sub(1).and_then(|before| chain[before].same);
+        let slot = DiagramSlot { at, y, end, before, after: link.same };
         diagram(&mut pen, &scene, above.as_ref().map(|(_, scene)| scene), &slot);
         let mut line = y + 16;
         pen.text("strong", text, line, &format!("run {at}"));
@@ -82,14 +81,13 @@ pub fn chain_svg(question: &Question, chain: &[ChainLink], title: &str) -> Strin
 }
 
 /// The position of one execution's diagram, and its links to the previous and next executions. A
-/// link is the process that cannot tell the two executions apart, and the round up to which it
-/// cannot.
+/// link is the process that cannot tell the two executions apart.
 struct DiagramSlot {
     at: usize,
     y: i32,
     end: i32,
-    before: Option<(u16, u16)>,
-    after: Option<(u16, u16)>,
+    before: Option<u16>,
+    after: Option<u16>,
 }
 
 fn diagram(
@@ -101,16 +99,14 @@ fn diagram(
     let y = |p: u16| slot.y + 16 + LANE_HEIGHT * i32::from(p);
     for p in 0..scene.n() {
         let sides = [(slot.before, slot.at.wrapping_sub(1)), (slot.after, slot.at + 1)];
-        let sides = sides.into_iter().filter_map(|(side, run)| Some((side?, run)));
-        let sides = sides.filter(|((owner, _), _)| *owner == p);
-        let same: Vec<(u16, usize)> = sides.map(|((_, round), run)| (round, run)).collect();
-        let Some(last) = same.iter().map(|(round, _)| *round).max() else { continue };
-        let end = START + i32::from(last) * ROUND_WIDTH;
-        let band = Rect { x: START - 32, y: y(p) - 12, width: end - START + 44, height: 24 };
+        let sides = sides.into_iter().filter(|(side, _)| *side == Some(p));
+        let runs: Vec<String> = sides.map(|(_, run)| run.to_string()).collect();
+        if runs.is_empty() {
+            continue;
+        }
+        let band = Rect { x: START - 32, y: y(p) - 12, width: slot.end - START + 44, height: 24 };
         pen.rect("same", band, 5);
-        let runs: Vec<String> = same.iter().map(|(_, run)| run.to_string()).collect();
-        let by = if last < scene.rounds() { "decided; " } else { "" };
-        let same = format!("{by}same in run {}", runs.join(", "));
+        let same = format!("same in run {}", runs.join(", "));
         pen.text("sametext", slot.end + 18, y(p) + 4, &same);
     }
     for p in 0..scene.n() {

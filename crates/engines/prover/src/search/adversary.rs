@@ -3,7 +3,6 @@
 pub(crate) mod byzantine;
 pub(crate) mod crash;
 pub(crate) mod message_loss;
-pub(crate) mod omission;
 
 use crate::certificate::Execution;
 
@@ -51,7 +50,6 @@ pub(crate) struct AdversaryState {
     /// Whether any message has been lost. Only the models of the two generals set it.
     pub(crate) lost: bool,
     /// The common input of the processes that validity considers, if all of them have the same one.
-    /// It is always `None` with more than two input values.
     pub(crate) unanimous_input: Option<u8>,
 }
 
@@ -136,23 +134,16 @@ pub(crate) struct ExecutionPath {
     pub(crate) lies: Vec<String>,
 }
 
-/// Returns all input vectors of `n` processes over `values` values. If `reduced`, returns only the
-/// non-increasing ones, which suffice for most impossibility proofs. Those with the most distinct
-/// values then come first.
-pub(crate) fn proposals(n: usize, values: u8, reduced: bool) -> Vec<Vec<u8>> {
-    let mut all = vec![Vec::new()];
-    for _ in 0..n {
-        let longer =
-            |inputs: Vec<u8>| (0..values).map(move |value| [&[value], &inputs[..]].concat());
-        all = all.into_iter().flat_map(longer).collect();
-        all.retain(|inputs: &Vec<u8>| !reduced || inputs.is_sorted_by(|a, b| a >= b));
-    }
-    all.sort_by_key(|inputs| inputs.iter().rev().copied().collect::<Vec<u8>>());
+/// Returns all binary input vectors of `n` processes. If `reduced`, returns only the non-increasing
+/// ones, which suffice for most impossibility proofs. Those with both values then come first.
+pub(crate) fn proposals(n: usize, reduced: bool) -> Vec<Vec<u8>> {
+    let vector = |ones: ProcessSet| (0..n).map(|p| (ones >> p & 1) as u8).collect();
+    let mut vectors: Vec<Vec<u8>> = (0..=all(n)).map(vector).collect();
     if reduced {
-        let kinds = |inputs: &Vec<u8>| (0..values).filter(|value| inputs.contains(value)).count();
-        all.sort_by_key(|inputs| std::cmp::Reverse(kinds(inputs)));
+        vectors.retain(|inputs| inputs.is_sorted_by(|a, b| a >= b));
+        vectors.sort_by_key(|inputs| inputs.first() == inputs.last());
     }
-    all
+    vectors
 }
 
 /// A fault model, as the set of choices that the adversary has in each round.
@@ -160,14 +151,9 @@ pub(crate) trait Adversary {
     /// Returns the number of processes.
     fn n(&self) -> usize;
 
-    /// Returns the number of possible input values.
-    fn values(&self) -> u8 {
-        2
-    }
-
     /// Returns the input vectors to explore.
     fn inputs(&self) -> Vec<Vec<u8>> {
-        proposals(self.n(), self.values(), false)
+        proposals(self.n(), false)
     }
 
     /// Returns the adversary's possible initial states.
@@ -176,11 +162,8 @@ pub(crate) trait Adversary {
     }
 
     /// Returns the common input of the relevant processes, if validity makes it the only allowed
-    /// decision. With more than two values it is `None`: any value heard of may be decided.
+    /// decision.
     fn unanimous_input(&self, inputs: &[u8], start: AdversaryState) -> Option<u8> {
-        if self.values() > 2 {
-            return None;
-        }
         let mut relevant = members(start.alive).map(|p| inputs[p]);
         let first = relevant.next()?;
         relevant.all(|input| input == first).then_some(first)
@@ -204,11 +187,6 @@ pub(crate) trait Adversary {
 
     /// Returns the adversary's choices in a round, counted from 1.
     fn round(&self, situation: AdversaryState, round: u16) -> Vec<RoundChoices>;
-
-    /// Returns the processes that are correct if the execution ends in this state.
-    fn correct(&self, situation: AdversaryState) -> ProcessSet {
-        situation.alive
-    }
 
     /// Returns the decisions that validity allows, as a bit mask.
     fn allowed(&self, situation: AdversaryState) -> u8 {

@@ -35,7 +35,7 @@ impl StateSpace<'_> {
     /// Returns every well-formed view of process `p` after `round` rounds, reachable or not.
     fn oral_claims(&mut self, round: usize, p: usize) -> Result<Vec<u32>, SearchStopped> {
         if round == 0 {
-            return Ok([0, 1].map(|input| self.names.initial_view(p, input, 2)).to_vec());
+            return Ok([0, 1].map(|input| self.names.initial_view(p, input)).to_vec());
         }
         if let Some(known) = self.claims.0.get(&(round, p)) {
             return Ok(known.clone());
@@ -57,7 +57,7 @@ impl StateSpace<'_> {
         views: &[u32],
     ) -> Result<Vec<u32>, SearchStopped> {
         if round == 0 {
-            return Ok([0, 1].map(|input| self.names.initial_view(liar, input, 2)).to_vec());
+            return Ok([0, 1].map(|input| self.names.initial_view(liar, input)).to_vec());
         }
         let before = |q: usize| match views[q] {
             NONE => NONE,

@@ -45,7 +45,7 @@ pub(crate) fn covering_chain(question: &Question) -> Result<Option<Vec<ChainLink
     let first = |g: usize| group.iter().position(|other| *other == g).map(|p| p as u16);
     let witness = [first(2), first(0), None];
     let links = links.into_iter().zip(witness);
-    Ok(Some(links.map(|(execution, same)| ChainLink { execution, same, round: None }).collect()))
+    Ok(Some(links.map(|(execution, same)| ChainLink { execution, same }).collect()))
 }
 
 /// Returns the chain of the partition argument, for models with late messages. Groups A and C never
@@ -55,9 +55,7 @@ pub(crate) fn covering_chain(question: &Question) -> Result<Option<Vec<ChainLink
 fn partition_chain(question: &Question) -> Result<Option<Vec<ChainLink>>, SearchStopped> {
     let (n, f) = (usize::from(question.n), usize::from(question.f));
     let group: Vec<usize> = match question.model {
-        RoundModel::Late if n <= 2 * f && question.k == 1 => {
-            (0..n).map(|p| p * 2 / n * 2).collect()
-        }
+        RoundModel::Late if n <= 2 * f => (0..n).map(|p| p * 2 / n * 2).collect(),
         RoundModel::LateSigned if n <= 2 * f => (0..n).map(|p| p * 2 / n * 2).collect(),
         RoundModel::LateSigned if n <= 3 * f => (0..n).map(|p| p * 3 / n).collect(),
         _ => return Ok(None),
@@ -80,7 +78,7 @@ fn partition_chain(question: &Question) -> Result<Option<Vec<ChainLink>>, Search
         Execution { inputs: inputs(|_| 1), faulty: signed(0), faults: high },
     ];
     let links = executions.into_iter().zip(witness);
-    Ok(Some(links.map(|(execution, same)| ChainLink { execution, same, round: None }).collect()))
+    Ok(Some(links.map(|(execution, same)| ChainLink { execution, same }).collect()))
 }
 
 /// The three executions of the partition argument, in which groups A and C never hear from each

@@ -45,7 +45,7 @@ pub fn drawable_graph(
     limits: ProofSearchLimits,
 ) -> Result<Option<DrawableViewGraph>, SearchStopped> {
     let adversary = adversary(question, false)?;
-    let mut states = StateSpace::new(&*adversary, question, ViewAnonymity::Named, limits)?;
+    let mut states = StateSpace::new(&*adversary, ViewAnonymity::Named, limits)?;
     for _ in 1..question.rounds {
         states.extend()?;
         if states.views.last().is_some_and(|views| views.len() > VIEWS_MAX) {
@@ -117,13 +117,7 @@ fn columns(count: usize, edges: &[(usize, usize)], forced: &[u8]) -> (Vec<usize>
 }
 
 fn text(states: &StateSpace<'_>, graph: &ViewGraph, round: usize, at: u32) -> String {
-    let (round, row) = match states.early.vertices.get(at as usize) {
-        Some((round, view)) => {
-            let round = usize::from(*round);
-            (round, states.views[round - 1].get(*view))
-        }
-        None => (round, graph.vertices.get(at - graph.early as u32)),
-    };
+    let row = graph.vertices.get(at);
     let heard: Vec<String> =
         row[1..].iter().map(|seen| states.view_text(round - 1, *seen)).collect();
     format!("p{} {}", row[0], heard.join(if round == 1 { "" } else { " " }))

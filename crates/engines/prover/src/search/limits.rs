@@ -36,7 +36,7 @@ pub enum SearchStopped {
     /// The proof search stopped because it exceeded its memory limit.
     Memory,
     /// The proof search stopped because the question is too large: it has too many processes,
-    /// values, losses, views or executions.
+    /// losses, views or executions.
     Size,
     /// The proof search stopped because the view graph supports only models with exactly one
     /// Byzantine process.
@@ -52,10 +52,7 @@ impl fmt::Display for SearchStopped {
             Self::Memory => "the memory is spent",
             Self::Size => "there are more views than can be numbered",
             Self::UnsupportedByzantineCount => "the graph of views supports exactly one traitor",
-            Self::Inconclusive => {
-                "deciding the least value heard of does not work, and no parity argument shows \
-                 impossibility"
-            }
+            Self::Inconclusive => "no method of proof applies to this model",
         })
     }
 }

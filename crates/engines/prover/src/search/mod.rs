@@ -6,7 +6,6 @@ mod byzantine_claims;
 mod connected_components;
 mod covering_argument;
 mod drawable_view_graph;
-mod early_deciding;
 mod evidence;
 mod limits;
 mod prove;

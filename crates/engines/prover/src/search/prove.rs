@@ -5,14 +5,11 @@ use std::collections::HashMap;
 use super::adversary::byzantine::ByzantineAdversary;
 use super::adversary::crash::CrashAdversary;
 use super::adversary::message_loss::{LossPattern, MessageAdversary, SNAPSHOTS_MAX};
-use super::adversary::omission::OmissionAdversary;
 use super::adversary::{Adversary, AdversaryState, ByzantineMessageModel, PROCESSES_MAX};
 use super::connected_components::ViewGraphComponents;
 use super::covering_argument::covering_chain;
 use super::evidence::chain::shortest_chain;
 use super::evidence::extract_decision_table::decision_table;
-use super::evidence::set_agreement::decide_minimum;
-use super::evidence::sperner_parity::parity;
 use super::limits::{ProofSearchLimits, SearchStopped};
 use super::state_space::StateSpace;
 use super::view_graph::ViewGraph;
@@ -22,13 +19,8 @@ use crate::certificate::{Answer, Question, RoundModel};
 /// The largest supported bound on the number of lost messages.
 const LOSSES_MAX: u16 = 15;
 
-/// The maximum number of distinct input values that the prover supports.
-const VALUES_MAX: usize = 8;
-/// The maximum number of input vectors that the prover enumerates without a reduction.
-const INPUTS_MAX: u128 = 1 << 22;
-
 /// The number of executions up to which the prover builds the full view graph without trying a
-/// reduction first. This applies only to consensus (k = 1).
+/// reduction first.
 const FULL_GRAPH_RUNS_MAX: u128 = 2_000_000;
 
 /// The part of the execution space that a proof examined.
@@ -36,7 +28,7 @@ const FULL_GRAPH_RUNS_MAX: u128 = 2_000_000;
 pub enum ExecutionsExamined {
     /// The proof examines all executions and all views, without any reduction.
     Whole,
-    /// The proof examines only executions with at most k crashes per round and sorted inputs. This
+    /// The proof examines only executions with at most one crash per round and sorted inputs. This
     /// can prove impossibility, but not solvability.
     FewExecutions,
     /// The proof examines all executions, but with anonymous views that omit the senders' names.
@@ -98,7 +90,7 @@ pub fn prove(
         return Ok(proof);
     }
     let runs = count_runs(&*adversary(question, false)?, question.rounds, limits)?;
-    if runs <= FULL_GRAPH_RUNS_MAX && question.k == 1 {
+    if runs <= FULL_GRAPH_RUNS_MAX {
         return prove_by(question, ExecutionsExamined::Whole, limits)?
             .ok_or(SearchStopped::Inconclusive);
     }
@@ -127,10 +119,6 @@ pub fn prove_by(
 ) -> Result<Option<ProofSearchResult>, SearchStopped> {
     let fits = question.f < question.n || question.model == RoundModel::LossFew;
     assert!(question.n > 1 && fits && question.rounds > 0);
-    let one_value = question.model.is_byzantine() || question.model.is_two_generals();
-    if question.k > 1 && (one_value || question.model == RoundModel::LateOrder) {
-        return Err(SearchStopped::Inconclusive);
-    }
     if method == ExecutionsExamined::Covering {
         let answer = |chain| Answer::Impossible { chain };
         let proof = |chain| ProofSearchResult {
@@ -146,16 +134,14 @@ pub fn prove_by(
     } else {
         ViewAnonymity::Named
     };
-    if reduced && question.model != RoundModel::Crash && question.k == 1 {
+    if reduced && question.model != RoundModel::Crash {
         return Ok(None);
     }
     let adversary = adversary(question, reduced)?;
-    if names == ViewAnonymity::Anonymous
-        && (!adversary.is_symmetric() || !question.early.is_empty())
-    {
+    if names == ViewAnonymity::Anonymous && !adversary.is_symmetric() {
         return Ok(None);
     }
-    let mut states = StateSpace::new(&*adversary, question, names, limits)?;
+    let mut states = StateSpace::new(&*adversary, names, limits)?;
     for _ in 1..question.rounds {
         states.extend()?;
     }
@@ -169,10 +155,6 @@ pub fn prove_by(
         components: components.count() as u64,
         bytes: (states.bytes() + graph.bytes() + components.bytes()) as u64,
     };
-    if question.k > 1 {
-        let answer = set_agreement(&mut states, &graph, method)?;
-        return Ok(answer.map(|answer| ProofSearchResult { answer, method, counts }));
-    }
     let answer = match (components.is_impossible(), method) {
         (true, ExecutionsExamined::WithoutNames) | (false, ExecutionsExamined::FewExecutions) => {
             return Ok(None);
@@ -188,48 +170,18 @@ pub fn prove_by(
     Ok(Some(ProofSearchResult { answer, method, counts }))
 }
 
-/// Settles k-set agreement for k > 1 by the minimum rule or by a parity argument, if either
-/// applies.
-fn set_agreement(
-    states: &mut StateSpace<'_>,
-    graph: &ViewGraph,
-    method: ExecutionsExamined,
-) -> Result<Option<Answer>, SearchStopped> {
-    if method != ExecutionsExamined::FewExecutions
-        && let Some(decisions) = decide_minimum(states, graph)?
-    {
-        return Ok(Some(Answer::Solvable { table: decision_table(states, graph, decisions) }));
-    }
-    if method == ExecutionsExamined::WithoutNames {
-        return Ok(None);
-    }
-    Ok(parity(states, graph)?.map(|simplices| Answer::Parity { simplices }))
-}
-
 pub(super) fn adversary(
     question: Question,
     reduced: bool,
 ) -> Result<Box<dyn Adversary>, SearchStopped> {
     let (n, f) = (usize::from(question.n), usize::from(question.f));
-    let values = u8::try_from(question.k.saturating_add(1)).map_err(|_| SearchStopped::Size)?;
-    let inputs = u128::from(values).saturating_pow(question.n.into());
-    if usize::from(values) > VALUES_MAX || !reduced && inputs > INPUTS_MAX {
-        return Err(SearchStopped::Size);
-    }
     let snapshots = matches!(question.model, RoundModel::Snapshot | RoundModel::ImmediateSnapshot);
     if n > PROCESSES_MAX || snapshots && n > SNAPSHOTS_MAX {
         return Err(SearchStopped::Size);
     }
-    let layers =
-        |kind| -> Box<dyn Adversary> { Box::new(MessageAdversary { n, kind, values, reduced }) };
+    let layers = |kind| -> Box<dyn Adversary> { Box::new(MessageAdversary { n, kind }) };
     Ok(match question.model {
-        RoundModel::Crash => Box::new(CrashAdversary { n, f, reduced, values }),
-        RoundModel::Omission => {
-            Box::new(OmissionAdversary { n, f, general: false, values, reduced })
-        }
-        RoundModel::GeneralOmission => {
-            Box::new(OmissionAdversary { n, f, general: true, values, reduced })
-        }
+        RoundModel::Crash => Box::new(CrashAdversary { n, f, reduced }),
         RoundModel::Loss => layers(LossPattern::PerRound(question.losses)),
         RoundModel::LossFew if question.f > LOSSES_MAX => return Err(SearchStopped::Size),
         RoundModel::LossFew => layers(LossPattern::Bounded(question.f)),

@@ -10,10 +10,8 @@ use super::adversary::{
     Adversary, AdversaryState, ByzantineMessageModel, ExecutionPath, NONE, Reception, RoundChoices,
     members,
 };
-use super::early_deciding::EarlyDecidingViews;
 use super::limits::{ProofSearchLimits, SearchStopped};
 use super::view_interning::{RowInterner, ViewAnonymity};
-use crate::certificate::Question;
 
 /// A cache of the views that a Byzantine process can claim with oral (unsigned) messages, by round
 /// and process.
@@ -26,8 +24,7 @@ const LIMIT_CHECK_INTERVAL: u64 = 4_096;
 /// The distinct global states after one round, each with the first transition found to it.
 pub(crate) struct RoundStates {
     /// The encoded global states, one row each: a view for each process and the id of the
-    /// adversary's state. With uniform early deciding, a row also holds the vertex at which each
-    /// crashed process had decided.
+    /// adversary's state.
     rows: RowInterner,
     /// For each global state, the index of its predecessor in the previous round or, in round 0, of
     /// its input vector.
@@ -68,7 +65,6 @@ impl RoundStates {
 /// The reachable states and views of all rounds expanded so far.
 pub(crate) struct StateSpace<'a> {
     pub(crate) adversary: &'a dyn Adversary,
-    pub(crate) question: Question,
     pub(crate) names: ViewAnonymity,
     inputs: Vec<Vec<u8>>,
     situations: Vec<AdversaryState>,
@@ -78,8 +74,6 @@ pub(crate) struct StateSpace<'a> {
     /// The interned process views of each expanded round, starting with round 1.
     pub(crate) views: Vec<RowInterner>,
     limits: ProofSearchLimits,
-    /// The process views in which a decision is made before the last round.
-    pub(crate) early: EarlyDecidingViews,
     pub(super) claims: OralClaimCache,
 }
 
@@ -87,13 +81,11 @@ impl<'a> StateSpace<'a> {
     /// Returns the state space with only the initial configurations.
     pub(crate) fn new(
         adversary: &'a dyn Adversary,
-        question: Question,
         names: ViewAnonymity,
         limits: ProofSearchLimits,
     ) -> Result<Self, SearchStopped> {
         let mut states = Self {
             adversary,
-            question,
             names,
             inputs: adversary.inputs(),
             situations: Vec::new(),
@@ -102,10 +94,9 @@ impl<'a> StateSpace<'a> {
             layers: Vec::new(),
             views: Vec::new(),
             limits,
-            early: EarlyDecidingViews::default(),
             claims: OralClaimCache::default(),
         };
-        let mut layer = RoundStates::new(states.width());
+        let mut layer = RoundStates::new(adversary.n() + 1);
         for (number, inputs) in states.inputs.clone().iter().enumerate() {
             for start in adversary.initial_states() {
                 let start = AdversaryState {
@@ -115,25 +106,14 @@ impl<'a> StateSpace<'a> {
                 let views =
                     inputs.iter().enumerate().map(|(p, input)| match start.alive & (1 << p) {
                         0 => NONE,
-                        _ => names.initial_view(p, *input, adversary.values()),
+                        _ => names.initial_view(p, *input),
                     });
-                let mut row = states.row(views.collect(), start);
-                row.resize(states.width(), NONE);
+                let row = states.row(views.collect(), start);
                 layer.add(&row, number as u32, (0, 0))?;
             }
         }
         states.layers.push(layer);
         Ok(states)
-    }
-
-    /// Returns whether the decision of a process still matters after it crashes.
-    fn keeps_crashed_decisions(&self) -> bool {
-        self.question.uniform && !self.question.early.is_empty()
-    }
-
-    fn width(&self) -> usize {
-        let n = self.adversary.n();
-        if self.keeps_crashed_decisions() { 2 * n + 1 } else { n + 1 }
     }
 
     /// Encodes a global state as a row of view ids followed by the id of the adversary's state.
@@ -169,22 +149,12 @@ impl<'a> StateSpace<'a> {
         (&row[..n], row[n])
     }
 
-    /// Returns the vertex of the view graph at which `p` has decided early in global state `at`,
-    /// even if `p` has since crashed, or `NONE`.
-    pub(crate) fn decided_vertex(&self, round: usize, at: u32, p: usize) -> u32 {
-        let (n, row) = (self.adversary.n(), self.layers[round].rows.get(at));
-        match row[p] {
-            NONE => row.get(n + 1 + p).copied().unwrap_or(NONE),
-            view => self.early.vertex_of(round, view),
-        }
-    }
-
     /// Extends the state space by one round, computing all successors of the latest global states.
     pub(crate) fn extend(&mut self) -> Result<(), SearchStopped> {
         let n = self.adversary.n();
         let done = self.layers.len() - 1;
         let (mut layer, mut rows) =
-            (RoundStates::new(self.width()), RowInterner::new(self.names.width(n)));
+            (RoundStates::new(n + 1), RowInterner::new(self.names.width(n)));
         let mut options: Vec<Vec<u32>> = vec![Vec::new(); n];
         let mut steps = 0_u64;
         self.limits.check(self.bytes())?;
@@ -210,27 +180,12 @@ impl<'a> StateSpace<'a> {
                     let chosen = chosen.collect();
                     let mut next = block.next;
                     next.unanimous_input = self.situations[situation as usize].unanimous_input;
-                    let mut row = self.row(chosen, next);
-                    for p in n + 1..self.width() {
-                        let gone = row[p - n - 1] == NONE;
-                        row.push(if gone {
-                            self.decided_vertex(done, at, p - n - 1)
-                        } else {
-                            NONE
-                        });
-                    }
+                    let row = self.row(chosen, next);
                     let combination =
                         u32::try_from(combination).map_err(|_| SearchStopped::Size)?;
                     layer.add(&row, at, (number as u16, combination))?;
                 }
             }
-        }
-        if !self.question.early.is_empty() {
-            let states = (0..layer.len() as u32).map(|at| {
-                let row = layer.rows.get(at);
-                (&row[..n], self.adversary.correct(self.situations[row[n] as usize]))
-            });
-            self.early.add(&self.question, &rows, states);
         }
         self.layers.push(layer);
         self.views.push(rows);
@@ -262,7 +217,7 @@ impl<'a> StateSpace<'a> {
 
     /// Interns the view that results from each set of messages that each process can receive in a
     /// round, and writes the ids to `options`.
-    fn intern_views(
+    pub(super) fn intern_views(
         &self,
         block: &RoundChoices,
         before: &[u32],
@@ -282,7 +237,7 @@ impl<'a> StateSpace<'a> {
 
     pub(crate) fn bytes(&self) -> usize {
         let layers: usize = self.layers.iter().map(RoundStates::bytes).sum();
-        layers + self.early.bytes() + self.views.iter().map(RowInterner::bytes).sum::<usize>()
+        layers + self.views.iter().map(RowInterner::bytes).sum::<usize>()
     }
 
     pub(crate) fn limits(&self) -> ProofSearchLimits {
@@ -342,7 +297,7 @@ impl<'a> StateSpace<'a> {
     pub(super) fn view_text(&self, round: usize, view: u32) -> String {
         match round.checked_sub(1) {
             _ if view == NONE => "-".into(),
-            None => (view % u32::from(self.adversary.values())).to_string(),
+            None => (view % 2).to_string(),
             Some(before) => {
                 let row = &self.views[before].get(view)[1..];
                 let parts: Vec<String> = row.iter().map(|v| self.view_text(before, *v)).collect();

@@ -5,7 +5,6 @@
 //! processes must agree, all the views that any of them can have are connected. The views of a sole
 //! deciding process are not.
 
-use super::adversary::{NONE, ProcessSet, RoundChoices};
 use super::limits::SearchStopped;
 use super::state_space::StateSpace;
 use super::view_interning::RowInterner;
@@ -17,17 +16,13 @@ pub(crate) struct HyperedgeOrigin {
     pub(crate) state: u32,
     /// The index of the adversary's choice for the last round.
     pub(crate) block: u16,
-    /// The processes that are correct in the executions of this hyperedge of the view graph.
-    pub(crate) correct: ProcessSet,
 }
 
 /// A hypergraph whose vertices are deciding views and whose edges are sets of views that must
 /// agree.
 pub(crate) struct ViewGraph {
-    /// The final views of the processes that have not decided early.
+    /// The final views of the correct processes.
     pub(crate) vertices: RowInterner,
-    /// The number of early-deciding vertices, which have the lowest ids.
-    pub(crate) early: usize,
     /// The view ids of all hyperedges (sets of views that must agree), concatenated.
     members: Vec<u32>,
     /// The offset in `members` at which each process's views end in each hyperedge: n offsets per
@@ -40,44 +35,23 @@ pub(crate) struct ViewGraph {
     n: usize,
 }
 
-/// A state before the last round, with the adversary's choices for that round.
-struct LastRoundContext<'r> {
-    states: &'r StateSpace<'r>,
-    state: u32,
-    block: &'r RoundChoices,
-    before: &'r [u32],
-}
-
 impl ViewGraph {
-    /// Builds the hypergraph of deciding views by expanding the last round. Under uniform
-    /// agreement, a faulty process must agree too if its view also occurs at a correct process.
+    /// Builds the hypergraph of deciding views by expanding the last round.
     pub(crate) fn new(states: &mut StateSpace<'_>) -> Result<Self, SearchStopped> {
-        let (n, uniform) = (states.adversary.n(), states.question.uniform);
+        let n = states.adversary.n();
         let mut graph = Self {
             vertices: RowInterner::new(states.names.width(n)),
-            early: states.early.vertices.len(),
             members: Vec::new(),
             ends: Vec::new(),
             origins: Vec::new(),
             allowed: Vec::new(),
             n,
         };
-        if uniform {
-            graph.add_last_round(states, false)?;
-            graph.members.clear();
-            graph.ends.clear();
-            graph.origins.clear();
-            graph.allowed.clear();
-        }
-        graph.add_last_round(states, uniform)?;
+        graph.add_last_round(states)?;
         Ok(graph)
     }
 
-    fn add_last_round(
-        &mut self,
-        states: &mut StateSpace<'_>,
-        uniform: bool,
-    ) -> Result<(), SearchStopped> {
+    fn add_last_round(&mut self, states: &mut StateSpace<'_>) -> Result<(), SearchStopped> {
         let round = states.layers.len() - 1;
         let mut options: Vec<Vec<u32>> = vec![Vec::new(); self.n];
         for state in 0..states.layers[round].len() as u32 {
@@ -91,61 +65,18 @@ impl ViewGraph {
             for (number, block) in blocks.iter().enumerate() {
                 let mut after = block.next;
                 after.unanimous_input = unanimous_input;
-                let correct = states.adversary.correct(after);
                 let block = states.with_lies(block, round, &before)?;
-                let round = LastRoundContext { states, state, block: &block, before: &before };
-                self.deciding_views(&round, correct, uniform, &mut options)?;
-                let origin = HyperedgeOrigin { state, block: number as u16, correct };
+                states.intern_views(&block, &before, &mut self.vertices, &mut options)?;
+                let origin = HyperedgeOrigin { state, block: number as u16 };
                 self.join(&options, origin, states.adversary.allowed(after))?;
             }
         }
         Ok(())
     }
 
-    /// Fills `options` with the vertices of the view graph at which each process that must agree
-    /// can decide.
-    fn deciding_views(
-        &mut self,
-        round: &LastRoundContext<'_>,
-        correct: ProcessSet,
-        uniform: bool,
-        options: &mut [Vec<u32>],
-    ) -> Result<(), SearchStopped> {
-        let (states, before) = (round.states, round.before);
-        let done = states.layers.len() - 1;
-        let mut view = Vec::new();
-        for (p, (sets, views)) in round.block.heard.iter().zip(options).enumerate() {
-            views.clear();
-            let is_correct = correct & (1 << p) != 0;
-            if !is_correct && !uniform {
-                continue;
-            }
-            let decided = states.decided_vertex(done, round.state, p);
-            if decided != NONE {
-                views.push(decided);
-                continue;
-            }
-            for heard in sets {
-                states.names.view(p, *heard, before, &mut view);
-                let found = match is_correct {
-                    true => Some(self.vertices.intern(&view)?.0),
-                    false => self.vertices.find(&view),
-                };
-                views.extend(found.map(|found| found + self.early as u32));
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns the vertex id of a final view.
-    pub(crate) fn find(&self, view: &[u32]) -> Option<u32> {
-        self.vertices.find(view).map(|found| found + self.early as u32)
-    }
-
-    /// Returns the number of vertices of the view graph: the views that decide early and the final
-    /// views.
+    /// Returns the number of vertices of the view graph: the final views.
     pub(crate) fn vertex_count(&self) -> usize {
-        self.early + self.vertices.len()
+        self.vertices.len()
     }
 
     fn join(

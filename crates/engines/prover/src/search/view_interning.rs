@@ -75,9 +75,9 @@ impl ViewAnonymity {
         if self == Self::Named { n + 1 } else { n }
     }
 
-    /// Returns the id of the round-0 view of `p`, given the number of input values.
-    pub(crate) fn initial_view(self, p: usize, input: u8, values: u8) -> u32 {
-        let own = if self == Self::Named { u32::from(values) * p as u32 } else { 0 };
+    /// Returns the id of the round-0 view of `p`.
+    pub(crate) fn initial_view(self, p: usize, input: u8) -> u32 {
+        let own = if self == Self::Named { 2 * p as u32 } else { 0 };
         own + u32::from(input)
     }
 

@@ -14,14 +14,13 @@ pub(crate) mod decision_table;
 mod model_conditions;
 mod replay;
 mod round_choices;
-pub(crate) mod sperner_parity;
 mod table_check_state;
 
 use std::fmt;
 
 use crate::certificate::{Answer, Certificate, ChainLink, Question, RoundModel, SCHEMA, VERSION};
+use model_conditions::check_admissible;
 pub(crate) use model_conditions::forced_decision;
-use model_conditions::{check_admissible, must_agree, must_have_decided};
 pub(crate) use replay::{
     CertificateFault, CertificateFaultKind, ExecutionViews, ViewInterner, replay,
 };
@@ -29,17 +28,13 @@ pub(crate) use replay::{
 /// The largest number of processes accepted in a certificate. A set of processes must fit in a
 /// machine word.
 const N_MAX: u16 = 32;
-/// The largest k of k-set agreement accepted in a certificate. A set of values must fit in a
-/// machine word.
-const K_MAX: u16 = 15;
 /// The largest number of rounds accepted in a certificate.
 const ROUNDS_MAX: u16 = 1_000;
 
 /// The reason why a certificate was rejected.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct InvalidCertificate {
-    /// The index of the first invalid link of the indistinguishability chain, or of the first
-    /// invalid simplex, if one is at fault.
+    /// The index of the first invalid link of the indistinguishability chain, if one is at fault.
     pub link: Option<usize>,
     /// A description of why the certificate is invalid.
     pub reason: String,
@@ -84,17 +79,16 @@ pub fn verify(certificate: &Certificate) -> Result<VerifiedCertificateSummary, I
     validate_question(question).map_err(global_error)?;
     match answer {
         Answer::Impossible { chain } => verify_chain(question, chain),
-        Answer::Parity { simplices } => sperner_parity::verify_parity(question, simplices),
         Answer::Solvable { table } => {
             decision_table::verify_table(question, table).map_err(global_error)
         }
     }
 }
 
-/// Checks that the parameters of a solvability question (model, n, f, rounds, k and deadlines) are
+/// Checks that the parameters of a solvability question (model, n, f, rounds and losses) are
 /// in range and consistent.
 fn validate_question(question: &Question) -> Result<(), String> {
-    let Question { model, n, f, rounds, k, early, losses, .. } = *question;
+    let Question { model, n, f, rounds, losses } = *question;
     let too_many = f >= n && model != RoundModel::LossFew;
     if !(2..=N_MAX).contains(&n) || too_many || !(1..=ROUNDS_MAX).contains(&rounds) {
         return Err(format!("n = {n}, f = {f}, rounds = {rounds} is out of range"));
@@ -102,25 +96,9 @@ fn validate_question(question: &Question) -> Result<(), String> {
     if model.is_two_generals() && n != 2 {
         return Err(format!("there are two armies, not {n}"));
     }
-    let set =
-        matches!(model, RoundModel::Late | RoundModel::ImmediateSnapshot | RoundModel::Snapshot);
-    let fails =
-        matches!(model, RoundModel::Crash | RoundModel::Omission | RoundModel::GeneralOmission);
-    if k == 0 || k > K_MAX || k > 1 && !set && !fails {
-        return Err(format!("k = {k} is not supported in this model"));
-    }
     let lost = losses.all().iter().all(|set| (1..=0b1111).contains(set));
     if !lost || !losses.is_empty() && model != RoundModel::Loss {
         return Err("loss patterns need two armies, and a set for each round".into());
-    }
-    let by = early.all();
-    let rises = by.is_sorted()
-        && by.first() > Some(&0)
-        && by.last().copied().map(u16::from) == Some(rounds);
-    if !by.is_empty() && (!fails || k > 1 || by.len() != usize::from(f) + 1 || !rises) {
-        return Err("deadlines are for consensus despite crashes and omissions: one for each \
-                    number of faulty processes, none before the one before it"
-            .into());
     }
     Ok(())
 }
@@ -137,13 +115,13 @@ fn verify_chain(
         });
     }
     let mut views = ViewInterner::default();
-    let mut before: Option<(u16, u16, ExecutionViews)> = None;
+    let mut before: Option<(u16, ExecutionViews)> = None;
     let mut ends = Vec::new();
     for (at, link) in chain.iter().enumerate() {
         let replayed = replay(question, &link.execution, &mut views).map_err(|why| bad(at, why))?;
         check_admissible(question, &replayed, &views).map_err(|why| bad(at, why))?;
-        if let Some((witness, round, earlier)) = &before {
-            check_indistinguishable(question, (*witness, *round), earlier, &replayed)
+        if let Some((witness, earlier)) = &before {
+            check_indistinguishable(question, *witness, earlier, &replayed)
                 .map_err(|why| bad(at - 1, why))?;
         }
         let last = at + 1 == chain.len();
@@ -153,9 +131,7 @@ fn verify_chain(
             ends.push(value.ok_or_else(free)?);
         }
         before = match (link.same, last) {
-            (Some(witness), false) => {
-                Some((witness, link.round.unwrap_or(question.rounds), replayed))
-            }
+            (Some(witness), false) => Some((witness, replayed)),
             (None, true) => None,
             (None, false) => return Err(bad(at, "no process links it to the next".into())),
             (Some(_), true) => return Err(bad(at, "the last link leads nowhere".into())),
@@ -168,26 +144,22 @@ fn verify_chain(
     Ok(VerifiedCertificateSummary { checked: chain.len() as u64 })
 }
 
-/// Checks that `p` has the same view after `round` in both executions, is subject to agreement in
-/// both, and must have decided in at least one. It then decides the same in both.
+/// Checks that `p` is correct and has the same final view in both executions. It then decides the
+/// same in both.
 fn check_indistinguishable(
     question: &Question,
-    (p, round): (u16, u16),
+    p: u16,
     a: &ExecutionViews,
     b: &ExecutionViews,
 ) -> Result<(), String> {
-    if p >= question.n || !(1..=question.rounds).contains(&round) {
-        return Err(format!("there is no process p{p} or no round {round}"));
+    if p >= question.n {
+        return Err(format!("there is no process p{p}"));
     }
     let both = [("this", a), ("the next", b)];
-    if let Some((which, _)) = both.iter().find(|(_, one)| !must_agree(question, p, round, one)) {
+    if let Some((which, _)) = both.iter().find(|(_, one)| one.faulty.contains(&p)) {
         return Err(format!("p{p} need not agree in {which} execution: it is faulty"));
     }
-    if !both.iter().any(|(_, one)| must_have_decided(question, p, round, one)) {
-        return Err(format!("p{p} need not have decided after round {round} in either execution"));
-    }
-    let saw = |one: &ExecutionViews| one.views[usize::from(round)][usize::from(p)];
-    if saw(a) != saw(b) {
+    if a.final_view(p) != b.final_view(p) {
         return Err(format!("p{p} can tell this execution from the next"));
     }
     Ok(())

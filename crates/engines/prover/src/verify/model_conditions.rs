@@ -1,5 +1,4 @@
-//! Defines each model's admissible executions and its agreement, termination and validity
-//! conditions.
+//! Defines each model's admissible executions and its validity condition.
 
 use std::collections::BTreeSet;
 
@@ -15,8 +14,6 @@ impl RoundModel {
     fn fault_kinds(self) -> &'static [CertificateFaultKind] {
         match self {
             Self::Crash => &[CertificateFaultKind::Crash],
-            Self::Omission => &[CertificateFaultKind::Omit],
-            Self::GeneralOmission => &[CertificateFaultKind::Omit, CertificateFaultKind::Miss],
             Self::Loss | Self::LossInTurn | Self::LossFew => &[CertificateFaultKind::Lose],
             Self::Byzantine => &[CertificateFaultKind::Lie],
             Self::Signed => &[CertificateFaultKind::Lie, CertificateFaultKind::Omit],
@@ -30,8 +27,7 @@ impl RoundModel {
 
     /// Returns whether the model attributes faults to a set of faulty processes.
     fn has_faulty_processes(self) -> bool {
-        let omits = matches!(self, Self::Omission | Self::GeneralOmission);
-        omits || self == Self::Crash || self.is_byzantine()
+        self == Self::Crash || self.is_byzantine()
     }
 
     pub(crate) fn is_byzantine(self) -> bool {
@@ -152,23 +148,6 @@ pub(super) fn check_round_pattern(
     }
 }
 
-/// Returns whether a decision of `p` after `round` is subject to agreement.
-pub(super) fn must_agree(question: &Question, p: u16, round: u16, one: &ExecutionViews) -> bool {
-    let there = one.views[usize::from(round)][usize::from(p)].is_some();
-    there && (question.uniform || !one.faulty.contains(&p))
-}
-
-/// Returns whether `p` is correct in the execution and its deadline for deciding is `round` or
-/// earlier.
-pub(super) fn must_have_decided(
-    question: &Question,
-    p: u16,
-    round: u16,
-    one: &ExecutionViews,
-) -> bool {
-    !one.faulty.contains(&p) && question.deadline(one.faulty.len()) <= round
-}
-
 /// Returns the decision that validity forces, if any. For consensus, that is the common input,
 /// ignoring Byzantine processes. In `LateOrder`, it is the input of p0. Two generals must attack
 /// only if every message arrives.
@@ -179,7 +158,7 @@ pub(crate) fn forced_decision(question: &Question, replayed: &ExecutionViews) ->
     let counts = |p: &u16| !question.model.is_byzantine() || !replayed.faulty.contains(p);
     let mut proposed = (0..).zip(&replayed.inputs).filter(|(p, _)| counts(p)).map(|(_, v)| *v);
     let first = proposed.next()?;
-    let same = question.k == 1 && proposed.all(|value| value == first);
+    let same = proposed.all(|value| value == first);
     let excused = question.model.is_two_generals() && first == 1 && !replayed.faults.is_empty();
     (same && !excused).then_some(first)
 }

@@ -4,9 +4,9 @@ use std::collections::{BTreeSet, HashMap};
 
 use crate::certificate::{Execution, Question, RoundModel};
 
-/// An interner for views, which also records the input values that occur in each.
+/// An interner for views.
 #[derive(Default)]
-pub(crate) struct ViewInterner(HashMap<FullInformationView, u32>, Vec<(FullInformationView, u32)>);
+pub(crate) struct ViewInterner(HashMap<FullInformationView, u32>, Vec<FullInformationView>);
 
 /// The view of a process in the full-information protocol.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -21,7 +21,7 @@ enum FullInformationView {
 impl ViewInterner {
     /// Returns the views received in the latest round of a view, or `None` for an initial view.
     pub(crate) fn received(&self, number: u32) -> Option<&[Option<u32>]> {
-        match &self.1[number as usize].0 {
+        match &self.1[number as usize] {
             FullInformationView::Received(_, parts) => Some(parts),
             FullInformationView::Input(..) => None,
         }
@@ -29,7 +29,7 @@ impl ViewInterner {
 
     /// Formats a view in certificate syntax.
     pub(crate) fn text(&self, number: u32) -> String {
-        match &self.1[number as usize].0 {
+        match &self.1[number as usize] {
             FullInformationView::Input(_, value) => value.to_string(),
             FullInformationView::Received(_, parts) => {
                 let part = |seen: &Option<u32>| seen.map_or("-".into(), |seen| self.text(seen));
@@ -44,20 +44,9 @@ impl ViewInterner {
             return *known;
         }
         let fresh = self.1.len() as u32;
-        let values = match &view {
-            FullInformationView::Input(_, value) => 1 << value,
-            FullInformationView::Received(_, parts) => {
-                parts.iter().flatten().fold(0, |all, part| all | self.values(*part))
-            }
-        };
         self.0.insert(view.clone(), fresh);
-        self.1.push((view, values));
+        self.1.push(view);
         fresh
-    }
-
-    /// Returns the bit mask of the input values that occur in a view.
-    pub(crate) fn values(&self, number: u32) -> u32 {
-        self.1[number as usize].1
     }
 
     /// Parses and interns the view that the Byzantine process `p` claims after `rounds` rounds,
@@ -150,8 +139,8 @@ pub(crate) fn replay(
     if execution.inputs.len() != usize::from(n) {
         return Err(format!("{n} processes propose, not {}", execution.inputs.len()));
     }
-    if let Some(input) = execution.inputs.iter().find(|input| u16::from(**input) > question.k) {
-        return Err(format!("0 to {} can be proposed, not {input}", question.k));
+    if let Some(input) = execution.inputs.iter().find(|input| **input > 1) {
+        return Err(format!("0 or 1 can be proposed, not {input}"));
     }
     let faulty: BTreeSet<u16> = execution.faulty.iter().copied().collect();
     if faulty.len() != execution.faulty.len() || faulty.iter().any(|p| *p >= n) {

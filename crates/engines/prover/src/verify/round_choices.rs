@@ -45,10 +45,7 @@ pub(super) fn round_choices(
             let heard = (0..n).map(hears).collect();
             Ok(vec![AdversaryRoundChoice { heard, lost: 0 }])
         }
-        RoundModel::Crash | RoundModel::Omission | RoundModel::GeneralOmission => {
-            Ok(independent_choices(context.question, state))
-        }
-        RoundModel::Late | RoundModel::LateOrder => {
+        RoundModel::Crash | RoundModel::Late | RoundModel::LateOrder => {
             Ok(independent_choices(context.question, state))
         }
         _ => Ok(patterns(context.question, state, round)),
@@ -68,15 +65,10 @@ fn independent_choices(question: &Question, state: &GlobalState) -> Vec<Adversar
     };
     let late = matches!(model, RoundModel::Late | RoundModel::LateOrder);
     let most = if late { f } else { n };
-    let open = |p: usize, q: usize| match model {
-        RoundModel::Omission => state.faulty[q],
-        RoundModel::GeneralOmission => state.faulty[q] || state.faulty[p],
-        _ => late,
-    };
     let to_choice = |bits: u64| {
         let stays = |p: usize| alive(p) && bits >> p & 1 == 0;
         let heard = |p: usize| {
-            let unsure = |q: usize| alive(q) && p != q && (!stays(q) || open(p, q));
+            let unsure = |q: usize| alive(q) && p != q && (!stays(q) || late);
             let sets = sender_sets(n, |q| stays(q) && !unsure(q), unsure).into_iter();
             let few =
                 |set: &ReceivedMessages| set.from.iter().filter(|hears| !**hears).count() <= most;

@@ -4,14 +4,13 @@ use std::collections::HashMap;
 
 use crate::certificate::{DecisionMap, Question};
 
-/// The global state of an execution after a round: each process's view, fault status and decision.
+/// The global state of an execution after a round: each process's view and fault status.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct GlobalState {
     /// The index of each process's view in the decision table. `None` for a crashed or Byzantine
     /// process.
     pub(super) views: Vec<Option<i32>>,
-    /// For each process, whether it is Byzantine or may omit messages. Crashes are recorded only in
-    /// `views`.
+    /// For each process, whether it is Byzantine. Crashes are recorded only in `views`.
     pub(super) faulty: Vec<bool>,
     /// The number of messages that two generals have lost so far, capped at 1 unless the model
     /// bounds the number of losses. It is 0 in the other models.
@@ -19,9 +18,6 @@ pub(super) struct GlobalState {
     /// The input that validity makes the only allowed decision, if any: the common input or, in
     /// `LateOrder`, that of p0. Two generals need not decide 1 after a loss.
     pub(super) unanimous_input: Option<u8>,
-    /// The value that each process has decided so far, if any. That of a crashed process is kept
-    /// only for uniform agreement.
-    pub(super) decided: Vec<Option<u8>>,
 }
 
 /// A map from the views of one round to their indices in the decision table.

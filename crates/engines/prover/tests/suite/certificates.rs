@@ -4,15 +4,14 @@ use quorate_prover::{
     Answer, Certificate, ChainLink, ProofSearchLimits, Question, RoundModel, prove, verify,
 };
 
-use crate::early_deciding::with_deadlines;
 use crate::message_loss::with_loss_patterns;
 use crate::question;
 
 /// A linear congruential generator, for reproducible pseudo-random numbers.
-pub(crate) struct LinearCongruentialRng(pub(crate) u64);
+struct LinearCongruentialRng(u64);
 
 impl LinearCongruentialRng {
-    pub(crate) fn below(&mut self, bound: usize) -> usize {
+    fn below(&mut self, bound: usize) -> usize {
         self.0 =
             self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % bound
@@ -25,10 +24,6 @@ fn sample_questions() -> Vec<Question> {
         question(RoundModel::Crash, 4, 2, 2),
         question(RoundModel::Crash, 3, 1, 2),
         question(RoundModel::Crash, 3, 2, 2),
-        question(RoundModel::Omission, 3, 1, 1),
-        question(RoundModel::GeneralOmission, 3, 1, 2),
-        Question { uniform: true, ..question(RoundModel::GeneralOmission, 2, 1, 2) },
-        Question { uniform: true, ..question(RoundModel::GeneralOmission, 3, 1, 2) },
         question(RoundModel::Loss, 2, 0, 3),
         question(RoundModel::LossInTurn, 2, 0, 5),
         question(RoundModel::Late, 3, 1, 2),
@@ -43,10 +38,6 @@ fn sample_questions() -> Vec<Question> {
         question(RoundModel::Late, 4, 2, 2),
         question(RoundModel::LateOrder, 3, 1, 2),
         question(RoundModel::LateSigned, 3, 1, 2),
-        Question { k: 2, ..question(RoundModel::ImmediateSnapshot, 3, 1, 1) },
-        Question { k: 2, ..question(RoundModel::Crash, 4, 1, 1) },
-        with_deadlines(RoundModel::Crash, 3, &[1, 2], false),
-        with_deadlines(RoundModel::Crash, 4, &[1, 3, 3], true),
     ]
 }
 
@@ -186,27 +177,16 @@ fn an_answer_to_another_question_is_refused() {
 
 #[test]
 fn oversized_or_empty_table_is_rejected() {
-    let table = |names| {
-        let (views, decisions, earlier) = (vec![vec![]], vec![], vec![]);
-        quorate_prover::DecisionMap { names, views, decisions, earlier }
-    };
+    let table =
+        |names| quorate_prover::DecisionMap { names, views: vec![vec![]], decisions: vec![] };
     for (model, n) in [
         (RoundModel::Crash, 32),
-        (RoundModel::GeneralOmission, 12),
         (RoundModel::ImmediateSnapshot, 6),
         (RoundModel::Late, 12),
         (RoundModel::Byzantine, 9),
     ] {
         let answer = Answer::Solvable { table: table(true) };
         assert!(verify(&Certificate::new(question(model, n, 1, 1), answer)).is_err(), "{model:?}");
-    }
-    for large in [
-        question(RoundModel::Omission, 12, 11, 1),
-        Question { k: 15, ..question(RoundModel::Crash, 12, 1, 1) },
-    ] {
-        let certificate = Certificate::new(large, Answer::Solvable { table: table(true) });
-        let why = verify(&certificate).unwrap_err().reason;
-        assert!(why.contains("too many initial configurations"), "{why}");
     }
 }
 
@@ -218,7 +198,6 @@ fn a_search_that_is_too_large_stops_at_its_limits() {
     };
     for (model, n, f, rounds) in [
         (RoundModel::Crash, 12, 11, 3),
-        (RoundModel::GeneralOmission, 12, 5, 3),
         (RoundModel::Late, 12, 1, 3),
         (RoundModel::Snapshot, 9, 1, 2),
         (RoundModel::Signed, 12, 1, 4),

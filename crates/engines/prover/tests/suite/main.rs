@@ -3,11 +3,8 @@
 mod byzantine;
 mod certificates;
 mod crash_round_lower_bound;
-mod early_deciding;
 mod message_loss;
-mod omission;
 mod proof_rendering;
-mod set_agreement;
 
 use quorate_prover::{
     Answer, Certificate, ExecutionsExamined, ProofSearchLimits, ProofSearchResult, Question,
@@ -36,6 +33,6 @@ fn prove_exhaustively(question: Question) -> ProofSearchResult {
 fn chain_len(proof: &ProofSearchResult) -> Option<usize> {
     match &proof.answer {
         Answer::Impossible { chain } => Some(chain.len()),
-        Answer::Parity { .. } | Answer::Solvable { .. } => None,
+        Answer::Solvable { .. } => None,
     }
 }

@@ -1,8 +1,8 @@
 //! Tests the text and SVG renderings of proofs.
 
 use quorate_prover::{
-    Answer, ProofSearchLimits, Question, RoundModel, SmallByteList, chain_svg, complex_svg,
-    draw_chain, draw_simplices, drawable_graph, prove, view_graph_svg,
+    Answer, ProofSearchLimits, RoundModel, chain_svg, draw_chain, drawable_graph, prove,
+    view_graph_svg,
 };
 
 use crate::question;
@@ -58,45 +58,4 @@ fn the_graph_of_three_processes_has_its_views_in_the_order_of_the_chain() {
         drawable_graph(question(RoundModel::Crash, 4, 2, 2), ProofSearchLimits::NONE),
         Ok(None)
     );
-}
-
-#[test]
-fn simplices_are_drawn_as_a_subdivided_triangle() {
-    for (problem, corners, edges) in [
-        (question(RoundModel::ImmediateSnapshot, 3, 1, 1), 12, 24),
-        (question(RoundModel::Crash, 5, 2, 1), 40, 96),
-    ] {
-        let problem = Question { k: 2, ..problem };
-        let Answer::Parity { simplices } = prove(problem, ProofSearchLimits::NONE).unwrap().answer
-        else {
-            panic!("{problem:?}")
-        };
-        let picture = complex_svg(&problem, &simplices, "a & b").expect("it is a triangle");
-        assert!(picture.contains("a &amp; b"));
-        assert_eq!(picture.matches("<circle").count(), corners, "{problem:?}");
-        assert_eq!(picture.matches("<line").count(), edges, "{problem:?}");
-        // Euler's formula for a triangulated disc: V - E + F = 1.
-        assert_eq!(corners + simplices.len(), edges + 1);
-        for tip in [">0<", ">1<", ">2<"] {
-            assert_eq!(picture.matches(tip).count(), 1, "{problem:?}");
-        }
-        let text = draw_simplices(&problem, &simplices, 5);
-        assert_eq!(text.matches("have heard of").count(), 5);
-        assert!(text.contains(&format!("... {} more executions ...", simplices.len() - 5)));
-        assert_eq!(complex_svg(&problem, &simplices[1..], ""), None, "without one it is none");
-    }
-}
-
-#[test]
-fn early_deciders_are_marked_in_the_chain() {
-    let early = SmallByteList::try_from(vec![1, 3, 3]).unwrap();
-    let problem = Question { early, uniform: true, ..question(RoundModel::Crash, 4, 2, 3) };
-    let Answer::Impossible { chain } = prove(problem, ProofSearchLimits::NONE).unwrap().answer
-    else {
-        panic!()
-    };
-    let picture = chain_svg(&problem, &chain, "");
-    let decided = chain.iter().filter(|link| link.round.is_some()).count();
-    assert!(decided > 0 && picture.matches("decided; same in run").count() >= decided);
-    assert!(draw_chain(&problem, &chain, usize::MAX).contains("after round 1, and has decided"));
 }

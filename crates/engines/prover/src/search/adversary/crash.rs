@@ -10,11 +10,9 @@ use crate::certificate::Execution;
 pub(crate) struct CrashAdversary {
     pub(crate) n: usize,
     pub(crate) f: usize,
-    /// Whether to explore only the executions that impossibility proofs usually need: at most k
-    /// crashes per round, and non-increasing input vectors.
+    /// Whether to explore only the executions that impossibility proofs usually need: at most one
+    /// crash per round, and non-increasing input vectors.
     pub(crate) reduced: bool,
-    /// The number of input values, k + 1.
-    pub(crate) values: u8,
 }
 
 impl Adversary for CrashAdversary {
@@ -22,18 +20,14 @@ impl Adversary for CrashAdversary {
         self.n
     }
 
-    fn values(&self) -> u8 {
-        self.values
-    }
-
     fn inputs(&self) -> Vec<Vec<u8>> {
-        proposals(self.n, self.values, self.reduced)
+        proposals(self.n, self.reduced)
     }
 
     fn round(&self, situation: AdversaryState, _: u16) -> Vec<RoundChoices> {
         let alive = situation.alive;
         let left = self.f - (self.n - alive.count_ones() as usize);
-        let most = if self.reduced { left.min(usize::from(self.values) - 1) } else { left };
+        let most = if self.reduced { left.min(1) } else { left };
         let may =
             |crashing: &ProcessSet| crashing.count_ones() as usize <= most && *crashing != alive;
         let mut crashing: Vec<ProcessSet> = subsets(alive).filter(may).collect();

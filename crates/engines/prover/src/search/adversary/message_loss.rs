@@ -38,10 +38,6 @@ pub(crate) const SNAPSHOTS_MAX: usize = 5;
 pub(crate) struct MessageAdversary {
     pub(crate) n: usize,
     pub(crate) kind: LossPattern,
-    /// The number of input values.
-    pub(crate) values: u8,
-    /// Whether to explore only non-increasing input vectors.
-    pub(crate) reduced: bool,
 }
 
 impl MessageAdversary {
@@ -110,21 +106,17 @@ impl Adversary for MessageAdversary {
         self.n
     }
 
-    fn values(&self) -> u8 {
-        self.values
-    }
-
     fn inputs(&self) -> Vec<Vec<u8>> {
         if matches!(self.kind, LossPattern::LateOrder(_)) {
             return [0, 1].map(|order| [&[order][..], &vec![0; self.n - 1]].concat()).to_vec();
         }
-        proposals(self.n, self.values, self.reduced)
+        proposals(self.n, false)
     }
 
     fn unanimous_input(&self, inputs: &[u8], _: AdversaryState) -> Option<u8> {
         let same = matches!(self.kind, LossPattern::LateOrder(_))
             || inputs.iter().all(|i| *i == inputs[0]);
-        (self.values == 2 && same).then_some(inputs[0])
+        same.then_some(inputs[0])
     }
 
     fn round(&self, situation: AdversaryState, round: u16) -> Vec<RoundChoices> {

@@ -2,7 +2,6 @@
 
 use super::reconstruct_execution::execution;
 use crate::certificate::ChainLink;
-use crate::search::early_deciding::is_due;
 use crate::search::limits::{ProofSearchLimits, SearchStopped};
 use crate::search::state_space::StateSpace;
 use crate::search::view_graph::ViewGraph;
@@ -58,7 +57,6 @@ pub(crate) fn shortest_chain(
     sets.push(search.parent_set[views[views.len() - 1] as usize]);
     views.reverse();
     sets.reverse();
-    search.insert_deciding_executions(states, &mut views, &mut sets);
     // The execution chosen from set k must contain the views on both of its sides.
     let owner = |view: &u32| search.owners[*view as usize];
     let links = sets.iter().enumerate().map(|(at, set)| {
@@ -66,9 +64,7 @@ pub(crate) fn shortest_chain(
         let pinned: Vec<(u8, u32)> =
             sides.iter().flatten().map(|view| (owner(view), *view)).collect();
         let execution = execution(states, graph, *set as usize, &pinned)?;
-        let early = views.get(at).and_then(|view| states.early.vertices.get(*view as usize));
-        let round = early.map(|(round, _)| *round);
-        Ok(ChainLink { execution, same: views.get(at).map(|view| owner(view).into()), round })
+        Ok(ChainLink { execution, same: views.get(at).map(|view| owner(view).into()) })
     });
     links.collect::<Result<Vec<ChainLink>, SearchStopped>>().map(Some)
 }
@@ -115,36 +111,6 @@ impl<'g> ShortestChainSearch<'g> {
             sets,
             starts,
         })
-    }
-
-    /// Inserts an execution between two adjacent ones of the chain if the process that cannot
-    /// distinguish them is obliged to decide in neither (it is faulty, or more failures extend its
-    /// deadline). In the inserted execution, that process has the same view and must decide.
-    fn insert_deciding_executions(
-        &self,
-        states: &StateSpace<'_>,
-        views: &mut Vec<u32>,
-        sets: &mut Vec<u32>,
-    ) {
-        for at in (0..views.len()).rev() {
-            let view = views[at];
-            let owner = self.owners[view as usize];
-            let early = states.early.vertices.get(view as usize);
-            let round = early.map_or(states.question.rounds, |(round, _)| *round);
-            let due = |set: &u32| {
-                let correct = self.graph.origins[*set as usize].correct;
-                correct & (1 << owner) != 0 && is_due(&states.question, correct, round)
-            };
-            if due(&sets[at]) || due(&sets[at + 1]) {
-                continue;
-            }
-            let range =
-                self.starts[view as usize] as usize..self.starts[view as usize + 1] as usize;
-            if let Some(set) = self.sets[range].iter().find(|set| due(set)) {
-                views.insert(at, view);
-                sets.insert(at + 1, *set);
-            }
-        }
     }
 
     fn reach(&mut self, view: u32, parent: u32, parent_set: usize) {

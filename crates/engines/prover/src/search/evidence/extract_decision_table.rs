@@ -11,23 +11,11 @@ use crate::search::view_interning::{RowInterner, ViewAnonymity};
 pub(crate) fn decision_table(
     states: &StateSpace<'_>,
     graph: &ViewGraph,
-    mut decisions: Vec<u8>,
+    decisions: Vec<u8>,
 ) -> DecisionMap {
     let rounds = states.views.iter().chain([&graph.vertices]);
     let names = states.names == ViewAnonymity::Named;
-    let early = states.views.iter().filter(|_| !states.question.early.is_empty());
-    let mut earlier: Vec<Vec<i8>> = early.map(|views| vec![-1; views.len()]).collect();
-    let last = decisions.split_off(graph.early);
-    for ((round, view), decision) in states.early.vertices.iter().zip(decisions) {
-        earlier[usize::from(*round) - 1][*view as usize] = decision as i8;
-    }
-    let decisions = last;
-    DecisionMap {
-        names,
-        views: rounds.map(|rows| view_lists(rows, names)).collect(),
-        decisions,
-        earlier,
-    }
+    DecisionMap { names, views: rounds.map(|rows| view_lists(rows, names)).collect(), decisions }
 }
 
 fn view_lists(rows: &RowInterner, names: bool) -> Vec<Vec<i32>> {
