@@ -26,8 +26,6 @@
 #![forbid(unsafe_code)]
 
 mod certificate;
-mod picture;
-mod render_text;
 mod replayed_execution;
 mod search;
 mod verify;
@@ -36,8 +34,7 @@ pub use certificate::{
     Answer, Certificate, ChainLink, DecisionMap, Execution, Question, RoundModel, SCHEMA,
     SmallByteList, VERSION,
 };
-pub use picture::{CoveringRingGroup, chain_svg, ring_svg, view_graph_svg};
-pub use render_text::draw_chain;
+pub use replayed_execution::{FaultDescription, MessageOutcome, ReplayedExecution};
 pub use search::{
     DrawableView, DrawableViewGraph, ExecutionsExamined, ProofSearchLimits, ProofSearchResult,
     ProofSearchStatistics, SearchStopped, drawable_graph, prove, prove_by,

@@ -10,12 +10,12 @@ use quorate_kernel::{
     Annotations, Faults, Group, Inbox, Observations, Outgoing, Problem, Process, ProcessSet, Value,
     engine, substitute_names,
 };
-use quorate_prover::{CoveringRingGroup, ring_svg};
 use quorate_simulator::semantics::{FaultScript, RoundFault};
 use quorate_trace::Trace;
 use serde_json::{Value as Json, json};
 
 use super::args::{ExpectedSolvability, ProofOutputArgs, ProveByzantineArgs};
+use super::picture::{CoveringRingGroup, ring_svg};
 use super::svg_output::save;
 use crate::engine::rounds_runner::RoundsRunner;
 use crate::input::experiment::ExperimentConfig;

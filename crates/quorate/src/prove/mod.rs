@@ -7,6 +7,7 @@ mod certificate_files;
 mod commands;
 mod covering_argument;
 mod loss_patterns;
+mod picture;
 mod report;
 mod svg_output;
 

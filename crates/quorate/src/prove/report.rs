@@ -4,11 +4,12 @@ use std::fmt::Write;
 use std::path::PathBuf;
 
 use quorate_prover::{
-    Answer, ExecutionsExamined, ProofSearchResult, Question, RoundModel, SearchStopped, draw_chain,
+    Answer, ExecutionsExamined, ProofSearchResult, Question, RoundModel, SearchStopped,
 };
 use serde_json::{Value as Json, json};
 
 use super::args::{ExpectedSolvability, ProofOutputArgs};
+use super::picture::draw_chain;
 use crate::report::json::runs_json;
 use crate::report::{Verdict, coloured};
 use quorate_cli::command_error::exit;
@@ -275,11 +276,9 @@ impl ProofResult {
         };
         let signed = matches!(model, RoundModel::Signed | RoundModel::LateSigned);
         let word = self.verdict_word();
-        let is_byzantine =
-            matches!(model, RoundModel::Byzantine | RoundModel::Signed | RoundModel::LateSigned);
         let (agreement, validity) = match model {
             RoundModel::LateOrder => ("ic1", "ic2"),
-            _ if is_byzantine => ("agreement", "integrity"),
+            _ if model.is_byzantine() => ("agreement", "integrity"),
             _ => ("agreement", "validity-all"),
         };
         let names = [agreement, validity, "termination"];

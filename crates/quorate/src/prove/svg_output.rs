@@ -3,11 +3,12 @@
 use std::path::Path;
 
 use quorate_prover::{
-    Answer, ChainLink, CoveringRingGroup, ExecutionsExamined, ProofSearchLimits, ProofSearchResult,
-    Question, RoundModel, chain_svg, drawable_graph, ring_svg, view_graph_svg,
+    Answer, ChainLink, ExecutionsExamined, ProofSearchLimits, ProofSearchResult, Question,
+    RoundModel, drawable_graph,
 };
 
 use super::args::ProofOutputArgs;
+use super::picture::{CoveringRingGroup, chain_svg, ring_svg, view_graph_svg};
 use super::report::{ProofRequest, question_text};
 use quorate_cli::command_error::CommandError;
 

@@ -6,8 +6,7 @@ use cargo_metadata::{DependencyKind, MetadataCommand, Package};
 const LAYERS: [&str; 6] = ["model", "engines", "quorate", "front", "judge", "store"];
 
 /// The dependencies that point the wrong way. The crate `quorate` still contains its program.
-const EXCEPTIONS: [(&str, &str); 6] = [
-    ("prover", "diagram"),
+const EXCEPTIONS: [(&str, &str); 5] = [
     ("quorate", "cli"),
     ("quorate", "diagram"),
     ("quorate", "runtime"),
@@ -23,6 +22,7 @@ const RESTRICTED: &[(&str, &[&str])] = &[
     ("simulator", &["kernel", "problems", "trace"]),
     ("checker", &["kernel", "problems", "simulator"]),
     ("fuzzer", &["checker", "kernel", "simulator"]),
+    ("prover", &[]),
     ("all-sizes", &["threshold"]),
     ("diagram", &["trace"]),
     ("history", &[]),

@@ -6,7 +6,8 @@ use super::replay::{CertificateFault, CertificateFaultKind, ExecutionViews, View
 use crate::certificate::{Question, RoundModel};
 
 impl RoundModel {
-    pub(crate) fn is_two_generals(self) -> bool {
+    /// Returns whether the model is one of two generals who lose messages.
+    pub fn is_two_generals(self) -> bool {
         matches!(self, Self::Loss | Self::LossInTurn | Self::LossFew)
     }
 
@@ -30,7 +31,8 @@ impl RoundModel {
         self == Self::Crash || self.is_byzantine()
     }
 
-    pub(crate) fn is_byzantine(self) -> bool {
+    /// Returns whether faulty processes may lie.
+    pub fn is_byzantine(self) -> bool {
         matches!(self, Self::Byzantine | Self::Signed | Self::LateSigned)
     }
 }

@@ -4,7 +4,6 @@ mod byzantine;
 mod certificates;
 mod crash_round_lower_bound;
 mod message_loss;
-mod proof_rendering;
 
 use quorate_prover::{
     Answer, Certificate, ExecutionsExamined, ProofSearchLimits, ProofSearchResult, Question,

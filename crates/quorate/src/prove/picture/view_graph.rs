@@ -4,15 +4,14 @@
 use quorate_diagram::svg_writer::SvgWriter;
 
 use super::style::titled;
-use crate::search::DrawableViewGraph;
+use quorate_prover::DrawableViewGraph;
 
 const COLUMN: i32 = 150;
 const ROW: i32 = 26;
 
 /// Draws the graph of the processes' final views, whose edges join views of one execution, as SVG
 /// under a title.
-#[must_use]
-pub fn view_graph_svg(view_graph_svg: &DrawableViewGraph, title: &str) -> String {
+pub(crate) fn view_graph_svg(view_graph_svg: &DrawableViewGraph, title: &str) -> String {
     let mut pen = SvgWriter::default();
     pen.text(
         "quiet",

@@ -2,11 +2,10 @@
 //! changes from each execution to the next.
 
 use quorate_diagram::svg_writer::{Rect, SvgWriter};
+use quorate_prover::{ChainLink, MessageOutcome, Question, ReplayedExecution};
 
+use super::chain_text::{describe_faults, validity_reason};
 use super::style::{arrow, input_circle, titled};
-use crate::certificate::{ChainLink, Question};
-use crate::render_text::{describe_faults, validity_reason};
-use crate::replayed_execution::{MessageOutcome, ReplayedExecution};
 
 /// The maximum number of executions in an indistinguishability chain that is drawn in full.
 const SHOWN_MAX: usize = 24;
@@ -20,8 +19,7 @@ const LANE_HEIGHT: i32 = 30;
 
 /// Draws an indistinguishability chain of executions as SVG under a title. A long chain is
 /// abridged, with a note.
-#[must_use]
-pub fn chain_svg(question: &Question, chain: &[ChainLink], title: &str) -> String {
+pub(crate) fn chain_svg(question: &Question, chain: &[ChainLink], title: &str) -> String {
     let (n, rounds) = (i32::from(question.n), i32::from(question.rounds));
     let end = START + rounds * ROUND_WIDTH;
     // Leave room for the "same in run" captions.

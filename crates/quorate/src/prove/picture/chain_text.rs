@@ -3,16 +3,14 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use crate::certificate::{ChainLink, Question, RoundModel};
-use crate::replayed_execution::ReplayedExecution;
+use quorate_prover::{ChainLink, Question, ReplayedExecution, RoundModel};
 
 /// The line width, in characters, at which a list of faults is wrapped.
 const WIDTH: usize = 100;
 
 /// Renders an indistinguishability chain as text, one execution below the other. If it has more
 /// than `limit` executions, the middle ones are omitted, with a note.
-#[must_use]
-pub fn draw_chain(question: &Question, chain: &[ChainLink], limit: usize) -> String {
+pub(crate) fn draw_chain(question: &Question, chain: &[ChainLink], limit: usize) -> String {
     let mut out = String::new();
     let head = if chain.len() <= limit { chain.len() } else { limit.saturating_sub(2).max(2) };
     let tail = if chain.len() <= limit { chain.len() } else { chain.len() - 2 };

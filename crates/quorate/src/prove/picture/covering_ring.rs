@@ -8,15 +8,15 @@ use super::style::titled;
 /// A group of processes in the picture of the Fischer-Lynch-Merritt covering ring. It appears in
 /// two copies, one with input 0 and one with input 1.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct CoveringRingGroup {
+pub(crate) struct CoveringRingGroup {
     /// The ids of the processes in this group of the covering ring.
-    pub processes: Vec<u16>,
+    pub(crate) processes: Vec<u16>,
     /// The word that precedes a copy's number (0 or 1) in its label in the picture of the covering
     /// ring: `has` or `copy`.
-    pub copy_label: &'static str,
+    pub(crate) copy_label: &'static str,
     /// The decisions to show beside the group's two copies in the covering ring, if a concrete
     /// protocol was run.
-    pub decides: Option<[String; 2]>,
+    pub(crate) decides: Option<[String; 2]>,
 }
 
 /// The six nodes in the picture of the covering ring, as `(group, input, x, y)`.
@@ -33,8 +33,7 @@ const POSITIONS: [(usize, u8, i32, i32); 6] = [
 /// executions. Each execution has two neighbouring correct groups. Its entry in `scenarios` gives
 /// the position of the first of these (in the order A0, B0, C0, A1, B1, C1) and a caption with the
 /// outcome.
-#[must_use]
-pub fn ring_svg(
+pub(crate) fn ring_svg(
     groups: &[CoveringRingGroup; 3],
     scenarios: &[(usize, String); 3],
     title: &str,

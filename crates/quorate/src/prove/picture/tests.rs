@@ -1,15 +1,13 @@
 //! Tests the text and SVG renderings of proofs.
 
-use quorate_prover::{
-    Answer, ProofSearchLimits, RoundModel, chain_svg, draw_chain, drawable_graph, prove,
-    view_graph_svg,
-};
+use quorate_prover::{Answer, ProofSearchLimits, Question, RoundModel, drawable_graph, prove};
 
-use crate::question;
+use super::{chain_svg, draw_chain, view_graph_svg};
 
 #[test]
 fn chain_picture_shows_every_execution_and_witness() {
-    for problem in [question(RoundModel::Crash, 3, 1, 1), question(RoundModel::LossInTurn, 2, 0, 3)]
+    for problem in
+        [Question::new(RoundModel::Crash, 3, 1, 1), Question::new(RoundModel::LossInTurn, 2, 0, 3)]
     {
         let Answer::Impossible { chain } = prove(problem, ProofSearchLimits::NONE).unwrap().answer
         else {
@@ -31,7 +29,7 @@ fn chain_picture_shows_every_execution_and_witness() {
 
 #[test]
 fn long_chain_is_abridged_with_a_note() {
-    let problem = question(RoundModel::Crash, 4, 2, 2);
+    let problem = Question::new(RoundModel::Crash, 4, 2, 2);
     let Answer::Impossible { chain } = prove(problem, ProofSearchLimits::NONE).unwrap().answer
     else {
         panic!()
@@ -45,7 +43,7 @@ fn long_chain_is_abridged_with_a_note() {
 
 #[test]
 fn the_graph_of_three_processes_has_its_views_in_the_order_of_the_chain() {
-    let views = drawable_graph(question(RoundModel::Crash, 3, 1, 1), ProofSearchLimits::NONE)
+    let views = drawable_graph(Question::new(RoundModel::Crash, 3, 1, 1), ProofSearchLimits::NONE)
         .unwrap()
         .unwrap();
     assert_eq!(views.views.len(), 48);
@@ -55,7 +53,7 @@ fn the_graph_of_three_processes_has_its_views_in_the_order_of_the_chain() {
     assert_eq!(columns, [5, 4, 3, 2, 1, 0]);
     assert!(view_graph_svg(&views, "").contains(">p1 -00<"));
     assert_eq!(
-        drawable_graph(question(RoundModel::Crash, 4, 2, 2), ProofSearchLimits::NONE),
+        drawable_graph(Question::new(RoundModel::Crash, 4, 2, 2), ProofSearchLimits::NONE),
         Ok(None)
     );
 }
