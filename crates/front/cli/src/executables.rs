@@ -31,7 +31,6 @@ pub const TEST: Executable = Executable {
     folder: "crates/judge/quorate-test",
     commands: &[
         ("judge", "Check the histories of a real system"),
-        ("trace", "Check the log of an implementation of Raft against its rules"),
         ("drive", "Run Maelstrom nodes on a faulty network and check their history"),
     ],
 };

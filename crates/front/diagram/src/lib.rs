@@ -15,8 +15,7 @@
 //! - [`itf`]: a sequence of states in the trace format of Apalache and Quint.
 //!
 //! [`plot`] draws distributions over many runs, [`intervals_svg`] the operations of a client
-//! history, [`cycle_svg`] a dependency cycle of transactions, and [`log_excerpt_svg`] an excerpt of
-//! an event log.
+//! history, and [`cycle_svg`] a dependency cycle of transactions.
 //!
 //! A synchronous run is drawn round by round. A timed run, whose header has timing information, is
 //! drawn against a time axis, with each message from its send time to its arrival time.
@@ -46,7 +45,6 @@ mod describe;
 mod formats;
 mod html;
 mod intervals;
-mod log_excerpt;
 pub mod plot;
 mod svg;
 pub mod svg_writer;
@@ -63,7 +61,6 @@ pub use causal_summary::causal_summary;
 pub use dependency_cycle::{CycleTransaction, DependencyArrow, cycle_svg};
 pub use html::{CAUSES_JS, COLOURS_CSS, MARKS_JS, fill_template, html};
 pub use intervals::{OperationInterval, intervals_svg};
-pub use log_excerpt::{LogExcerptEvent, MessagePeer, log_excerpt_svg};
 pub use svg::svg;
 pub use text::{table, text};
 

@@ -1,10 +1,9 @@
-//! The program `quorate-test`, which checks third-party systems: their histories, Raft logs and
+//! The program `quorate-test`, which checks third-party systems: their histories and
 //! Maelstrom nodes. It is a library so that the Python package can contain it.
 
 #[cfg(unix)]
 mod drive;
 mod judge;
-mod raft_log;
 
 use std::process::ExitCode;
 
@@ -13,7 +12,7 @@ use quorate_cli::command_error::CommandError;
 use quorate_cli::executables::{TEST, arguments};
 use quorate_cli::help::{CommandExamples, DocsCommand, with_examples};
 
-/// Test your own distributed system: its histories, its Raft log, or its Maelstrom nodes
+/// Test your own distributed system: its histories or its Maelstrom nodes
 #[derive(Parser, Debug)]
 #[command(name = "quorate-test", version, max_term_width = 100)]
 struct Cli {
@@ -27,12 +26,6 @@ enum Command {
     ///
     /// A history is checked against a consistency model, by default linearizability.
     Judge(judge::args::JudgeArgs),
-    /// Check the log of an implementation of Raft against its rules
-    ///
-    /// The log is read in one pass, and may still be growing. It holds the trace events that
-    /// etcd-io/raft or CCF write, or those that docs/implementers.md specifies for any
-    /// implementation.
-    Trace(raft_log::args::RaftTraceCheckArgs),
     /// Run Maelstrom nodes on a faulty network and check their history
     ///
     /// A node is a program that reads and writes one JSON message per line. Messages are delivered
@@ -52,13 +45,6 @@ const EXAMPLES: &[CommandExamples] = &[
         [
             ("Is a history linearizable?", "$0 judge history.edn --model register"),
             ("Are transactions serializable?", "$0 judge history.edn --consistency serializable"),
-        ],
-    ),
-    (
-        "trace",
-        [
-            ("Is this log a run of Raft?", "$0 trace raft.ndjson.gz"),
-            ("While the program runs", "./my-raft | $0 trace"),
         ],
     ),
     (
@@ -132,7 +118,6 @@ pub fn main() -> ExitCode {
         let cli = Cli::from_arg_matches(&program().get_matches_from(arguments()));
         match &cli.unwrap_or_else(|error| error.exit()).command {
             Command::Judge(args) => judge::command(args),
-            Command::Trace(args) => raft_log::trace(args),
             #[cfg(unix)]
             Command::Drive(args) => drive::drive(args),
             #[cfg(unix)]

@@ -40,7 +40,6 @@ fn a_missing_sibling_is_named_with_the_command_that_installs_it() {
         ("judge history.edn", test),
         ("judge history.edn --certificate proof.json", test),
         ("judge --help", test),
-        ("trace", test),
         ("help drive", test),
         ("replay run.json", test),
         ("up raft", store),

@@ -5,7 +5,6 @@ mod judge_command;
 #[allow(dead_code)]
 #[path = "../../../../quorate/tests/suite/program.rs"]
 mod program;
-mod trace_command;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-test");
 
