@@ -159,12 +159,12 @@ pub(crate) fn generate_case(random: &mut Rng) -> GeneratedHistoryCase {
         names = &names[..3];
     }
     let model = ObjectSequentialSpec { object, add_returns_bool: random.bool(), initial_value: 0 };
-    let consistency = match random.u32(..4) {
-        0 => OperationConsistency::Sequential,
-        1 | 2 if object == ObjectType::Register => OperationConsistency::Causal,
-        _ => OperationConsistency::Linearizable,
-    };
-    let mut all = run(random, model, names, consistency);
+    let is_register = matches!(object, ObjectType::Register | ObjectType::Kv);
+    let mut consistency = OperationConsistency::Linearizable;
+    if is_register && random.bool() {
+        (consistency, names) = (OperationConsistency::Sequential, &names[..2]);
+    }
+    let mut all = run(random, model, names);
     let completed: Vec<usize> = (0..all.len())
         .filter(|at| all[*at].timing.outcome == OperationOutcome::Completed)
         .collect();
@@ -207,13 +207,11 @@ pub(crate) fn generate_case(random: &mut Rng) -> GeneratedHistoryCase {
         one.precedes(other)
             && (consistency == OperationConsistency::Linearizable || one.process == other.process)
     };
-    let is_unknown = matches!(object, ObjectType::Register | ObjectType::Cas)
-        && consistency != OperationConsistency::Causal
-        && random.u32(..4) == 0;
+    let is_unknown =
+        matches!(object, ObjectType::Register | ObjectType::Cas) && random.u32(..4) == 0;
     // No generated value exceeds 9, so 10 represents all other initial values.
-    let holds = (0..=if is_unknown { 10 } else { 0 }).any(|initial_value| match consistency {
-        OperationConsistency::Causal => is_causal(model, &all, &precedes),
-        _ => has_legal_order(ObjectSequentialSpec { initial_value, ..model }, &all, &precedes),
+    let holds = (0..=if is_unknown { 10 } else { 0 }).any(|initial_value| {
+        has_legal_order(ObjectSequentialSpec { initial_value, ..model }, &all, &precedes)
     });
     let initial = match object {
         _ if is_unknown => InitialValue::Unknown,
@@ -226,15 +224,10 @@ pub(crate) fn generate_case(random: &mut Rng) -> GeneratedHistoryCase {
 
 /// Runs clients against a simulated store. A faulty store sometimes executes an operation on a
 /// stale state, and then keeps or discards the new state.
-fn run(
-    random: &mut Rng,
-    model: ObjectSequentialSpec,
-    names: &[&'static str],
-    consistency: OperationConsistency,
-) -> Vec<Operation> {
+fn run(random: &mut Rng, model: ObjectSequentialSpec, names: &[&'static str]) -> Vec<Operation> {
     let (clients, percent, is_faulty) =
         (random.usize(1..=4), [0, 15][random.usize(..2)], random.bool());
-    let is_unique = consistency == OperationConsistency::Causal || random.bool();
+    let is_unique = random.bool();
     let mut processes: Vec<usize> = (0..clients).collect();
     let (mut all, mut states): (Vec<Operation>, _) = (Vec::new(), vec![ObjectState::default()]);
     for (position, turn) in interleaving(random.u64(..), clients, random.usize(2..=9)).enumerate() {
@@ -331,33 +324,4 @@ fn same_result(model: ObjectSequentialSpec, one: &str, other: &str) -> bool {
         bytes
     };
     one == other || model.object == ObjectType::Set && sorted(one) == sorted(other)
-}
-
-/// Decides causal memory (Ahamad et al., 1995) for unique values: for each process, some order of
-/// all operations must respect causality and make the reads of that process legal.
-fn is_causal(
-    model: ObjectSequentialSpec,
-    all: &[Operation],
-    in_session: &dyn Fn(usize, usize) -> bool,
-) -> bool {
-    let is_read =
-        |one: &Operation| one.name == "read" && one.timing.outcome == OperationOutcome::Completed;
-    let reads_from = |write: usize, read: usize| {
-        all[write].name == "write"
-            && is_read(&all[read])
-            && all[read].result == all[write].value.to_string()
-    };
-    let causes = |one: usize, other: usize| in_session(one, other) || reads_from(one, other);
-    all.iter().filter(|one| is_read(one)).all(|reader| {
-        let mut view = all.to_vec();
-        // The reads of other processes stay in the view with any result, to carry causality. They
-        // precede whatever they cause, so they take effect whenever it does.
-        for one in view
-            .iter_mut()
-            .filter(|one| is_read(one) && one.timing.process != reader.timing.process)
-        {
-            one.timing.outcome = OperationOutcome::Indeterminate { takes_effect: true };
-        }
-        has_legal_order(model, &view, &causes)
-    })
 }

@@ -1,15 +1,52 @@
 //! Combines the consistency models of single operations and the isolation levels of transactions in
 //! one type.
 
-use crate::consistency::OperationConsistency;
 use crate::object_type::ObjectType;
 use crate::transactions::{IsolationLevel, Precedence};
+
+/// A consistency model for single operations. Each variant implies the next.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub enum OperationConsistency {
+    /// Linearizability: some legal total order of all operations respects real-time precedence, so
+    /// an operation that completed before another was invoked comes first (Herlihy and Wing, TOPLAS
+    /// 1990).
+    #[default]
+    Linearizable,
+    /// Sequential consistency: some legal total order of all operations respects the program order
+    /// of each process (Lamport, IEEE Transactions on Computers 1979).
+    Sequential,
+}
+
+impl OperationConsistency {
+    /// All consistency models for single operations, the strongest first.
+    pub const ALL: [Self; 2] = [Self::Linearizable, Self::Sequential];
+
+    /// Returns the name of the consistency model on the command line.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Linearizable => "linearizable",
+            Self::Sequential => "sequential",
+        }
+    }
+
+    /// Returns a one-sentence definition of the consistency model, without a final full stop.
+    #[must_use]
+    pub fn description(self) -> &'static str {
+        match self {
+            Self::Linearizable => "One total order of all operations that respects real time",
+            Self::Sequential => {
+                "One total order of all reads and writes that respects program order"
+            }
+        }
+    }
+}
 
 /// The consistency model or isolation level that a history is checked against.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ConsistencyModel {
-    /// A consistency model for single operations. Applied to transactions, the three mean strict
-    /// serializability, strong session serializability and causal consistency.
+    /// A consistency model for single operations. Applied to transactions, the two mean strict
+    /// serializability and strong session serializability.
     Operations(OperationConsistency),
     /// An isolation level for transactions.
     Transactions(IsolationLevel),
@@ -23,19 +60,13 @@ impl Default for ConsistencyModel {
 
 impl ConsistencyModel {
     /// All consistency models for single operations, then all isolation levels, the strongest of
-    /// each kind first. `causal` belongs to both kinds and appears once.
+    /// each kind first.
     pub const ALL: [Self; 15] = {
         let mut all = [Self::Operations(OperationConsistency::Linearizable); 15];
-        (all[1], all[2]) = (
-            Self::Operations(OperationConsistency::Sequential),
-            Self::Operations(OperationConsistency::Causal),
-        );
-        let (mut at, mut next) = (0, 3);
+        all[1] = Self::Operations(OperationConsistency::Sequential);
+        let mut at = 0;
         while at < IsolationLevel::ALL.len() {
-            if !matches!(IsolationLevel::ALL[at], IsolationLevel::CAUSAL) {
-                all[next] = Self::Transactions(IsolationLevel::ALL[at]);
-                next += 1;
-            }
+            all[at + 2] = Self::Transactions(IsolationLevel::ALL[at]);
             at += 1;
         }
         all
@@ -86,7 +117,6 @@ impl ConsistencyModel {
             Self::Operations(OperationConsistency::Sequential) => {
                 IsolationLevel::SESSION_SERIALIZABLE
             }
-            Self::Operations(OperationConsistency::Causal) => IsolationLevel::CAUSAL,
             Self::Transactions(level) => level,
         }
     }

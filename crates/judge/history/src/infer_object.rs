@@ -228,7 +228,7 @@ impl History {
     /// Converts the names and values of all operations to the canonical form for the object type.
     pub(crate) fn normalise(&mut self) -> Result<(), HistoryError> {
         let object = self.object;
-        if matches!(object, ObjectType::Registers | ObjectType::Lists | ObjectType::Etcd) {
+        if matches!(object, ObjectType::Registers | ObjectType::Lists) {
             return Ok(());
         }
         if workloads::has_keys(object) {

@@ -1,12 +1,11 @@
 //! Checks histories of concurrent operations for linearizability (Herlihy and Wing, TOPLAS 1990),
-//! weaker consistency models and transactional isolation.
+//! sequential consistency and transactional isolation.
 //!
 //! A history is parsed from text and checked key by key ([`check_linearizability`]). If all written
 //! values are unique, the zone algorithm of Gibbons and Korach decides in O(n log n) time.
 //! Otherwise a search, which can be bounded in time and memory, looks for a linearization. If there
 //! is none, the violation is shrunk to a minimal set of operations, which [`draw_timeline`]
-//! renders. Sequential and causal consistency are checked for all keys together
-//! ([`check_consistency`]).
+//! renders. Sequential consistency of registers is checked as transactions of one step.
 //!
 //! [`transactions`] checks multi-key transactions for serializability and weaker isolation levels.
 //! [`workloads`] checks workloads that have invariants. [`HistoryQuery`] selects the checker that
@@ -27,7 +26,6 @@
 #![forbid(unsafe_code)]
 
 mod abbreviate;
-mod consistency;
 mod consistency_model;
 mod event;
 mod history;
@@ -40,6 +38,7 @@ mod object_type;
 mod parse;
 mod query;
 mod search;
+mod sequential;
 mod subhistory;
 mod timeline;
 mod token_lists;
@@ -52,17 +51,16 @@ mod violation_explanation;
 pub mod workloads;
 
 pub use abbreviate::abbreviate;
-pub use consistency::{ExplainedCheckResult, OperationConsistency, check_consistency};
-pub use consistency_model::ConsistencyModel;
+pub use consistency_model::{ConsistencyModel, OperationConsistency};
 pub use event::{EventType, HistoryError, HistoryEvent, OperationName, ParsedEvents};
 pub use history::{History, Operation, OperationCall, REFUSED_CAS};
 pub use linearizability::{
-    ConsistencyCheckResult, Verdict, ViolationWitness, WitnessMinimality, WitnessOrder, check_from,
+    ConsistencyCheckResult, Verdict, ViolationWitness, WitnessMinimality, WitnessOrder,
     check_linearizability, check_with_model,
 };
 pub use model::Model;
 pub use object_type::{InitialValue, ObjectType};
-pub use parse::{HistoryFormat, StreamParseError, estimate_memory, etcd_operations, parse_events};
+pub use parse::{HistoryFormat, StreamParseError, estimate_memory, parse_events};
 pub use query::{HistoryQuery, HistoryQueryResult, InconclusiveReason};
 pub use search::{
     Limits, LinearizationFailurePoint, LinearizationOutcome, RealTimeInterval,

@@ -15,7 +15,7 @@ macro_rules! objects {
 
         impl ObjectType {
             /// All object types. If several fit a history equally well, the first is chosen.
-            pub const ALL: [Self; 27] = [$(Self::$object),*];
+            pub const ALL: [Self; 26] = [$(Self::$object),*];
 
             /// Returns the name of the object type, as given to `--model`.
             #[must_use]
@@ -71,8 +71,6 @@ objects! {
     Counter = "counter", "A counter: add, increment, decrement, read; initially 0";
     /// A counter whose additions return the previous value.
     FetchAndAdd = "fetch-and-add", "A counter whose additions return the previous value";
-    /// The store of etcd: keys with revisions, transactions, leases.
-    Etcd = "etcd", "The store of etcd, with revisions";
     /// A broadcast workload: every message must eventually reach every node.
     Broadcast = "broadcast", "Messages that eventually reach all nodes: broadcast, read";
     /// A set that only grows, and is eventually consistent.
@@ -158,7 +156,6 @@ impl ObjectType {
             Self::Stack => &[("push", &[]), ("pop", &[])],
             Self::Set => &[ADD, REMOVE, CONTAINS, READ],
             Self::Counter | Self::FetchAndAdd => &[ADD, INCREMENT, DECREMENT, READ],
-            Self::Etcd => &[("etcd", &[])],
             Self::Broadcast => &[("broadcast", &[]), ("read", &["finalread"])],
             Self::GSet | Self::PnCounter => &[("add", &[]), ("read", &["finalread"])],
             Self::Bank | Self::OverdraftBank => &[("transfer", &[]), ("read", &["finalread"])],

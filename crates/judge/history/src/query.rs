@@ -2,16 +2,16 @@
 //! history is vacuous or if a violation could stem from a wrongly guessed object type or initial
 //! value.
 
-use crate::consistency::{OperationConsistency, check_consistency};
-use crate::consistency_model::ConsistencyModel;
+use crate::consistency_model::{ConsistencyModel, OperationConsistency};
 use crate::event::HistoryError;
 use crate::history::{History, Operation};
 use crate::linearizability::{
-    ConsistencyCheckResult, Verdict, ViolationWitness, WitnessMinimality, check_with_initial_values,
+    ConsistencyCheckResult, Verdict, ViolationWitness, WitnessMinimality,
+    check_with_initial_values, operations_by_key,
 };
-use crate::models::EtcdSubhistory;
 use crate::object_type::{InitialValue, ObjectType};
-use crate::search::{Limits, StopReason};
+use crate::search::Limits;
+use crate::sequential;
 use crate::transactions::{self, Anomaly, IsolationCertificate, Transaction, Transactions};
 use crate::vacuity_and_coverage::{
     NO_READS, OperationCounts, inferred_initial_values, reads_failed_write, unchecked_aspects,
@@ -43,7 +43,7 @@ pub struct HistoryQueryResult {
     pub inconclusive: Option<InconclusiveReason>,
     /// Warnings for the user, such as that the history has little concurrency.
     pub notes: Vec<String>,
-    /// The explanation of a violation of a weaker consistency model or of a workload's invariant.
+    /// The explanation of a violation of a workload's invariant.
     pub reason: Option<String>,
     /// The anomaly that violates the isolation level, and the transactions involved.
     pub anomaly: Option<(Anomaly, Vec<Transaction>)>,
@@ -130,7 +130,7 @@ impl HistoryQuery {
                 result.check_result =
                     check_with_initial_values(history, |_| self.initial.clone(), self.limits)
             }
-            weaker => self.check_weaker_model(history, weaker, &mut result),
+            OperationConsistency::Sequential => result = self.check_sequential(history)?,
         }
         if result.is_violated() && !self.is_object_given {
             result.inconclusive = self.try_other_object(history);
@@ -241,18 +241,6 @@ impl HistoryQuery {
             {
                 ObjectType::FetchAndAdd
             }
-            ObjectType::Etcd
-                if EtcdSubhistory::new(
-                    &history.operations.iter().enumerate().collect::<Vec<_>>(),
-                )
-                .lacks_writers() =>
-            {
-                return undecided(
-                    "the responses have more revisions than these requests can have created, so \
-                     other clients wrote too: give the folder with the files of all clients, or \
-                     add --model etcd if these are all",
-                );
-            }
             ObjectType::Queue | ObjectType::Stack
                 if calls().any(|call| call.output.as_ref().is_some_and(is_collection))
                     && !calls().any(|call| is_collection(&call.input)) =>
@@ -288,30 +276,22 @@ impl HistoryQuery {
             .then_some(InconclusiveReason::Object(other))
     }
 
-    fn check_weaker_model(
-        &self,
-        history: &History,
-        weaker: OperationConsistency,
-        result: &mut HistoryQueryResult,
-    ) {
-        let check =
-            |initial: &InitialValue| check_consistency(history, weaker, initial, self.limits);
-        let mut found = check(&self.initial);
-        if matches!(found.result.verdict, Verdict::Violated(_))
-            && self.initial == InitialValue::Default
-            && let Some(first) = InferredInitialValue::of(history)
-        {
-            let other = check(&first.initial());
-            match other.result.verdict {
-                Verdict::Holds => result.inconclusive = Some(first.into_reason()),
-                Verdict::Violated(_) => found = other,
-                Verdict::Inconclusive(_) => {}
+    fn check_sequential(&self, history: &History) -> Result<HistoryQueryResult, HistoryError> {
+        let all = sequential::transactions(history)?;
+        let mut query = self.clone();
+        if let InitialValue::Value(value) = &self.initial {
+            query.initial =
+                InitialValue::Value(sequential::canonical(history.object, value).clone());
+        }
+        let mut result = query.check_transactions(&all)?;
+        result.check_result.keys = operations_by_key(history).len();
+        if let Some(certificate) = result.certificate.take() {
+            match sequential::witness_order(history, &self.initial, &all, &certificate.order) {
+                Ok(order) => result.check_result.orders.push(order),
+                Err(why) => result.check_result = result.check_result.reject(why),
             }
         }
-        if found.result.verdict == Verdict::Inconclusive(StopReason::NoAlgorithm) {
-            result.inconclusive = found.reason.take().map(InconclusiveReason::Undecided);
-        }
-        (result.check_result, result.reason) = (found.result, found.reason);
+        Ok(result)
     }
 
     /// Checks transactions against the isolation level of the query.

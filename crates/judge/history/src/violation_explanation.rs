@@ -169,8 +169,14 @@ impl ViolationExplainer<'_> {
             let what = what.filter(|_| before(put, one) && stays(put, one))?;
             Some(format!("line {} (process {}): {what}", one.line, one.process))
         };
-        let mut puts = shown().filter(|put| is(put, "add") || is(put, "enqueue"));
-        puts.find_map(|put| shown().find_map(|one| explain(put, one)))
+        let is_put = |put: &&Operation| is(put, "add") || is(put, "enqueue");
+        let inside =
+            shown().filter(is_put).find_map(|put| shown().find_map(|one| explain(put, one)));
+        inside.or_else(|| {
+            // A witness that could not be shrunk may lack the element.
+            let failure = all.get(self.witness.first_failure?)?;
+            all.iter().filter(is_put).find_map(|put| explain(put, failure))
+        })
     }
 
     /// Names up to three states that the object could have been in when the failing operation
@@ -196,7 +202,7 @@ impl ViolationExplainer<'_> {
             ObjectType::Set => ("the set", "hold"),
             ObjectType::Counter | ObjectType::FetchAndAdd => ("the counter", "be"),
             ObjectType::Log => ("the list", "hold"),
-            ObjectType::Kv | ObjectType::Etcd => ("the store", "hold"),
+            ObjectType::Kv => ("the store", "hold"),
             _ => ("the register", "hold"),
         };
         let but = if only.is_empty() { " or others then, but not that" } else { " then" };

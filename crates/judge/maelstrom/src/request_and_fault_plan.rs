@@ -18,7 +18,7 @@ use crate::workload::Workload;
 pub struct PlanGenerationOptions {
     /// The Maelstrom workload that the simulated clients run.
     pub workload: Workload,
-    /// The consistency model that a key-value or transactional workload must satisfy.
+    /// The consistency model that a transactional workload must satisfy.
     pub consistency: ConsistencyModel,
     /// The virtual time over which requests and faults are spread; `None` for 2 ms per request.
     pub time: Option<Duration>,
@@ -233,7 +233,9 @@ impl RequestAndFaultPlan {
             && self.outages.iter().all(is_outage);
         let consistency =
             ConsistencyModel::ALL.into_iter().find(|one| fits && one.as_str() == self.consistency);
-        consistency.ok_or_else(|| "the run has an impossible node, time or consistency".into())
+        let consistency =
+            consistency.ok_or("the run has an impossible node, time or consistency")?;
+        self.workload.admits(consistency).map(|()| consistency)
     }
 
     /// Returns the number of partitions, outages and explicitly listed message faults.

@@ -70,6 +70,23 @@ impl Workload {
         ("txn-rw-register", Self::TxnRwRegister),
     ];
 
+    /// Checks that the histories of the workload can be judged by `model`.
+    ///
+    /// # Errors
+    /// If the workload has no transactions, and `model` is not the default.
+    pub fn admits(self, model: ConsistencyModel) -> Result<(), String> {
+        let usual = ConsistencyModel::default();
+        if self.object().has_transactions() || model == usual {
+            return Ok(());
+        }
+        Err(format!(
+            "this workload is checked for {}, not {}: leave out --consistency, or take \
+             txn-rw-register or txn-list-append",
+            usual.name(self.object()),
+            model.as_str()
+        ))
+    }
+
     /// Returns the data type against which the workload's history is checked.
     fn object(self) -> ObjectType {
         match self {
@@ -289,7 +306,7 @@ fn check_consistency(
     // The message names the first reply that cannot be explained, so the diagram includes it too.
     let shown: BTreeSet<&usize> = witness.operations.iter().chain(&witness.first_failure).collect();
     let shown: Vec<_> = shown.into_iter().filter_map(|at| history.operations.get(*at)).collect();
-    let mut message = answer.reason.clone().unwrap_or_else(|| witness.reason(&history));
+    let mut message = witness.reason(&history);
     // That advice is for authors of histories. Here the node itself reported the failure.
     if let Some(advice) = message.find("is marked as failed") {
         message.replace_range(advice.., "was answered with an error that says it had no effect");

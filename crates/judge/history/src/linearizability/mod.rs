@@ -13,8 +13,8 @@ use crate::event::{HistoryError, ParsedEvents};
 use crate::history::{History, Operation, pair_events};
 use crate::model::Model;
 use crate::models::{
-    ContainerModel, ContainerSubhistory, CounterModel, EtcdSubhistory, LockModel, ModelSubhistory,
-    RemovalOrder, SemaphoreModel, VersionedRegisterModel,
+    ContainerModel, ContainerSubhistory, CounterModel, LockModel, ModelSubhistory, RemovalOrder,
+    SemaphoreModel, VersionedRegisterModel,
 };
 use crate::object_type::{InitialValue, ObjectType};
 use crate::search::{Limits, LinearizationOutcome, StopReason, search};
@@ -83,9 +83,6 @@ impl ConsistencyCheckResult {
 pub struct WitnessOrder {
     /// The key whose operations this order covers, if it covers only one of several keys.
     pub key: Option<Value>,
-    /// The process whose causal view this order of operations is, if it is one. Only the results of
-    /// that process are then legal in it.
-    pub process: Option<Value>,
     /// The history indices of the operations, in the order in which they take effect. An
     /// indeterminate operation is included if it took effect.
     pub operations: Vec<usize>,
@@ -98,17 +95,7 @@ pub struct WitnessOrder {
 /// the remaining time, so that every key is examined.
 #[must_use]
 pub fn check_linearizability(history: &History, limits: Limits) -> ConsistencyCheckResult {
-    check_from(history, &InitialValue::Default, limits)
-}
-
-/// Checks whether a history is linearizable, given the initial value of its object.
-#[must_use]
-pub fn check_from(
-    history: &History,
-    initial: &InitialValue,
-    limits: Limits,
-) -> ConsistencyCheckResult {
-    check_with_initial_values(history, |_| initial.clone(), limits)
+    check_with_initial_values(history, |_| InitialValue::Default, limits)
 }
 
 /// Checks whether a history is linearizable, given the initial value of each key.
@@ -130,14 +117,10 @@ pub(crate) fn check_with_initial_values(
         match key.check(&*subhistory) {
             KeyLinearizabilityOutcome::Holds(order) => {
                 verify::verify_linearization(history, &initial, &indices, &order)?;
-                if history.object == ObjectType::Etcd {
-                    replay(&*subhistory, &order)?;
-                }
                 Ok(KeyLinearizabilityOutcome::Holds(order))
             }
             KeyLinearizabilityOutcome::Violated(mut witness) => {
-                witness.is_verified =
-                    verify_violation(history, &initial, (&indices, &witness), false)?;
+                witness.is_verified = verify_violation(history, &initial, (&indices, &witness))?;
                 Ok(KeyLinearizabilityOutcome::Violated(witness))
             }
             stopped => Ok(stopped),
@@ -152,11 +135,10 @@ const MAX_BRUTE_FORCE_OPERATIONS: usize = 16;
 /// Confirms a violation by brute force over all orders of the witness, or else of all the
 /// operations `indices`. Returns false if the verifier cannot decide, as when there are too many
 /// operations, and an error if a legal order exists.
-pub(crate) fn verify_violation(
+fn verify_violation(
     history: &History,
     initial: &InitialValue,
     (indices, witness): (&[usize], &ViolationWitness),
-    by_process: bool,
 ) -> Result<bool, String> {
     let has_order = || Err("the reported violation has a legal order".into());
     if matches!(witness.minimality, WitnessMinimality::Minimal | WitnessMinimality::Sufficient) {
@@ -165,19 +147,14 @@ pub(crate) fn verify_violation(
             .copied()
             .filter(|at| witness.operations.binary_search(at).is_err())
             .collect();
-        match verify::has_no_legal_order(
-            history,
-            initial,
-            (&witness.operations, &others),
-            by_process,
-        ) {
+        match verify::has_no_legal_order(history, initial, (&witness.operations, &others)) {
             Some(true) => return Ok(true),
             Some(false) if witness.minimality == WitnessMinimality::Minimal => return has_order(),
             _ => {}
         }
     }
     match (indices.len() <= MAX_BRUTE_FORCE_OPERATIONS)
-        .then(|| verify::has_no_legal_order(history, initial, (indices, &[]), by_process))
+        .then(|| verify::has_no_legal_order(history, initial, (indices, &[])))
         .flatten()
     {
         Some(false) => has_order(),
@@ -267,11 +244,9 @@ fn check_each_key<'h>(
                 matches!(outcome, KeyLinearizabilityOutcome::Stopped(StopReason::Configurations));
             result.searched_keys += usize::from(one.used_search && !is_budget_spent);
             match outcome {
-                KeyLinearizabilityOutcome::Holds(operations) => result.orders.push(WitnessOrder {
-                    key: key.cloned(),
-                    process: None,
-                    operations,
-                }),
+                KeyLinearizabilityOutcome::Holds(operations) => {
+                    result.orders.push(WitnessOrder { key: key.cloned(), operations })
+                }
                 KeyLinearizabilityOutcome::Stopped(_)
                     if is_budget_spent && budget < limits.configurations =>
                 {
@@ -321,7 +296,7 @@ fn by_key(operations: &[Operation]) -> Vec<KeyOperations<'_>> {
 }
 
 /// Prepares the operations on one key for a search, with the model of the object type.
-pub(crate) fn subhistory_of<'h>(
+fn subhistory_of<'h>(
     object: ObjectType,
     operations: &[(usize, &'h Operation)],
     initial: &InitialValue,
@@ -353,7 +328,6 @@ pub(crate) fn subhistory_of<'h>(
             start: initial.known().map(|_| number(0)),
             returns_previous: object == ObjectType::FetchAndAdd,
         }),
-        ObjectType::Etcd => Box::new(EtcdSubhistory::new(operations)),
         _ => Box::new(TokenListSubhistory::new(object, operations, initial)),
     }
 }

@@ -20,7 +20,7 @@ pub struct ViolationWitness {
     /// display. Empty unless a search for a linearization found them.
     pub states: Vec<String>,
     /// Whether the verifier has tried every order and found none legal, either of these operations
-    /// or of all on their key or in their connected component.
+    /// or of all on their key.
     pub is_verified: bool,
 }
 

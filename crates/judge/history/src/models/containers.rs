@@ -7,7 +7,8 @@ use rustc_hash::FxBuildHasher;
 use crate::abbreviate::format_values;
 use crate::history::Operation;
 use crate::model::Model;
-use crate::models::{ModelSubhistory, grow_only_set, value_lifetimes};
+use crate::models::ModelSubhistory;
+use crate::models::stack_lifetimes::{self, FastPathVerdict, StackAction};
 use crate::search::{Limits, LinearizationOutcome, RealTimeInterval, search};
 use crate::subhistory::{
     FastLinearizabilityResult, KeySubhistory, LinearizationProblem, merge_linearizations,
@@ -248,75 +249,25 @@ impl<'m> ContainerSubhistory<'m> {
         self.part.model.numbers.get(value).copied()
     }
 
-    /// Checks a queue, bag or stack for linearizability without a search, by comparing the
+    /// Checks a stack for linearizability without a search, by comparing the
     /// intervals during which its values are present.
-    fn check_lifetimes(
-        &self,
-        next: value_lifetimes::RemovalDiscipline,
-    ) -> value_lifetimes::FastPathVerdict {
+    fn check_lifetimes(&self) -> FastPathVerdict {
         let act = |(_, one): &(usize, &Operation)| {
             let act = match action_of(one) {
-                ContainerAction::Put(value) => {
-                    value_lifetimes::ContainerAction::Put(self.number(value)?)
-                }
-                ContainerAction::Take(None) => value_lifetimes::ContainerAction::IndeterminateTake,
-                ContainerAction::Take(Some(Value::Nil)) => value_lifetimes::ContainerAction::Empty,
-                ContainerAction::Take(Some(value)) => {
-                    value_lifetimes::ContainerAction::Take(self.number(value)?)
-                }
+                ContainerAction::Put(value) => StackAction::Put(self.number(value)?),
+                ContainerAction::Take(None) => StackAction::IndeterminateTake,
+                ContainerAction::Take(Some(Value::Nil)) => StackAction::Empty,
+                ContainerAction::Take(Some(value)) => StackAction::Take(self.number(value)?),
                 _ => return None,
             };
             Some((act, one.interval()))
         };
-        value_lifetimes::check(next, &self.all.iter().map(act).collect::<Option<Vec<_>>>()?)
-    }
-
-    /// Checks a grow-only set without a search. Returns `None` if the history has operations other
-    /// than additions and whole reads, or if the boolean results of its additions depend on their
-    /// order.
-    fn check_grow_only(&self) -> value_lifetimes::FastPathVerdict {
-        let (mut indices, mut acts) = (Vec::new(), Vec::new());
-        // For each element, whether an addition reported it as new.
-        let mut added: HashMap<&Value, bool, FxBuildHasher> = HashMap::default();
-        for (at, (_, one)) in (0..).zip(&self.all) {
-            let act = match action_of(one) {
-                ContainerAction::Put(_) if one.call.output == Some(Value::Bool(false)) => {
-                    return None;
-                }
-                ContainerAction::Put(value) => {
-                    let is_new = one.call.output == Some(Value::Bool(true));
-                    if added.insert(value, is_new).is_some_and(|was_new| was_new || is_new) {
-                        return None;
-                    }
-                    grow_only_set::GrowOnlySetOperation::Add(self.number(value)?)
-                }
-                ContainerAction::Read if one.returned.is_none() => continue,
-                ContainerAction::Read => {
-                    let values = match one.call.output.as_ref()? {
-                        Value::List(values) | Value::Set(values) => &values[..],
-                        Value::Nil => &[],
-                        _ => return Some(Err(vec![at])),
-                    };
-                    let numbers = values.iter().map(|value| self.number(value));
-                    let mut numbers = numbers.collect::<Option<Vec<u32>>>()?;
-                    numbers.sort_unstable();
-                    if numbers.windows(2).any(|two| two[0] == two[1]) {
-                        return Some(Err(vec![at]));
-                    }
-                    grow_only_set::GrowOnlySetOperation::Read(numbers)
-                }
-                _ => return None,
-            };
-            indices.push(at);
-            acts.push((act, one.interval()));
-        }
-        let placed = |some: Vec<u32>| some.into_iter().map(|at| indices[at as usize]).collect();
-        Some(grow_only_set::check(&acts).map(placed).map_err(placed))
+        stack_lifetimes::check(&self.all.iter().map(act).collect::<Option<Vec<_>>>()?)
     }
 
     /// Checks each element of a set separately. They are independent if the set is never read as a
     /// whole.
-    fn check_per_element(&self) -> value_lifetimes::FastPathVerdict {
+    fn check_per_element(&self) -> FastPathVerdict {
         let mut by_value: HashMap<&Value, Vec<u32>, FxBuildHasher> = HashMap::default();
         for (at, (_, one)) in (0..).zip(&self.all) {
             match action_of(one) {
@@ -360,10 +311,9 @@ impl KeySubhistory for ContainerSubhistory<'_> {
     fn fast_path(&self) -> FastLinearizabilityResult {
         let found = match self.part.model.order {
             _ if !self.starts_empty => None,
-            RemovalOrder::Fifo => self.check_lifetimes(value_lifetimes::RemovalDiscipline::Oldest),
-            RemovalOrder::Lifo => self.check_lifetimes(value_lifetimes::RemovalDiscipline::Newest),
-            RemovalOrder::Any => self.check_lifetimes(value_lifetimes::RemovalDiscipline::Any),
-            RemovalOrder::ByValue => self.check_grow_only().or_else(|| self.check_per_element()),
+            RemovalOrder::Fifo | RemovalOrder::Any => None,
+            RemovalOrder::Lifo => self.check_lifetimes(),
+            RemovalOrder::ByValue => self.check_per_element(),
         };
         let many = if self.part.model.order == RemovalOrder::ByValue {
             MAX_SET_SEARCH_OPERATIONS

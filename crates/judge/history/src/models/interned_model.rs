@@ -16,7 +16,7 @@ use crate::value::Value;
 const ILLEGAL: u32 = u32::MAX;
 
 /// Interned states, with a cache so that each transition is computed only once.
-pub(crate) struct InternedStateTable<S> {
+struct InternedStateTable<S> {
     all: Vec<S>,
     numbers: HashMap<S, u32, FxBuildHasher>,
     transitions: HashMap<(u32, u32), u32, FxBuildHasher>,

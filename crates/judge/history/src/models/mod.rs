@@ -3,17 +3,14 @@
 
 mod containers;
 mod counter;
-mod etcd;
-mod grow_only_set;
 mod interned_model;
 mod interval_cover;
 mod locks;
-mod value_lifetimes;
+mod stack_lifetimes;
 mod versioned_register;
 
 pub(crate) use containers::{ContainerModel, ContainerSubhistory, RemovalOrder};
 pub(crate) use counter::CounterModel;
-pub(crate) use etcd::EtcdSubhistory;
 pub(crate) use interned_model::ModelSubhistory;
 pub(crate) use locks::{LockModel, SemaphoreModel};
 pub(crate) use versioned_register::VersionedRegisterModel;

@@ -10,7 +10,7 @@ use crate::parse::edn::EdnReader;
 use crate::parse::edn_events::{excerpt, truncation_note};
 use crate::parse::event_order::{HistoryRecordSink, UnorderedEvents};
 use crate::parse::record_fields::HistoryRecordFields;
-use crate::parse::{dbcop_and_plume, edn_events, etcd_robustness_records, jepsen_log, json};
+use crate::parse::{dbcop_and_plume, edn_events, jepsen_log, json};
 
 /// A file format for histories.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,8 +22,6 @@ pub enum HistoryFormat {
     Edn,
     /// A history file with one JSON object per event or operation.
     Json,
-    /// The file `operations.json` of a client in etcd's robustness tests.
-    EtcdOperations,
     /// dbcop's JSON: a list of sessions, each a list of transactions.
     Dbcop,
     /// The text format of Plume and PolySI: one line `r(key,value,session,transaction)` or `w(...)`
@@ -33,8 +31,7 @@ pub enum HistoryFormat {
 
 impl HistoryFormat {
     /// All supported file formats for histories.
-    pub const ALL: [Self; 6] =
-        [Self::JepsenLog, Self::Edn, Self::Json, Self::EtcdOperations, Self::Dbcop, Self::Plume];
+    pub const ALL: [Self; 5] = [Self::JepsenLog, Self::Edn, Self::Json, Self::Dbcop, Self::Plume];
 
     /// Returns the name of the format on the command line.
     #[must_use]
@@ -43,7 +40,6 @@ impl HistoryFormat {
             Self::JepsenLog => "jepsen-log",
             Self::Edn => "edn",
             Self::Json => "json",
-            Self::EtcdOperations => "etcd-operations",
             Self::Dbcop => "dbcop",
             Self::Plume => "plume",
         }
@@ -76,13 +72,18 @@ pub fn parse_events(
         return Err(error_at(1, format!("the text is empty: {HINT}")));
     }
     let found = format.unwrap_or_else(|| detect_format(&text));
+    // These look like Porcupine's operations, but mean something else.
+    if found == HistoryFormat::Json && text.contains("\"OperationsOnSuccess\":") {
+        let message = "records of etcd's robustness tests are not read: use the checker of these \
+                       tests, or record the operations get, put and cas";
+        return Err(error_at(1, message.to_string()));
+    }
     let log = match found {
         HistoryFormat::JepsenLog => jepsen_log::read(&text),
         HistoryFormat::Edn => parse_all(&text, edn_events::read_into),
         HistoryFormat::Json => parse_all(&text, json::read_into),
         HistoryFormat::Dbcop => dbcop_and_plume::dbcop(&text),
         HistoryFormat::Plume => dbcop_and_plume::plume(&text),
-        HistoryFormat::EtcdOperations => etcd_robustness_records::etcd_operations(&[("", &text)]),
     };
     let mut log = log.map_err(|mut bad| {
         shorten(&mut bad.message);
@@ -205,15 +206,8 @@ pub(super) fn detect_format(text: &str) -> HistoryFormat {
     }
     let start = after_comments(text);
     let rest = text[start..].trim_start_matches(|c: char| c.is_whitespace() || "[(".contains(c));
-    let listed = rest.len() < text[start..].len();
     let format = match (text.as_bytes().get(start), rest.as_bytes().first()) {
-        (Some(b'{' | b'['), Some(b'{')) if is_json(rest) => {
-            let first = if listed { None } else { first_object(rest) };
-            if first.is_some_and(etcd_robustness_records::is_record) {
-                return HistoryFormat::EtcdOperations;
-            }
-            HistoryFormat::Json
-        }
+        (Some(b'{' | b'['), Some(b'{')) if is_json(rest) => HistoryFormat::Json,
         (Some(b'{' | b'[' | b'(' | b'#'), Some(b'{' | b'#' | b']' | b')')) => HistoryFormat::Edn,
         _ => return HistoryFormat::JepsenLog,
     };

@@ -1,10 +1,9 @@
-//! Parses histories in the formats of Jepsen, Maelstrom, Porcupine, etcd, dbcop and Plume.
+//! Parses histories in the formats of Jepsen, Maelstrom, Porcupine, dbcop and Plume.
 
 mod aliases;
 mod dbcop_and_plume;
 mod edn;
 mod edn_events;
-mod etcd_robustness_records;
 mod event_order;
 mod format_detection;
 mod jepsen_log;
@@ -14,7 +13,6 @@ mod record_fields;
 mod streaming;
 mod timestamps;
 
-pub use self::etcd_robustness_records::etcd_operations;
 pub use self::format_detection::{HistoryFormat, estimate_memory, parse_events};
 pub use self::streaming::StreamParseError;
 pub(crate) use self::streaming::stream;

@@ -4,8 +4,7 @@ use time::{Date, Month};
 
 use crate::value::Value;
 
-/// A fixed-point timestamp, in units of 10⁻¹⁸ of the file's own time unit. The integer times of
-/// etcd's records are kept unscaled.
+/// A fixed-point timestamp, in units of 10⁻¹⁸ of the file's own time unit.
 pub(super) type Timestamp = i128;
 
 /// The number of decimal places kept in a timestamp.

@@ -21,7 +21,7 @@ use crate::search::RealTimeInterval;
 use crate::subhistory::{FastLinearizabilityResult, KeySubhistory, LinearizationProblem};
 
 use specification::{OmittedOperationEffects, TokenListSpecification};
-pub(crate) use tokens::{TokenListOperation, TokenListSubhistory, TokenRange};
+pub(crate) use tokens::{TokenListOperation, TokenListSubhistory};
 use unique_values::check_unique_values;
 
 impl KeySubhistory for TokenListSubhistory<'_> {

@@ -358,6 +358,11 @@ pub(crate) struct TransactionsBuilder {
 }
 
 impl TransactionsBuilder {
+    /// Returns a builder whose keys are registers, even if they are only read as empty lists.
+    pub(crate) fn of_registers() -> Self {
+        Self { lines: [Some(1), None], ..Self::default() }
+    }
+
     /// Starts a transaction. Subsequent reads and writes are added to it.
     pub(crate) fn begin(
         &mut self,

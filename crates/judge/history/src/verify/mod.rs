@@ -9,6 +9,5 @@ mod operation_orders;
 mod sequential_specs;
 
 pub(crate) use operation_orders::{
-    has_no_legal_order, verify_causal_view, verify_linearization, verify_precedence,
-    verify_sequential_order,
+    has_no_legal_order, verify_linearization, verify_precedence, verify_sequential_order,
 };

@@ -1,5 +1,5 @@
-//! Verifies that an order of non-transactional operations proves linearizability, sequential
-//! consistency or causal memory, in linear time, and confirms small violations by brute force.
+//! Verifies that an order of non-transactional operations proves linearizability or sequential
+//! consistency, in linear time, and confirms small violations by brute force.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -42,10 +42,10 @@ pub(crate) fn verify_precedence(
     }
 }
 
-/// Replays an order against the sequential specification. Object types of which the verifier has no
-/// specification, such as etcd, are skipped.
+/// Replays an order against the sequential specification.
 fn replay(history: &History, initial: &InitialValue, order: &[usize]) -> Result<(), String> {
-    let Some(first) = SequentialSpecState::initial(history.object, initial) else { return Ok(()) };
+    let first = SequentialSpecState::initial(history.object, initial)
+        .ok_or("the verifier has no specification of the object")?;
     let mut states: FxHashMap<Option<&Value>, SequentialSpecState<'_>> = FxHashMap::default();
     for one in order.iter().map(|at| &history.operations[*at]) {
         if !states
@@ -81,50 +81,17 @@ pub(crate) fn verify_sequential_order(
     replay(history, initial, order)
 }
 
-/// Verifies one process's view under causal memory: it must respect the causal order, and the reads
-/// of that process must be legal in it. `sources` maps each read to the write that it observed, and
-/// has no entry for a read of the initial value.
-pub(crate) fn verify_causal_view(
-    history: &History,
-    initial: &InitialValue,
-    indices: &[usize],
-    (process, order): (&Value, &[usize]),
-    sources: &FxHashMap<usize, usize>,
-) -> Result<(), String> {
-    let all = &history.operations;
-    verify_precedence(all, indices, order, true)?;
-    let (mut placed, mut latest, mut own) =
-        (FxHashSet::default(), FxHashMap::default(), Vec::new());
-    for at in order {
-        let (one, source) = (&all[*at], sources.get(at));
-        let is_own = one.process == *process;
-        if source.is_some_and(|source| !placed.contains(source))
-            || one.call.is_read() && is_own && latest.get(&one.key) != source
-        {
-            return Err(format!("the read of line {} does not follow its write", one.line));
-        }
-        if !one.call.is_read() {
-            placed.insert(*at);
-            latest.insert(&one.key, *at);
-        }
-        own.extend((is_own || !one.call.is_read()).then_some(*at));
-    }
-    replay(history, initial, &own)
-}
-
 /// The maximum number of steps of the brute-force search that confirms that a set of operations has
 /// no legal order.
 const MAX_STEPS: usize = 50_000;
 
 /// Returns whether the operations `kept` have no legal order, even if `others` may take effect at
 /// any time or never. Returns `None` if trying all orders takes too long, or if the verifier has no
-/// specification of the object type. Orders must respect real time, or only program order if
-/// `by_process`.
+/// specification of the object type. Orders must respect real time.
 pub(crate) fn has_no_legal_order(
     history: &History,
     initial: &InitialValue,
     (kept, others): (&[usize], &[usize]),
-    by_process: bool,
 ) -> Option<bool> {
     let (object, all) = (history.object, &history.operations);
     let kept: Vec<&Operation> = kept.iter().map(|at| &all[*at]).collect();
@@ -165,11 +132,8 @@ pub(crate) fn has_no_legal_order(
         if pending.is_empty() {
             return Some(false);
         }
-        let is_blocked = |one: &Operation| {
-            pending.iter().any(|other| {
-                other.returned < Some(one.invoked) && (!by_process || other.process == one.process)
-            })
-        };
+        let is_blocked =
+            |one: &Operation| pending.iter().any(|other| other.returned < Some(one.invoked));
         for (at, one) in
             operations.iter().enumerate().filter(|(at, one)| remaining[*at] > 0 && !is_blocked(one))
         {

@@ -414,11 +414,11 @@ fn explicit_format_disables_detection() {
         );
     }
     let words = HistoryFormat::ALL.map(HistoryFormat::as_str);
-    assert_eq!(words, ["jepsen-log", "edn", "json", "etcd-operations", "dbcop", "plume"]);
+    assert_eq!(words, ["jepsen-log", "edn", "json", "dbcop", "plume"]);
 }
 
 /// Returns valid histories in various formats, as seeds for fuzzing.
-fn samples() -> [String; 5] {
+fn samples() -> [String; 4] {
     let json = r#"{"client":0,"f":"write","value":[1,{"a":"\u00e9"}],"call":1,"return":2.5}"#;
     [
         "INFO [x] util - 0\t:invoke\t:cas\t[1 2]\n1:\t7 :info :read #{1 (2 [3])} :é \"\n".repeat(3),
@@ -426,7 +426,6 @@ fn samples() -> [String; 5] {
             .into(),
         format!("{{\"ops\":[{json},{json}]}}\n"),
         format!("{json}\n{json}\n"),
-        crate::etcd_records::WRITER.into(),
     ]
 }
 
@@ -434,7 +433,7 @@ fn samples() -> [String; 5] {
 fn parsers_never_panic_on_corrupted_input() {
     let mut rng = Xorshift(11);
     for round in 0..20_000 {
-        let mut characters: Vec<char> = samples()[round % 5].chars().collect();
+        let mut characters: Vec<char> = samples()[round % 4].chars().collect();
         for _ in 0..=rng.below(4) {
             let at = rng.below(characters.len() as u64) as usize;
             match rng.below(8) {
@@ -447,7 +446,7 @@ fn parsers_never_panic_on_corrupted_input() {
             }
         }
         let damaged: String = characters.into_iter().collect();
-        for format in [None, Some(HistoryFormat::ALL[round % 4])] {
+        for format in [None, Some(HistoryFormat::ALL[round % 3])] {
             if let Err(bad) = parse_events(&damaged, format) {
                 assert!(bad.line >= 1 && bad.column != Some(0), "{damaged:?}");
             }

@@ -1,9 +1,6 @@
 //! Integration tests of the history checker.
 
 mod brute_force;
-mod consistency;
-mod etcd_model;
-mod etcd_records;
 mod formats;
 mod invalid_histories;
 mod objects;
@@ -13,6 +10,7 @@ mod random_linearizability;
 mod recorded;
 mod resource_limits;
 mod search;
+mod sequential;
 mod timeline_drawing;
 mod transactions;
 mod witnesses;

@@ -4,7 +4,7 @@
 use quorate_history::transactions::{self, IsolationLevel, Transactions};
 use quorate_history::{
     History, InitialValue, Limits, ObjectType, Operation, OperationCall, Value, Verdict,
-    check_from, check_linearizability,
+    check_linearizability,
 };
 
 use crate::random_linearizability::Xorshift;
@@ -291,60 +291,13 @@ fn built_in_models_match_brute_force() {
     }
 }
 
-#[test]
-fn container_fast_paths_agree_with_the_search() {
-    for object in [ObjectType::Queue, ObjectType::Bag, ObjectType::Stack, ObjectType::Set] {
-        for seed in 1..=SEEDS {
-            let history = random_history(seed, object, 16);
-            let holds = check_linearizability(&history, Limits::NONE).verdict == Verdict::Holds;
-            // An initial element, removed at once, disables the fast paths and forces the search.
-            let (put, first) =
-                (Value::Int(-1), InitialValue::Value(Value::List(vec![Value::Int(-1)])));
-            let call = match object {
-                ObjectType::Set => OperationCall {
-                    output: Some(Value::Bool(true)),
-                    ..OperationCall::new("remove", put)
-                },
-                ObjectType::Stack => {
-                    OperationCall { output: Some(put), ..OperationCall::new("pop", Value::Nil) }
-                }
-                _ => {
-                    OperationCall { output: Some(put), ..OperationCall::new("dequeue", Value::Nil) }
-                }
-            };
-            let take = Operation {
-                process: Value::Nil,
-                key: None,
-                call,
-                invoked: 0,
-                returned: Some(1),
-                line: 0,
-            };
-            let later = |one: &Operation| Operation {
-                invoked: one.invoked + 2,
-                returned: one.returned.map(|at| at + 2),
-                ..one.clone()
-            };
-            let operations =
-                [take].into_iter().chain(history.operations.iter().map(later)).collect();
-            let searched =
-                check_from(&History { operations, ..history.clone() }, &first, Limits::NONE);
-            assert_eq!(searched.defect, None);
-            let found = searched.verdict == Verdict::Holds;
-            assert_eq!(holds, found, "{object:?} {seed}: {:#?}", history.operations);
-        }
-    }
-}
-
-/// Builds a queue or stack history that inserts 50,000 values in ascending order and then removes
+/// Builds a stack history that inserts 50,000 values in ascending order and then removes
 /// those in `out`.
-fn long_history(object: ObjectType, out: impl Iterator<Item = u64>) -> History {
-    let [put, take] =
-        if object == ObjectType::Stack { ["push", "pop"] } else { ["enqueue", "dequeue"] };
-    let puts = (0..LONG_HISTORY_VALUES).map(|value| OperationCall::new(put, int(value)));
+fn long_history(out: impl Iterator<Item = u64>) -> History {
+    let puts = (0..LONG_HISTORY_VALUES).map(|value| OperationCall::new("push", int(value)));
     let takes = out.map(|value| OperationCall {
         output: Some(int(value)),
-        ..OperationCall::new(take, Value::Nil)
+        ..OperationCall::new("pop", Value::Nil)
     });
     let operation = |(at, call): (u32, OperationCall)| Operation {
         process: Value::Int(0),
@@ -355,50 +308,28 @@ fn long_history(object: ObjectType, out: impl Iterator<Item = u64>) -> History {
         line: 1,
     };
     let operations = (0..).zip(puts.chain(takes)).map(operation).collect();
-    History { object, operations, failed: Vec::new() }
+    History { object: ObjectType::Stack, operations, failed: Vec::new() }
 }
 
 const LONG_HISTORY_VALUES: u64 = 50_000;
 
 #[test]
-fn long_queues_and_stacks_need_no_search() {
+fn long_stacks_need_no_search() {
     let limits = Limits { configurations: 1000, ..Limits::NONE };
     let verdict_of = |history: &History| check_linearizability(history, limits).verdict;
-    assert_eq!(
-        verdict_of(&long_history(ObjectType::Queue, 0..LONG_HISTORY_VALUES)),
-        Verdict::Holds
-    );
-    assert_eq!(
-        verdict_of(&long_history(ObjectType::Stack, (0..LONG_HISTORY_VALUES).rev())),
-        Verdict::Holds
-    );
+    assert_eq!(verdict_of(&long_history((0..LONG_HISTORY_VALUES).rev())), Verdict::Holds);
     let witness_size = |history: &History| match verdict_of(history) {
         Verdict::Violated(witness) => witness.operations.len(),
         verdict => panic!("{verdict:?}"),
     };
-    let lost = |value: &u64| *value != 7;
+    assert_eq!(witness_size(&long_history(0..LONG_HISTORY_VALUES)), 4, "a wrong order");
     assert_eq!(
-        witness_size(&long_history(ObjectType::Queue, (0..LONG_HISTORY_VALUES).filter(lost))),
-        3,
-        "a lost element"
-    );
-    assert_eq!(
-        witness_size(&long_history(ObjectType::Queue, (0..LONG_HISTORY_VALUES).rev())),
-        4,
-        "a wrong order"
-    );
-    assert_eq!(
-        witness_size(&long_history(ObjectType::Stack, 0..LONG_HISTORY_VALUES)),
-        4,
-        "a wrong order"
-    );
-    assert_eq!(
-        witness_size(&long_history(ObjectType::Bag, (0..LONG_HISTORY_VALUES).chain([7]))),
+        witness_size(&long_history((0..LONG_HISTORY_VALUES).rev().chain([7]))),
         2,
         "an element twice"
     );
     assert_eq!(
-        witness_size(&long_history(ObjectType::Bag, LONG_HISTORY_VALUES..=LONG_HISTORY_VALUES)),
+        witness_size(&long_history(LONG_HISTORY_VALUES..=LONG_HISTORY_VALUES)),
         1,
         "an element that nobody added"
     );

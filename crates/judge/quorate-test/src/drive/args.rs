@@ -49,7 +49,7 @@ pub(crate) struct DriveArgs {
     #[arg(long, value_name = "N", default_value_t = 1,
         value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) runs: u32,
-    /// Consistency model to check, for workloads on a store
+    /// Isolation level to check, for workloads with transactions
     #[arg(long, value_name = "LEVEL", default_value = "linearizable",
         value_parser = one_of(
             &ConsistencyModel::ALL, ConsistencyModel::as_str, ConsistencyModel::description,

@@ -106,6 +106,7 @@ pub(crate) fn drive(args: &DriveArgs) -> Result<u8, CommandError> {
 /// Converts the arguments of the `drive` command to the parameters from which the first run's
 /// requests and faults are generated.
 fn options(args: &DriveArgs) -> Result<PlanGenerationOptions, CommandError> {
+    args.workload.admits(args.consistency).map_err(CommandError::usage)?;
     Ok(PlanGenerationOptions {
         workload: args.workload,
         consistency: args.consistency,

@@ -31,8 +31,8 @@ pub(crate) struct JudgeArgs {
     /// Recorded histories
     ///
     /// A history can be a Jepsen log, EDN or JSON with one event per line or one list of events,
-    /// the records of etcd's robustness tests, or the sessions of dbcop or Plume. For a folder, the
-    /// history that a test wrote into it is used.
+    /// or the sessions of dbcop or Plume. For a folder, the history that a test wrote into it is
+    /// used.
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
     /// Type of the object that the clients used [default: inferred from the operations]
@@ -53,8 +53,8 @@ pub(crate) struct JudgeArgs {
     pub(crate) initial: Option<String>,
     /// Consistency model or isolation level to check
     ///
-    /// The first three are for single operations. For transactions they mean strict-serializable,
-    /// strong-session-serializable and causal consistency. The others are for transactions only.
+    /// The first two are for single operations. For transactions they mean strict-serializable and
+    /// strong-session-serializable. The others are for transactions only.
     #[arg(long, value_name = "LEVEL",
         value_parser = one_of(
             &ConsistencyModel::ALL, ConsistencyModel::as_str, ConsistencyModel::description,

@@ -52,7 +52,6 @@ fn orders(one: &CheckedHistory) -> Json {
         let entries = operations.map(|one| json!({"invoked": one.invoked, "line": one.line}));
         json!({
             "key": order.key.as_ref().map(ToString::to_string),
-            "process": order.process.as_ref().map(ToString::to_string),
             "order": entries.collect::<Json>(),
         })
     });

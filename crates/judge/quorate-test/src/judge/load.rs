@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use quorate_history::transactions::Transactions;
 use quorate_history::{
     History, HistoryError, ObjectType, ParsedEvents, StreamParseError, estimate_memory,
-    etcd_operations, parse_events,
+    parse_events,
 };
 
 use super::args::JudgeArgs;
@@ -14,9 +14,6 @@ use quorate_cli::command_error::{CommandError, exit};
 use quorate_cli::file_io::read_text;
 use quorate_cli::text::grouped;
 use quorate_cli::units::read_bytes;
-
-/// The name of the file that each client of etcd's robustness tests writes.
-const ETCD_OPERATIONS_FILE: &str = "operations.json";
 
 /// The content of a history: single operations or transactions.
 pub(crate) enum OperationsOrTransactions {
@@ -35,11 +32,10 @@ pub(crate) struct LoadedHistory {
     pub(crate) is_untimed: bool,
     /// Whether a process's consecutive operations that share a timestamp are treated as concurrent.
     pub(crate) has_ties: bool,
-    /// Whether the user specified the object type, or gave a folder with all clients of an etcd
-    /// test.
+    /// Whether the user specified the object type.
     pub(crate) is_object_given: bool,
     /// The estimated memory, in bytes, to hold the operations and prepare their search. It is 0 for
-    /// transactions and for etcd histories.
+    /// transactions.
     pub(crate) bytes: u64,
 }
 
@@ -129,13 +125,11 @@ fn read_within(file: &Path, memory: u64) -> Result<(String, u64), CommandError> 
     if bytes > memory { Err(too_much(bytes)) } else { Ok((text, bytes)) }
 }
 
-/// Loads every file. The records of all clients of an etcd test are merged into one history.
+/// Loads every file.
 pub(crate) fn load_histories(args: &JudgeArgs) -> Result<Vec<LoadedHistory>, CommandError> {
     let (mut all, memory) = (Vec::new(), read_bytes(&args.memory)?);
-    let mut of_etcd: Vec<(String, String)> = Vec::new();
-    for file in
-        args.files.iter().map(|path| history_files(path)).collect::<Result<Vec<_>, _>>()?.concat()
-    {
+    for path in &args.files {
+        let file = history_file(path)?;
         // A pipe can be read only once, so it is not streamed: there would be no way to fall back.
         let opened = file.is_file().then(|| File::open(&file).ok()).flatten();
         let streaming_error =
@@ -156,56 +150,22 @@ pub(crate) fn load_histories(args: &JudgeArgs) -> Result<Vec<LoadedHistory>, Com
                 _ => failure,
             })?;
         let log = parse_events(&text, args.format_in).map_err(bad)?;
-        if log.events.iter().any(|event| event.name.as_deref() == Some("etcd")) {
-            of_etcd.push((name, text));
-        } else {
-            drop(text);
-            all.push(LoadedHistory::new(args, name, log, bytes)?);
-        }
-    }
-    if !of_etcd.is_empty() {
-        let texts: Vec<(&str, &str)> =
-            of_etcd.iter().map(|(name, text)| (&**name, &**text)).collect();
-        let log = etcd_operations(&texts)
-            .map_err(|bad| CommandError::file(format!("{}:{bad}", of_etcd[0].0)))?;
-        let more = match of_etcd.len() {
-            1 => String::new(),
-            many => format!(" and {} more", many - 1),
-        };
-        let mut read = LoadedHistory::new(args, format!("{}{more}", of_etcd[0].0), log, 0)?;
-        read.is_object_given |= args
-            .files
-            .iter()
-            .any(|path| path.is_dir() && !path.join(ETCD_OPERATIONS_FILE).exists());
-        all.push(read);
+        drop(text);
+        all.push(LoadedHistory::new(args, name, log, bytes)?);
     }
     Ok(all)
 }
 
-/// Returns `path` if it is a file, or else the history files that a test wrote into that folder.
-fn history_files(path: &Path) -> Result<Vec<PathBuf>, CommandError> {
+/// Returns `path` if it is a file, or else the history that a test wrote into that folder.
+fn history_file(path: &Path) -> Result<PathBuf, CommandError> {
     if !path.is_dir() {
-        return Ok(vec![path.into()]);
+        return Ok(path.into());
     }
-    for name in ["history.edn", "jepsen.log", ETCD_OPERATIONS_FILE] {
-        let file = path.join(name);
-        if file.is_file() {
-            return Ok(vec![file]);
-        }
-    }
-    let shown = path.display();
-    let failed = |error| CommandError::file(format!("{shown} cannot be read: {error}"));
-    let mut clients = Vec::new();
-    for entry in std::fs::read_dir(path).map_err(failed)? {
-        let file = entry.map_err(failed)?.path().join(ETCD_OPERATIONS_FILE);
-        clients.extend(file.is_file().then_some(file));
-    }
-    clients.sort();
-    if clients.is_empty() {
-        return Err(CommandError::file(format!(
-            "{shown} is a folder without a history: it has no history.edn, no jepsen.log, and no \
-             {ETCD_OPERATIONS_FILE} of a client"
-        )));
-    }
-    Ok(clients)
+    let files = ["history.edn", "jepsen.log"].map(|name| path.join(name));
+    files.into_iter().find(|file| file.is_file()).ok_or_else(|| {
+        CommandError::file(format!(
+            "{} is a folder without a history: it has no history.edn and no jepsen.log",
+            path.display()
+        ))
+    })
 }

@@ -357,10 +357,9 @@ impl CheckedHistory {
         if !self.show_order || self.verdict() != Verdict::Holds {
             return String::new();
         }
-        for WitnessOrder { key, process, operations } in &self.result.check_result.orders {
+        for WitnessOrder { key, operations } in &self.result.check_result.orders {
             let of_key = key.iter().map(|key| format!(" of key {key}"));
-            let of = of_key.chain(process.iter().map(|process| format!(" of process {process}")));
-            add(of.collect(), operations.len(), &|at| {
+            add(of_key.collect(), operations.len(), &|at| {
                 describe_operation(&self.operations()[operations[at]])
             });
         }

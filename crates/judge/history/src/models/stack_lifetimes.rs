@@ -1,14 +1,12 @@
-//! Checks linearizability of queues, bags and stacks with unique values in O(n log n) time.
+//! Checks linearizability of stacks with unique values in O(n log n) time.
 //!
-//! A value is certainly present from the completion of its put (enqueue or push) to the invocation
-//! of its take (dequeue or pop). A container can be empty only while no value is certainly present.
-//! In a queue, no value may be taken before one that was put earlier (Henzinger, Sezgin and
-//! Vafeiadis, "Aspect-oriented linearizability proofs", CONCUR 2013, theorem 1). While a stack is
+//! A value is certainly present from the completion of its put (push) to the invocation of its take
+//! (pop). A stack can be empty only while no value is certainly present. While it is
 //! continuously non-empty, one value stays at its bottom; with that value removed, the same holds
 //! recursively for the rest (Bouajjani, Emmi, Enea and Hamza, "On reducing linearizability to state
 //! reachability", ICALP 2015, section 4).
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
 use rustc_hash::FxBuildHasher;
@@ -18,7 +16,7 @@ use crate::search::RealTimeInterval;
 
 /// The completion time given to an indeterminate operation: later than every real event.
 const NEVER_COMPLETED: u32 = u32::MAX - 2;
-/// The invocation time of the fictitious dequeue or pop of a value that is never removed: later
+/// The invocation time of the fictitious pop of a value that is never removed: later
 /// than all other times.
 const NEVER_REMOVED: u32 = u32::MAX - 1;
 
@@ -26,27 +24,19 @@ const NEVER_REMOVED: u32 = u32::MAX - 1;
 /// fast linearizability check gives way to a search.
 const MAX_CONCURRENT_PUSHES: usize = 1 << 25;
 
-/// The rule for which value a container removes first: FIFO, LIFO or any.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum RemovalDiscipline {
-    Oldest,
-    Newest,
-    Any,
-}
-
-/// An operation on a queue, bag or stack of interned values.
+/// An operation on a stack of interned values.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum ContainerAction {
+pub(super) enum StackAction {
     Put(u32),
-    /// A dequeue or pop that returned this value.
+    /// A pop that returned this value.
     Take(u32),
-    /// A dequeue or pop that found the container empty.
+    /// A pop that found the stack empty.
     Empty,
-    /// A dequeue or pop whose result is unknown.
+    /// A pop whose result is unknown.
     IndeterminateTake,
 }
 
-/// The real-time intervals of the insertion and the removal of one value of a container, and the
+/// The real-time intervals of the insertion and the removal of one value of a stack, and the
 /// indices of those two operations.
 #[derive(Clone, Copy, Debug)]
 struct ValueLifetime {
@@ -60,7 +50,7 @@ impl ValueLifetime {
         self.put.1 < self.take.0
     }
 
-    /// Returns whether no completed dequeue or pop returned this value.
+    /// Returns whether no completed pop returned this value.
     fn is_lost(&self) -> bool {
         self.take.1 == u32::MAX
     }
@@ -74,15 +64,12 @@ fn completion_time(span: RealTimeInterval) -> u32 {
     span.returned.unwrap_or(NEVER_COMPLETED)
 }
 
-/// Checks the operations on an initially empty queue, stack or bag with unique values for
+/// Checks the operations on an initially empty stack with unique values for
 /// linearizability, without a search.
-pub(super) fn check(
-    discipline: RemovalDiscipline,
-    all: &[(ContainerAction, RealTimeInterval)],
-) -> FastPathVerdict {
+pub(super) fn check(all: &[(StackAction, RealTimeInterval)]) -> FastPathVerdict {
     let mut lifetimes: HashMap<u32, ValueLifetime, FxBuildHasher> = HashMap::default();
     for (at, (action, span)) in (0..).zip(all) {
-        if let ContainerAction::Put(value) = action {
+        if let StackAction::Put(value) = action {
             let put = (span.invoked, completion_time(*span));
             let lifetime = ValueLifetime {
                 put,
@@ -97,8 +84,8 @@ pub(super) fn check(
     let (mut empty, mut guesses) = (Vec::new(), Vec::new());
     for (at, (action, span)) in (0..).zip(all) {
         match action {
-            ContainerAction::Take(_) if span.returned.is_none() => return None,
-            ContainerAction::Take(value) => {
+            StackAction::Take(_) if span.returned.is_none() => return None,
+            StackAction::Take(value) => {
                 let Some(lifetime) = lifetimes.get_mut(value) else { return Some(Err(vec![at])) };
                 if let Some(other) = lifetime.operations[1].replace(at) {
                     return Some(Err(vec![other, at]));
@@ -108,11 +95,11 @@ pub(super) fn check(
                     return Some(Err(lifetime.operations.into_iter().flatten().collect()));
                 }
             }
-            ContainerAction::Empty => {
+            StackAction::Empty => {
                 empty.extend(span.returned.map(|returned| ((span.invoked, returned), at)))
             }
-            ContainerAction::IndeterminateTake => guesses.push((span.invoked, at)),
-            ContainerAction::Put(_) => {}
+            StackAction::IndeterminateTake => guesses.push((span.invoked, at)),
+            StackAction::Put(_) => {}
         }
     }
     // An indeterminate put whose value is never taken is assumed not to have happened.
@@ -120,31 +107,30 @@ pub(super) fn check(
     lifetimes
         .retain(|lifetime| lifetime.operations[1].is_some() || lifetime.put.1 != NEVER_COMPLETED);
     lifetimes.sort_unstable_by_key(|lifetime| (lifetime.put.1, lifetime.put.0));
-    let found = linearize(discipline, &lifetimes, &empty)?;
+    let found = linearize(&lifetimes, &empty)?;
     if found.is_ok() || guesses.is_empty() {
         return Some(found);
     }
     guesses.sort_unstable();
-    check_with_indeterminate_takes(discipline, &lifetimes, &empty, &guesses)
+    check_with_indeterminate_takes(&lifetimes, &empty, &guesses)
 }
 
-/// A dequeue or pop that found the container empty: its interval and its operation index.
-type EmptyContainerRemoval = ((u32, u32), u32);
+/// A pop that found the stack empty: its interval and its operation index.
+type EmptyPop = ((u32, u32), u32);
 
 /// The maximum number of attempts to match indeterminate removals to the values that nobody
 /// received, each with an earlier deadline for one value, before the check falls back on a search.
 const MAX_REPAIRS: usize = 200;
 
-/// Checks a container whose indeterminate takes may have removed the values that no completed take
+/// Checks a stack whose indeterminate takes may have removed the values that no completed take
 /// returned. `guesses` holds their invocation times and indices, in order. They are assigned to
 /// values by earliest deadline first.
 fn check_with_indeterminate_takes(
-    discipline: RemovalDiscipline,
     lifetimes: &[ValueLifetime],
-    empty: &[EmptyContainerRemoval],
+    empty: &[EmptyPop],
     guesses: &[(u32, u32)],
 ) -> FastPathVerdict {
-    let mut due = deadlines(discipline, lifetimes, empty);
+    let mut due = deadlines(lifetimes, empty);
     due.sort_unstable_by_key(|due| due.0);
     let is_missed = |at: &usize| guesses.get(*at).is_none_or(|guess| guess.0 > due[*at].0);
     if let Some(last) = (0..due.len()).find(is_missed) {
@@ -161,7 +147,7 @@ fn check_with_indeterminate_takes(
         .iter()
         .map(|lifetime| if lifetime.is_lost() { lenient(lifetime) } else { *lifetime })
         .collect();
-    if let Err(culprits) = linearize(discipline, &relaxed, empty)? {
+    if let Err(culprits) = linearize(&relaxed, empty)? {
         return Some(Err(sorted_unique(
             culprits.into_iter().chain(guesses.iter().map(|guess| guess.1)).collect(),
         )));
@@ -173,7 +159,7 @@ fn check_with_indeterminate_takes(
         for ((_, lifetime), (invoked, at)) in due.iter().zip(guesses) {
             (guessed[*lifetime].take.0, guessed[*lifetime].operations[1]) = (*invoked, Some(*at));
         }
-        let culprits = match linearize(discipline, &guessed, empty)? {
+        let culprits = match linearize(&guessed, empty)? {
             Ok(order) => return Some(Ok(order)),
             Err(culprits) => culprits,
         };
@@ -207,22 +193,13 @@ fn sorted_unique(mut operations: Vec<u32>) -> Vec<u32> {
 }
 
 /// Returns the values that no completed removal returned but that must have been removed, because
-/// they would block another removal or the container was found empty. Each entry has the deadline,
+/// they would block another removal or the stack was found empty. Each entry has the deadline,
 /// the index in `lifetimes`, and the operations that force it.
-fn deadlines(
-    discipline: RemovalDiscipline,
-    lifetimes: &[ValueLifetime],
-    empty: &[EmptyContainerRemoval],
-) -> Vec<(u32, usize, Vec<u32>)> {
+fn deadlines(lifetimes: &[ValueLifetime], empty: &[EmptyPop]) -> Vec<(u32, usize, Vec<u32>)> {
     // A value put before one of these intervals starts must be removed by the end of that interval.
     let mut later: Vec<((u32, u32), Vec<u32>)> =
         empty.iter().map(|(span, at)| (*span, vec![*at])).collect();
     let found = || lifetimes.iter().filter(|lifetime| !lifetime.is_lost());
-    later.extend(
-        found()
-            .filter(|_| discipline == RemovalDiscipline::Oldest)
-            .map(|lifetime| ((lifetime.put.0, lifetime.take.1), operations_of([lifetime]))),
-    );
     later.sort_unstable_by_key(|(span, _)| span.0);
     let mut soonest: Vec<usize> = (0..later.len()).collect();
     for at in (1..later.len()).rev() {
@@ -232,10 +209,9 @@ fn deadlines(
     }
     let mut lost: Vec<usize> = (0..lifetimes.len()).filter(|at| lifetimes[*at].is_lost()).collect();
     lost.sort_unstable_by_key(|at| lifetimes[*at].put.0);
-    // For a stack: the values certainly below the current one, keyed by the completion time of
+    // The values certainly below the current one, keyed by the completion time of
     // their pops.
-    let (mut earlier, mut below) =
-        (found().filter(|_| discipline == RemovalDiscipline::Newest).peekable(), BTreeMap::new());
+    let (mut earlier, mut below) = (found().peekable(), BTreeMap::new());
     let deadline = |at: usize| {
         let lifetime = &lifetimes[at];
         while let Some(other) = earlier.next_if(|other| other.put.1 < lifetime.put.0) {
@@ -251,16 +227,12 @@ fn deadlines(
     lost.into_iter().filter_map(deadline).collect()
 }
 
-/// Linearizes a container from the lifetimes of its values, which must be sorted by the completion
+/// Linearizes a stack from the lifetimes of its values, which must be sorted by the completion
 /// of their puts.
-fn linearize(
-    discipline: RemovalDiscipline,
-    lifetimes: &[ValueLifetime],
-    empty: &[EmptyContainerRemoval],
-) -> FastPathVerdict {
+fn linearize(lifetimes: &[ValueLifetime], empty: &[EmptyPop]) -> FastPathVerdict {
     let certain: Vec<ValueLifetime> =
         lifetimes.iter().filter(|lifetime| lifetime.is_certain()).copied().collect();
-    // The maximal intervals in which the container is certainly non-empty.
+    // The maximal intervals in which the stack is certainly non-empty.
     let mut filled: Vec<(u32, u32)> = Vec::new();
     for lifetime in &certain {
         match filled.last_mut().filter(|last| lifetime.put.1 < last.1) {
@@ -279,17 +251,9 @@ fn linearize(
         }
         points.push(((point, i64::MAX), Some(at)));
     }
-    let times = match discipline {
-        RemovalDiscipline::Oldest => {
-            return Some(check_fifo(lifetimes).map(|()| queue_order(lifetimes, empty)));
-        }
-        RemovalDiscipline::Any => {
-            certain.iter().map(|lifetime| (*lifetime, lifetime.put.1, lifetime.take.0)).collect()
-        }
-        RemovalDiscipline::Newest => match check_lifo(&certain)? {
-            Ok(times) => times,
-            Err(culprits) => return Some(Err(culprits)),
-        },
+    let times = match check_lifo(&certain)? {
+        Ok(times) => times,
+        Err(culprits) => return Some(Err(culprits)),
     };
     for (depth, (lifetime, from, until)) in (1..).zip(times) {
         points.push(((from, depth), lifetime.operations[0]));
@@ -303,62 +267,11 @@ fn linearize(
     Some(Ok(points.into_iter().filter_map(|(_, at)| at).collect()))
 }
 
-/// Constructs a linearization of a queue history that is known to have one. Values are dequeued as
-/// early and enqueued as late as possible, and among the pending enqueues the one whose dequeue is
-/// invoked first goes first.
-fn queue_order(lifetimes: &[ValueLifetime], empty: &[EmptyContainerRemoval]) -> Vec<u32> {
-    enum QueueSweepEvent {
-        PutInvoked(usize),
-        Empty(u32),
-        /// The deadline by which the enqueue of this value must take effect.
-        Due(usize),
-        TakeInvoked,
-    }
-    let mut events: Vec<(u32, QueueSweepEvent)> =
-        empty.iter().map(|(span, at)| (span.0, QueueSweepEvent::Empty(*at))).collect();
-    for (at, lifetime) in lifetimes.iter().enumerate() {
-        let due = lifetime.put.1.min(lifetime.take.1);
-        events.extend([
-            (lifetime.put.0, QueueSweepEvent::PutInvoked(at)),
-            (due, QueueSweepEvent::Due(at)),
-        ]);
-        events.extend(
-            (lifetime.take.0 != NEVER_REMOVED)
-                .then_some((lifetime.take.0, QueueSweepEvent::TakeInvoked)),
-        );
-    }
-    events.sort_unstable_by_key(|(position, _)| *position);
-    let (mut offered, mut inside) = (BTreeSet::new(), VecDeque::<usize>::new());
-    let (mut order, mut waiting) = (Vec::new(), Vec::new());
-    for (now, event) in events {
-        match event {
-            QueueSweepEvent::PutInvoked(at) => _ = offered.insert((lifetimes[at].take.0, at)),
-            QueueSweepEvent::Empty(at) => waiting.push(at),
-            QueueSweepEvent::Due(_) | QueueSweepEvent::TakeInvoked => {}
-        }
-        loop {
-            while let Some(first) = inside.front().filter(|at| lifetimes[**at].take.0 <= now) {
-                order.extend(lifetimes[*first].operations[1]);
-                inside.pop_front();
-            }
-            if inside.is_empty() {
-                order.append(&mut waiting);
-            }
-            let is_offered = |at: usize| offered.contains(&(lifetimes[at].take.0, at));
-            let is_due = matches!(event, QueueSweepEvent::Due(at) if is_offered(at));
-            let Some((_, earliest)) = is_due.then(|| offered.pop_first()).flatten() else { break };
-            order.extend(lifetimes[earliest].operations[0]);
-            inside.push_back(earliest);
-        }
-    }
-    order
-}
-
 fn operations_of<'l>(lifetimes: impl IntoIterator<Item = &'l ValueLifetime>) -> Vec<u32> {
     lifetimes.into_iter().flat_map(|lifetime| lifetime.operations).flatten().collect()
 }
 
-/// Greedily picks a few values such that at least one is certainly in the container at every moment
+/// Greedily picks a few values such that at least one is certainly in the stack at every moment
 /// from `from` to `until`. Returns `None` if there are no such values.
 fn covering_chain(certain: &[ValueLifetime], from: u32, until: u32) -> Option<Vec<ValueLifetime>> {
     let (mut chain, mut at, mut reached) = (Vec::new(), 0, from);
@@ -375,26 +288,6 @@ fn covering_chain(certain: &[ValueLifetime], from: u32, until: u32) -> Option<Ve
         chain.push(best);
     }
     Some(chain)
-}
-
-/// Checks that no value is dequeued before one that was certainly enqueued earlier.
-fn check_fifo(lifetimes: &[ValueLifetime]) -> Result<(), Vec<u32>> {
-    let mut later: Vec<&ValueLifetime> = lifetimes.iter().collect();
-    later.sort_unstable_by_key(|lifetime| lifetime.put.0);
-    let (mut at, mut last): (usize, Option<&ValueLifetime>) = (0, None);
-    for lifetime in later {
-        while let Some(earlier) = lifetimes.get(at).filter(|earlier| earlier.put.1 < lifetime.put.0)
-        {
-            if last.is_none_or(|last| last.take.0 < earlier.take.0) {
-                last = Some(earlier);
-            }
-            at += 1;
-        }
-        if let Some(last) = last.filter(|last| lifetime.take.1 < last.take.0) {
-            return Err(operations_of([last, lifetime]));
-        }
-    }
-    Ok(())
 }
 
 /// A value with the event indices at which its push and its pop take effect.
