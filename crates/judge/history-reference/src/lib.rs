@@ -115,8 +115,11 @@ impl GeneratedHistoryCase {
 
     fn run_checker(&self) -> Result<HistoryQueryResult, String> {
         let (initial, consistency) = (self.initial.clone(), self.consistency);
-        let query =
-            HistoryQuery { initial, consistency, is_object_given: true, limits: Limits::NONE };
+        // Each of the two searches for a linearization also gets a third of the histories alone.
+        let depth_first_budget =
+            [Limits::NONE.depth_first_budget, 0, u64::MAX][self.text.len() % 3];
+        let limits = Limits { depth_first_budget, ..Limits::NONE };
+        let query = HistoryQuery { initial, consistency, is_object_given: true, limits };
         let has_lists = self.object == ObjectType::Lists;
         let streamed = self
             .object
@@ -189,6 +192,11 @@ mod tests {
 
     use super::stores::{StoreConcurrencyControl, TransactionWorkload};
     use super::*;
+
+    /// Returns the size of a test in the fast tier, or the full one if `QUORATE_LONG` is set.
+    pub(crate) fn size<T>(short: T, full: T) -> T {
+        if std::env::var_os("QUORATE_LONG").is_some() { full } else { short }
+    }
 
     #[test]
     fn the_checker_agrees_with_the_reference() {

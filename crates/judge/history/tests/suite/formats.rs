@@ -4,7 +4,6 @@ use std::fmt::Write;
 
 use quorate_history::{EventType, HistoryEvent, HistoryFormat, ParsedEvents, parse_events};
 
-use crate::random_linearizability::Xorshift;
 use crate::recorded;
 
 /// Formats an event as one line, such as `0 :invoke :write 1`, with its key and error if present.
@@ -431,18 +430,15 @@ fn samples() -> [String; 4] {
 
 #[test]
 fn parsers_never_panic_on_corrupted_input() {
-    let mut rng = Xorshift(11);
+    let mut rng = fastrand::Rng::with_seed(11);
     for round in 0..20_000 {
         let mut characters: Vec<char> = samples()[round % 4].chars().collect();
-        for _ in 0..=rng.below(4) {
-            let at = rng.below(characters.len() as u64) as usize;
-            match rng.below(8) {
+        for _ in 0..=rng.usize(..4) {
+            let at = rng.usize(..characters.len());
+            match rng.usize(..8) {
                 0 => drop(characters.drain(..at)),
                 1 => characters.truncate(at + 1),
-                _ => {
-                    characters[at] =
-                        ['{', '"', '\\', 'é', '#', ':', '[', '\n'][rng.below(8) as usize]
-                }
+                _ => characters[at] = ['{', '"', '\\', 'é', '#', ':', '[', '\n'][rng.usize(..8)],
             }
         }
         let damaged: String = characters.into_iter().collect();
