@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::program::{assert_rejected, quorate, run_args, run_printed, temp_folder};
+use crate::program::{assert_rejected, run_args, run_printed, temp_folder};
 
 /// Returns the path of one of the Python nodes in the tests of `quorate-maelstrom`.
 fn node(name: &str) -> String {
@@ -53,12 +53,4 @@ fn reported_lines_refer_to_the_history_file() {
     let checked = run_args(&["judge", &history]);
     assert_eq!(checked.code, 10, "{}", checked.out);
     assert!(checked.out.contains(named.expect("a line")), "{}{}", output.out, checked.out);
-}
-
-#[test]
-fn unusable_nodes_and_arguments_are_rejected() {
-    assert_rejected(&quorate("drive -w echo -- /there/is/no/node"), 3, "no program");
-    assert_rejected(&quorate("drive -w echo -- true"), 3, "a program that ends");
-    assert_rejected(&quorate("drive -w king -- true"), 2, "no workload");
-    assert_rejected(&quorate("drive -w echo"), 2, "no command");
 }

@@ -2,73 +2,13 @@
 
 use serde_json::json;
 
-use crate::program::{run_args, run_printed, temp_folder, write_file};
+use crate::program::{run_args, temp_folder, write_file};
 
-/// A stale read: two writes in sequence, followed by a read of the first value.
-const STALE_READ_HISTORY: &str = "\
-INFO  jepsen.util - 0\t:invoke\t:write\t1
-INFO  jepsen.util - 0\t:ok\t:write\t1
-INFO  jepsen.util - 0\t:invoke\t:write\t2
-INFO  jepsen.util - 0\t:ok\t:write\t2
-INFO  jepsen.util - 1\t:invoke\t:read\tnil
-INFO  jepsen.util - 1\t:ok\t:read\t1
-";
-
-const KV_HISTORY: &str = "{:process 0, :type :invoke, :f :put, :key \"a\", :value \"x\"}\n\
-                     {:process 0, :type :ok, :f :put, :key \"a\", :value \"x\"}\n\
-                     {:process 1, :type :invoke, :f :get, :key \"b\", :value nil}\n\
-                     {:process 1, :type :ok, :f :get, :key \"b\", :value \"\"}\n";
-
-fn saved(name: &str, text: &str) -> String {
-    write_file(&temp_folder(&format!("histories-{name}")), name, text)
-}
+/// Two writes in sequence, followed by a read of the first value.
+const STALE: &str = "tests/commands.in/stale";
 
 #[test]
-fn format_and_object_type_are_detected() {
-    let (stale, store) = (saved("stale", STALE_READ_HISTORY), saved("store", KV_HISTORY));
-    let output = run_args(&["judge", &store]);
-    assert_eq!((output.code, &*output.err), (0, ""));
-    assert!(output.out.starts_with("holds: linearizability"), "{}", output.out);
-    assert!(output.out.contains("kv, 2 operations, 2 keys"), "{}", output.out);
-
-    let output = run_args(&["judge", &stale, &store]);
-    assert_eq!((output.code, &*output.err), (10, ""));
-    assert!(output.out.contains("the register could only hold 2 then"), "{}", output.out);
-    assert!(output.out.contains("├ read 1 ┤"), "{}", output.out);
-    assert!(output.out.contains("2 files: 1 holds, 1 violated, 0 inconclusive"), "{}", output.out);
-    let again = output.line("reproduce:").expect("it can be made again");
-    assert_eq!(run_printed(again).out, output.out);
-}
-
-#[test]
-fn json_verdict_is_a_single_object() {
-    let output = run_args(&["judge", &saved("json", STALE_READ_HISTORY), "--format", "json"]);
-    assert_eq!((output.code, &*output.err), (10, ""));
-    let verdict = output.json();
-    assert_eq!(verdict["schema"], "quorate/verdict");
-    assert_eq!(verdict["verdict"], "violated");
-    let requirement = &verdict["requirements"][0];
-    assert_eq!(requirement["name"], "linearizability");
-    assert_eq!(requirement["witness"]["minimal"], true);
-    assert_eq!(requirement["witness"]["operations"][2]["does"], "read 1");
-    assert_eq!(verdict["histories"][0]["operations"], 3);
-    assert_eq!(verdict["histories"][0]["object"], "register");
-}
-
-#[test]
-fn parse_errors_give_line_and_column() {
-    let bad = saved("bad", &STALE_READ_HISTORY.replace("0\t:ok\t:write\t2", "0\t:okay\t:write\t2"));
-    let output = run_args(&["judge", &bad]);
-    assert_eq!((output.code, &*output.out), (3, ""));
-    assert!(output.err.contains("bad:4:23: :okay is not an event type"), "{}", output.err);
-
-    let unclear = saved("unclear", "0 :invoke :read nil\n0 :ok :read []\n");
-    let output = run_args(&["judge", &unclear]);
-    assert_eq!(output.code, 3);
-    assert!(output.err.contains("(register, log, set): name one with --model"), "{}", output.err);
-    assert_eq!(run_args(&["judge", &unclear, "--model", "log"]).code, 0);
-    assert_eq!(run_args(&["judge", &unclear, "--model", "register", "--initial", "nil"]).code, 10);
-
+fn bytes_that_are_no_text_are_refused_with_line_and_column() {
     let bytes =
         write_file(&temp_folder("histories-bytes"), "bytes", b"0 :invoke :read nil\n0 :ok \xff\n");
     let output = run_args(&["judge", &bytes]);
@@ -77,26 +17,10 @@ fn parse_errors_give_line_and_column() {
 }
 
 #[test]
-fn exhausted_budget_is_inconclusive() {
-    let twice = STALE_READ_HISTORY.replace("\t:read\t1", "\t:read\t2")
-        + &STALE_READ_HISTORY.replace(":read\t1", ":read\t2");
-    let file = saved("twice", &twice);
-    assert_eq!(run_args(&["judge", &file]).code, 0);
-    let output = run_args(&["judge", &file, "--budget", "0s"]);
-    assert_eq!(output.code, 20, "{output:?}");
-    assert!(
-        output.out.starts_with("inconclusive: ") && output.out.contains("--budget"),
-        "{}",
-        output.out
-    );
-    assert_eq!(run_args(&["judge", &file, "--memory", "1"]).code, 20);
-}
-
-#[test]
 fn violation_is_drawn_as_svg() {
     let dir = temp_folder("histories-drawn");
-    let (stale, picture) =
-        (saved("drawn", STALE_READ_HISTORY), dir.join("stale.svg").display().to_string());
+    let stale = write_file(&dir, "stale", std::fs::read(STALE).expect("it is there"));
+    let picture = dir.join("stale.svg").display().to_string();
     let output = run_args(&["judge", &stale, "--svg", &picture]);
     assert_eq!((output.code, &*output.err), (10, ""));
     let svg = std::fs::read_to_string(&picture).expect("the picture is there");
@@ -105,8 +29,8 @@ fn violation_is_drawn_as_svg() {
     assert_eq!(svg.matches("class=\"bar-blamed\"").count(), 1, "the read: {svg}");
     assert!(svg.contains(">read 1</text>") && svg.contains(">line 5</text>"), "{svg}");
 
-    let (store, none) = (saved("undrawn", KV_HISTORY), dir.join("none.svg"));
-    let output = run_args(&["judge", &store, "--svg", &none.display().to_string()]);
+    let (store, none) = ("tests/commands.in/store", dir.join("none.svg"));
+    let output = run_args(&["judge", store, "--svg", &none.display().to_string()]);
     assert_eq!((output.code, &*output.err), (0, ""));
     assert!(output.out.contains("was not written") && !none.exists(), "{}", output.out);
     let over = run_args(&["judge", &stale, "--svg", &stale]);
@@ -168,24 +92,6 @@ fn regression_histories_get_the_expected_verdicts() {
 }
 
 #[test]
-fn untimed_sessions_are_checked_with_session_order() {
-    // The second session misses its own write. The aborted write is never read.
-    let plume =
-        saved("plume", "w(1,1,0,0)\nr(2,0,0,0)\nw(2,9,1,-1)\nw(2,1,1,1)\nr(1,0,1,1)\nr(2,0,1,2)\n");
-    for (level, code) in [("read-committed", 0), ("read-atomic", 10), ("serializable", 10)] {
-        let output = run_args(&["judge", &plume, "--consistency", level]);
-        assert!(output.code == code && output.out.contains("strong session"), "{output:#?}");
-    }
-    // Write skew, wrapped in dbcop's file format.
-    let sessions =
-        std::fs::read_to_string(regression_file("23-sessions-of-dbcop.json")).expect("it is there");
-    let dbcop =
-        saved("dbcop", &format!(r#"{{"params":{{"n_node":2}},"info":"","data":{sessions}}}"#));
-    assert_eq!(run_args(&["judge", &dbcop, "--consistency", "snapshot-isolation"]).code, 0);
-    assert_eq!(run_args(&["judge", &dbcop]).code, 10);
-}
-
-#[test]
 fn certificate_holds_the_verified_evidence() {
     let path = temp_folder("histories-certificate").join("certificate.json").display().to_string();
     let certificate = |file: &str, level: &str| {
@@ -205,7 +111,7 @@ fn certificate_holds_the_verified_evidence() {
         (&violated["verified"], &violated["witness"]["anomaly"]),
         (&json!(true), &json!("G-single-process"))
     );
-    let sequential = certificate(&saved("certified", STALE_READ_HISTORY), "sequential");
+    let sequential = certificate(STALE, "sequential");
     let lines = sequential["orders"][0]["order"].as_array().expect("it has an order");
     assert_eq!(lines.iter().map(|one| one["line"].clone()).collect::<Vec<_>>(), [1, 5, 3]);
     assert_eq!(run_args(&["judge", &stale, "--certificate", &stale]).code, 2);

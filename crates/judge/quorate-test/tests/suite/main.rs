@@ -12,3 +12,9 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-test");
 fn the_short_help_of_every_command_fits_one_screen() {
     program::commands().iter().for_each(|command| program::check_help(command));
 }
+
+#[test]
+fn transcripts() {
+    let cases = trycmd::TestCases::new();
+    cases.register_bin("quorate-test", std::path::Path::new(PROGRAM)).case("tests/*.trycmd");
+}
