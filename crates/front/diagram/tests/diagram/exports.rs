@@ -6,14 +6,12 @@ use quorate_diagram::{itf, mermaid, shiviz};
 use quorate_trace::{EventKind, Trace};
 use serde_json::Value;
 
-use crate::trace_builder::TraceBuilder;
-use crate::{golden, sample_synchronous_runs};
+use crate::golden;
+use crate::samples::{self, flooding, saved};
 
 #[test]
 fn exports_match_golden_files() {
-    for (name, trace) in
-        sample_synchronous_runs::all().into_iter().filter(|(_, trace)| trace.header.n <= 5)
-    {
+    for (name, trace) in samples::all().filter(|(_, trace)| trace.header.n <= 5) {
         golden(&format!("{name}.mmd"), &mermaid(&trace));
         golden(&format!("{name}.shiviz"), &shiviz(&trace));
         golden(&format!("{name}.itf.json"), &itf(&trace));
@@ -36,7 +34,7 @@ pub(crate) fn clocks(log: &str) -> Vec<(String, BTreeMap<String, u64>)> {
 /// A vector clock counts, for every process, its events in the causal past of this event.
 #[test]
 fn vector_clocks_match_happened_before() {
-    for (name, trace) in sample_synchronous_runs::all() {
+    for (name, trace) in samples::in_rounds() {
         let clocks = clocks(&shiviz(&trace));
         assert_eq!(clocks.len(), trace.events.len(), "{name}");
         let mut before: Vec<BTreeSet<usize>> = Vec::new();
@@ -64,7 +62,7 @@ fn vector_clocks_match_happened_before() {
 
 #[test]
 fn a_receipt_comes_after_its_message() {
-    for (name, trace) in sample_synchronous_runs::all() {
+    for (name, trace) in samples::in_rounds() {
         let clocks = clocks(&shiviz(&trace));
         let mut own: BTreeMap<&str, u64> = BTreeMap::new();
         for (at, event) in trace.events.iter().enumerate() {
@@ -83,16 +81,15 @@ fn a_receipt_comes_after_its_message() {
 
 #[test]
 fn receive_omission_does_not_merge_clocks() {
-    let mut b = TraceBuilder::new("flood-set", "consensus", 2, 1, "general-omission");
-    b.round(&[]);
-    b.send(0, &[1], "1");
-    b.deliver(&[(0, 1)]);
-    assert!(shiviz(&b.finish()).ends_with("\np1 {\"p1\":1}\n"));
+    let mut trace = flooding(2, 1);
+    trace.events.truncate(2);
+    trace.events[1].kind = EventKind::Missed { from: 0, sent: 0 };
+    assert!(shiviz(&trace).ends_with("\np1 {\"p1\":1}\n"));
 }
 
 #[test]
 fn unmatched_receipt_does_not_merge_clocks() {
-    let mut trace = sample_synchronous_runs::three_generals();
+    let mut trace = saved("three-generals");
     for event in &mut trace.events {
         if let EventKind::Receive { from, .. } = &mut event.kind {
             *from = (*from + 1) % 3;
@@ -117,7 +114,7 @@ pub(crate) fn states(trace: &Trace) -> Vec<Value> {
 
 #[test]
 fn itf_has_one_state_per_event() {
-    for (name, trace) in sample_synchronous_runs::all() {
+    for (name, trace) in samples::in_rounds() {
         let states = states(&trace);
         assert_eq!(states.len(), trace.events.len(), "{name}");
         let shape = |state: &Value| -> Vec<String> {
@@ -134,23 +131,23 @@ fn itf_has_one_state_per_event() {
 
 #[test]
 fn mermaid_annotates_lies_and_crashes() {
-    let drawn = mermaid(&sample_synchronous_runs::three_generals());
+    let drawn = mermaid(&saved("three-generals"));
     assert!(drawn.contains("p2-)p1: says retreat, should say attack\n"));
     assert!(drawn.contains("participant p0 as p0 (commander)\n"));
     assert!(drawn.contains("verdict#58; violated"));
-    let drawn = mermaid(&sample_synchronous_runs::flood_set());
+    let drawn = mermaid(&saved("flood-set"));
     assert!(drawn.contains("p0--xp2: crashes before sending #123;0#125;\n"));
     assert!(drawn.contains("p2--xp0: #123;1#125;#59; p0 has crashed\n"));
-    let drawn = mermaid(&sample_synchronous_runs::four_generals());
+    let drawn = mermaid(&saved("four-generals"));
     assert!(drawn.contains("p0--xp3: says nothing, should say attack\n"));
 }
 
 #[test]
 fn large_mermaid_diagram_is_truncated_with_a_note() {
-    let drawn = mermaid(&sample_synchronous_runs::phase_king(40));
+    let drawn = mermaid(&flooding(40, 2));
     assert!(drawn.contains("Omitted to fit Mermaid#39;s size limit#58;"));
     assert!(drawn.len() < 50_000, "Mermaid takes no more than this");
     assert_eq!(drawn.matches("    rect ").count(), drawn.matches("    end\n").count());
-    let drawn = mermaid(&sample_synchronous_runs::phase_king(101));
+    let drawn = mermaid(&flooding(101, 1));
     assert!(drawn.contains("No lifelines are drawn for 101 processes."));
 }

@@ -6,34 +6,13 @@ mod intervals;
 mod malformed_timed_traces;
 mod malformed_traces;
 mod plots;
-mod sample_synchronous_runs;
-mod timed;
-mod trace_builder;
+mod samples;
 
 use std::path::PathBuf;
 
 use quorate_diagram::{TextOptions, html, svg, table, text};
-use quorate_trace::{Event, Trace};
 
-/// Serialises a trace as JSON lines and parses it back. Returns both.
-fn round_trip(trace: &Trace) -> (String, Trace) {
-    let mut lines = vec![serde_json::to_string(&trace.header).expect("a header is data")];
-    for event in &trace.events {
-        lines.push(serde_json::to_string(event).expect("an event is data"));
-    }
-    lines.push(serde_json::to_string(&trace.footer).expect("a closing is data"));
-    let last = lines.len() - 1;
-    let events: Vec<Event> = lines[1..last]
-        .iter()
-        .map(|line| serde_json::from_str(line).expect("an event is read as it was written"))
-        .collect();
-    let read = Trace {
-        header: serde_json::from_str(&lines[0]).expect("a header is read as it was written"),
-        events,
-        footer: serde_json::from_str(&lines[last]).expect("a closing is read as it was written"),
-    };
-    (lines.join("\n") + "\n", read)
-}
+use samples::saved;
 
 fn golden(name: &str, actual: &str) {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden").join(name);
@@ -48,26 +27,26 @@ fn golden(name: &str, actual: &str) {
 #[test]
 fn diagrams_match_golden_files() {
     let options = TextOptions::default();
-    for (name, trace) in sample_synchronous_runs::all() {
-        let (lines, read) = round_trip(&trace);
-        assert_eq!(read, trace, "{name} is read from disk as it was written");
-        golden(&format!("{name}.txt"), &text(&read, &options));
-        golden(&format!("{name}.table.txt"), &table(&read, &options));
+    for (name, trace) in samples::all() {
+        golden(&format!("{name}.txt"), &text(&trace, &options));
+        golden(&format!("{name}.table.txt"), &table(&trace, &options));
         if trace.header.n <= 5 {
-            golden(&format!("{name}.jsonl"), &lines);
-            golden(&format!("{name}.svg"), &svg(&read));
+            golden(&format!("{name}.svg"), &svg(&trace));
         }
     }
-    golden("three-generals.html", &html(&sample_synchronous_runs::three_generals()));
+    golden("three-generals.html", &html(&saved("three-generals")));
     let plain = TextOptions { unicode: false, ..options };
-    golden("three-generals.ascii.txt", &text(&sample_synchronous_runs::three_generals(), &plain));
+    golden("three-generals.ascii.txt", &text(&saved("three-generals"), &plain));
     let colour = TextOptions { colour: true, ..options };
-    golden("three-generals.colour.txt", &text(&sample_synchronous_runs::three_generals(), &colour));
+    golden("three-generals.colour.txt", &text(&saved("three-generals"), &colour));
+    golden("paxos-duel.html", &html(&saved("paxos-duel")));
+    golden("paxos-duel.colour.txt", &text(&saved("paxos-duel"), &colour));
+    golden("upsets.ascii.txt", &text(&saved("upsets"), &plain));
 }
 
 #[test]
 fn lines_fit_the_width() {
-    for (name, trace) in sample_synchronous_runs::all().into_iter().chain(timed::all()) {
+    for (name, trace) in samples::all() {
         for width in [40, 60, 80, 100, 140] {
             let options = TextOptions { width, ..TextOptions::default() };
             for line in text(&trace, &options).lines().chain(table(&trace, &options).lines()) {
@@ -79,16 +58,16 @@ fn lines_fit_the_width() {
 
 #[test]
 fn eight_processes_have_lifelines_at_100_columns() {
-    let drawn = text(&sample_synchronous_runs::phase_king(8), &TextOptions::default());
+    let drawn = text(&saved("phase-king-8"), &TextOptions::default());
     assert!(drawn.contains("►├"), "there are arrows:\n{drawn}");
-    let listed = text(&sample_synchronous_runs::phase_king(20), &TextOptions::default());
+    let listed = text(&saved("phase-king-20"), &TextOptions::default());
     assert!(listed.contains("table instead"), "there is the table:\n{listed}");
 }
 
 #[test]
 fn ascii_mode_replaces_every_symbol() {
     let options = TextOptions { unicode: false, ..TextOptions::default() };
-    for (name, trace) in sample_synchronous_runs::all().into_iter().chain(timed::all()) {
+    for (name, trace) in samples::all() {
         let all = text(&trace, &options) + &table(&trace, &options);
         assert!(all.is_ascii(), "{name}");
         assert!(!all.contains('?'), "{name} loses no mark:\n{all}");
@@ -97,7 +76,7 @@ fn ascii_mode_replaces_every_symbol() {
 
 #[test]
 fn html_loads_no_external_resources() {
-    for (name, trace) in sample_synchronous_runs::all().into_iter().chain(timed::all()) {
+    for (name, trace) in samples::all() {
         let page = html(&trace);
         // The `http-equiv` tag of the content security policy is the only allowed "http".
         let rest = page.replacen("<meta http-equiv=", "", 1);
@@ -112,7 +91,7 @@ fn html_loads_no_external_resources() {
 /// processes.
 #[test]
 fn labels_do_not_cover_each_other() {
-    for (name, trace) in sample_synchronous_runs::all().into_iter().chain(timed::all()) {
+    for (name, trace) in samples::all() {
         if trace.header.n > 8 {
             continue;
         }

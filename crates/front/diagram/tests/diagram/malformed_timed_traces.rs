@@ -3,16 +3,15 @@
 use std::collections::BTreeMap;
 
 use quorate_diagram::{TextOptions, html, mermaid, shiviz, svg, table, text};
-use quorate_trace::{EventKind, Trace};
+use quorate_trace::EventKind;
 
 use crate::exports::{clocks, states};
 use crate::malformed_traces::{draw, draw_quickly};
-use crate::trace_builder::TraceBuilder;
-use crate::{sample_synchronous_runs, timed};
+use crate::samples::{self, heartbeats, saved};
 
 #[test]
 fn times_may_be_missing_huge_or_out_of_order() {
-    for (_, valid) in timed::all() {
+    for (_, valid) in samples::timed() {
         for at in 0..valid.events.len() {
             for time in [None, Some(0), Some(u64::MAX), Some(1)] {
                 let mut trace = valid.clone();
@@ -34,7 +33,7 @@ fn times_may_be_missing_huge_or_out_of_order() {
 
 #[test]
 fn invalid_indices_and_processes_are_tolerated() {
-    for (_, valid) in timed::all() {
+    for (_, valid) in samples::timed() {
         for at in 0..valid.events.len() {
             for far in [0, 1, 7, u16::MAX] {
                 let mut trace = valid.clone();
@@ -69,7 +68,7 @@ fn invalid_indices_and_processes_are_tolerated() {
 fn extreme_timing_parameters_are_tolerated() {
     for n in [0, 1, 65535] {
         for odd in [0, 1, u64::MAX] {
-            let mut trace = timed::paxos_duel();
+            let mut trace = saved("paxos-duel");
             trace.header.n = n;
             let time = trace.header.time.as_mut().expect("a run in time");
             (time.ticks_per_ms, time.delay_ticks, time.gst) = (odd, odd, odd);
@@ -77,7 +76,7 @@ fn extreme_timing_parameters_are_tolerated() {
             draw(&trace);
         }
     }
-    let mut trace = timed::paxos_duel();
+    let mut trace = saved("paxos-duel");
     trace.header.time.as_mut().expect("a run in time").end_time = 0;
     trace.events.clear();
     draw(&trace);
@@ -85,7 +84,7 @@ fn extreme_timing_parameters_are_tolerated() {
 
 #[test]
 fn cuts_of_many_links_are_bounded() {
-    let mut trace = timed::paxos_duel();
+    let mut trace = saved("paxos-duel");
     trace.header.n = u16::MAX;
     let all: Vec<u16> = (0..u16::MAX).collect();
     for event in &mut trace.events {
@@ -94,24 +93,6 @@ fn cuts_of_many_links_are_bounded() {
         }
     }
     draw_quickly(&trace);
-}
-
-/// Returns a run in which p0 sends a heartbeat to all others every 20 ms.
-fn heartbeats(n: u16, beats: u64) -> Trace {
-    let mut b = TraceBuilder::new("omega", "leader", n, 1, "crash").timed("partial", "lossy");
-    let mut in_flight: Vec<u32> = Vec::new();
-    for beat in 0..beats {
-        b.at(beat * 20_000, &[]);
-        b.event(0, EventKind::Timer { timer: "beat".into() });
-        let others: Vec<u16> = (1..n).collect();
-        in_flight.extend(b.send_timed(0, &others, "alive"));
-        b.at(beat * 20_000 + 4_000, &[]);
-        for sent in std::mem::take(&mut in_flight) {
-            if sent % 5 == 0 { b.lose(sent, "link") } else { b.receive(sent) }
-        }
-    }
-    b.event(0, EventKind::Output { value: "the end".into() });
-    b.finish()
 }
 
 #[test]
@@ -143,7 +124,7 @@ fn large_timed_group_falls_back_to_the_table() {
 /// the network's pseudo-host, `links`.
 #[test]
 fn timed_vector_clocks_respect_happened_before() {
-    for (name, trace) in timed::all() {
+    for (name, trace) in samples::timed() {
         let clocks = clocks(&shiviz(&trace));
         assert_eq!(clocks.len(), trace.events.len(), "{name}");
         let mut own: BTreeMap<&str, u64> = BTreeMap::new();
@@ -164,7 +145,7 @@ fn timed_vector_clocks_respect_happened_before() {
 
 #[test]
 fn timed_itf_states_list_crashed_processes() {
-    let states = states(&timed::paxos_duel());
+    let states = states(&saved("paxos-duel"));
     let down = |state: &serde_json::Value| state["down"]["#set"].as_array().expect("a set").len();
     let most = states.iter().map(down).max();
     assert_eq!(most, Some(1), "one process crashes");
@@ -174,7 +155,7 @@ fn timed_itf_states_list_crashed_processes() {
 /// SVG is XML, so every attribute must have a value.
 #[test]
 fn svg_attributes_have_values() {
-    for (name, trace) in timed::all().into_iter().chain(sample_synchronous_runs::all()) {
+    for (name, trace) in samples::all() {
         for line in svg(&trace).lines().filter(|line| line.starts_with("<g ")) {
             let inner = line.trim_start_matches("<g ").trim_end_matches('>');
             let bare = inner.split('"').step_by(2).map(str::trim).filter(|part| !part.is_empty());

@@ -3,8 +3,7 @@
 use quorate_diagram::{TextOptions, html, itf, mermaid, shiviz, svg, table, text};
 use quorate_trace::{DistinguishedProcess, EventKind, FaultyProcess, MessageFlip, Trace};
 
-use crate::sample_synchronous_runs;
-use crate::trace_builder::TraceBuilder;
+use crate::samples::{self, flooding, saved};
 
 /// Renders a trace in every format, at several widths, and concatenates the results.
 pub(crate) fn draw(trace: &Trace) -> String {
@@ -41,9 +40,7 @@ fn converted(trace: &Trace) -> String {
 
 #[test]
 fn damaged_traces_are_drawn_without_panic() {
-    for (_, valid) in
-        sample_synchronous_runs::all().into_iter().filter(|(_, run)| run.header.n <= 5)
-    {
+    for (_, valid) in samples::in_rounds().filter(|(_, run)| run.header.n <= 5) {
         for (at, far) in (0..valid.events.len()).zip([u16::MAX, 9, 4].into_iter().cycle()) {
             let mut trace = valid.clone();
             trace.events[at].process = far;
@@ -68,7 +65,7 @@ pub(crate) fn draw_quickly(trace: &Trace) {
 #[test]
 fn out_of_range_numbers_are_tolerated() {
     for n in [0, 1, 2, 65535] {
-        let mut trace = sample_synchronous_runs::omissions();
+        let mut trace = saved("omissions");
         trace.header.n = n;
         trace.header.special =
             Some(DistinguishedProcess { process: u16::MAX, part: "king".into() });
@@ -100,7 +97,8 @@ fn out_of_range_numbers_are_tolerated() {
 
 #[test]
 fn a_trace_may_be_empty() {
-    let mut trace = TraceBuilder::new("", "", 0, 0, "").finish();
+    let mut trace = flooding(0, 0);
+    (trace.header.protocol, trace.header.problem, trace.header.model.faults) = Default::default();
     draw(&trace);
     trace.header.n = 3;
     draw(&trace);
@@ -108,7 +106,7 @@ fn a_trace_may_be_empty() {
 
 #[test]
 fn unknown_processes_are_counted() {
-    let mut trace = sample_synchronous_runs::three_generals();
+    let mut trace = saved("three-generals");
     trace.events[1].process = 7;
     let note = "1 event is not drawn: it names a process that is not in the group.";
     assert!(text(&trace, &TextOptions::default()).contains(note));
@@ -120,7 +118,7 @@ const EVIL: &str =
 
 #[test]
 fn hostile_text_is_escaped() {
-    let mut trace = sample_synchronous_runs::bit_flip();
+    let mut trace = saved("bit-flip");
     trace.header.protocol = EVIL.into();
     trace.header.reproduce = EVIL.into();
     trace.header.faulty[0].kind = EVIL.into();
@@ -159,17 +157,7 @@ fn hostile_text_is_escaped() {
 
 #[test]
 fn large_run_is_truncated_with_a_note() {
-    let mut b = TraceBuilder::new("flood-set", "consensus", 6, 2, "crash");
-    for _ in 0..500 {
-        b.round(&[]);
-        for p in 0..6_u16 {
-            let others: Vec<u16> = (0..6).filter(|&q| q != p).collect();
-            b.send(p, &others, "1");
-        }
-        b.deliver(&[]);
-        b.state(0, &[("known", "1")]);
-    }
-    let trace = b.finish();
+    let trace = flooding(6, 500);
     let drawn = text(&trace, &TextOptions::default());
     assert!(drawn.lines().count() < 400, "the text is cut");
     assert!(drawn.contains("Rounds 35 to 500 are left out: 13980 messages."));
