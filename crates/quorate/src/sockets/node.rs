@@ -106,13 +106,13 @@ pub(crate) fn serve(catalogue: &Catalogue, path: &Path) -> Result<u8, CommandErr
 
 /// Creates process `me`. Its random choices and lies follow from the cluster's random id, so that
 /// the launcher can repeat them.
-pub(super) fn new_node(
+pub(super) fn new_node<D: quorate_wal::Disk>(
     experiment: &ExperimentConfig,
     protocol: &dyn ConfiguredProtocol,
     me: Process,
     cluster: u64,
-    storage: RecoveredStorage<AnyProtocol, quorate_wal::LockedDirectory>,
-) -> Result<TypeErasedRuntimeNode, CommandError> {
+    storage: RecoveredStorage<AnyProtocol, D>,
+) -> Result<TypeErasedRuntimeNode<D>, CommandError> {
     let traitor = experiment.traitors.iter().find(|(who, _)| *who == me);
     let strategy = traitor.map(|(_, behaviour)| match behaviour {
         TraitorBehaviour::Strategy(strategy) => *strategy,
@@ -215,8 +215,8 @@ impl MessageSink for TcpMessageSink {
 }
 
 /// A runtime node for any type-erased protocol.
-pub(super) type TypeErasedRuntimeNode =
-    Node<AnyProtocol, PassThroughApplication<AnyProtocol>, quorate_wal::LockedDirectory>;
+pub(super) type TypeErasedRuntimeNode<D = quorate_wal::LockedDirectory> =
+    Node<AnyProtocol, PassThroughApplication<AnyProtocol>, D>;
 
 /// Connects to the peers, starts in step with them, and runs until all liveness obligations are
 /// due.

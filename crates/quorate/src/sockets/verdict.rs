@@ -17,10 +17,11 @@ use quorate_kernel::{
     Message, Observation, Observations, Problem, Process, ProcessSet, Protocol, Request, RunEnd,
     humanise,
 };
-use quorate_runtime::{Envelope, RecoveredStorage};
+use quorate_runtime::{Envelope, LogOwner, Storage};
 use quorate_simulator::semantics::SynchronousRunCost;
 use quorate_simulator::{RunOutcome, SimulatedRun};
 use quorate_trace::{Event, EventKind, Trace};
+use quorate_wal::memory::MemoryDisk;
 
 use super::node::{TypeErasedRuntimeNode, new_node};
 use crate::engine::network_runner::NetworkRunner;
@@ -90,8 +91,10 @@ fn repeat(
     let (setup, group) = (experiment.setup(), experiment.group);
     let protocol = &*(experiment.code.configure)(&setup).map_err(CommandError::usage)?;
     let boot = |me| {
-        let storage = RecoveredStorage::volatile(protocol.config(), me, group.n);
-        let mut node = new_node(experiment, protocol, me, cluster, storage)?;
+        let (disk, owner) = (MemoryDisk::new(0), LogOwner { cluster, process: me, log: 1 });
+        let storage = Storage::open(disk, Default::default(), owner, (protocol.config(), group.n));
+        let storage = storage.map_err(|error| CommandError::internal(error.to_string()))?;
+        let mut node = new_node(experiment, protocol, me, cluster, storage)?.monitored();
         node.boot(0);
         Ok(node)
     };
@@ -132,7 +135,7 @@ fn repeat(
 struct Replay<'a> {
     experiment: &'a ExperimentConfig,
     protocol: &'a dyn ConfiguredProtocol,
-    nodes: Vec<TypeErasedRuntimeNode>,
+    nodes: Vec<TypeErasedRuntimeNode<MemoryDisk>>,
     requests: Vec<Request<AnyData>>,
     /// For each node, the messages whose send events are still to come.
     unsent: Vec<VecDeque<Bytes>>,

@@ -162,6 +162,11 @@ impl<P: Protocol, A: Application<P>, D: Disk> Node<P, A, D> {
         Self { strategy, ..self }
     }
 
+    /// Lets the protocol give the outputs that only monitors need, as it does while it is recorded.
+    pub fn monitored(self) -> Self {
+        Self { annotations: Annotations::new(false), ..self }
+    }
+
     /// Makes the node record a trace of its events.
     pub fn with_recording(mut self, recording: Option<TraceRecording>) -> Self {
         if recording.is_some() {
