@@ -100,6 +100,10 @@ ENGINE_FAULTS = [
 
 HISTORY = "crates/judge/history/src/"
 
+# The number of histories that `cargo test` compares.
+HISTORY_CASES = int(re.search(r"let cases = size\(([\d_]+),",
+                              Path("crates/judge/history-reference/src/lib.rs").read_text())[1])
+
 HISTORY_FAULTS = [
     ("the appends of one transaction may be in any order", HISTORY + "transactions/versions.rs",
      "_ if write.rank != unfinished",
@@ -141,7 +145,7 @@ Suite = collections.namedtuple("Suite", "faults crates program runs")
 ENGINES = Suite(ENGINE_FAULTS, ["engines/checker", "engines/simulator"], "quorate-reference",
                 [[str(cases), "--first", str(first)] for first, cases in SEEDS])
 HISTORIES = Suite(HISTORY_FAULTS, ["judge/history"], "quorate-history-reference",
-                  [["1000", str(first)] for first in range(0, 40000, 1000)])
+                  [[str(HISTORY_CASES)]])
 
 SWITCH = """
 fn is_planted(number: usize) -> bool {

@@ -200,10 +200,15 @@ mod tests {
 
     #[test]
     fn the_checker_agrees_with_the_reference() {
-        let report = compare(0..40_000);
+        // `plant-faults.py` reads the short size from this line.
+        let cases = size(3_000, 40_000);
+        let report = compare(0..cases);
         assert_eq!(report.disagreements, []);
-        assert!(report.total().inconclusive < 40, "{report}");
-        assert!(report.rows.values().all(|row| row.holds > 100 && row.violated > 100), "{report}");
+        assert!(report.total().inconclusive < cases / 1_000, "{report}");
+        assert!(
+            report.rows.values().all(|row| row.holds > cases / 400 && row.violated > cases / 400),
+            "{report}"
+        );
     }
 
     /// Checks that long histories from each simulated store satisfy its isolation level but not a
@@ -234,13 +239,15 @@ mod tests {
                 Some(IsolationLevel::READ_ATOMIC),
             ),
         ];
-        for (seed, (store, satisfied, violated)) in (0..20).zip(stores.into_iter().cycle()) {
+        for (seed, (store, satisfied, violated)) in
+            (0..size(10, 20)).zip(stores.into_iter().cycle())
+        {
             let has_lists = seed % 2 == 0;
             let mut text = Vec::new();
             let workload = TransactionWorkload {
                 store,
                 has_lists,
-                count: 1_500,
+                count: size(200, 1_500),
                 clients: 8,
                 keys: 5,
                 writes_per_key: 40,

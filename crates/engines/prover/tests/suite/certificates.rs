@@ -5,7 +5,7 @@ use quorate_prover::{
 };
 
 use crate::message_loss::with_loss_patterns;
-use crate::question;
+use crate::{question, size};
 
 /// A linear congruential generator, for reproducible pseudo-random numbers.
 struct LinearCongruentialRng(u64);
@@ -149,13 +149,14 @@ fn every_single_wrong_decision_that_matters_is_refused() {
     for question in sample_questions() {
         let Answer::Solvable { table } = certificate(question).answer else { continue };
         let mut refused = 0;
-        for at in 0..table.decisions.len() {
+        let tried = (0..table.decisions.len()).step_by(size(table.decisions.len().div_ceil(16), 1));
+        for at in tried.clone() {
             let mut bad = table.clone();
             bad.decisions[at] ^= 1;
             let result = verify(&Certificate::new(question, Answer::Solvable { table: bad }));
             refused += usize::from(result.is_err());
         }
-        assert!(refused * 2 > table.decisions.len(), "{question:?}: {refused} refused");
+        assert!(refused * 2 > tried.len(), "{question:?}: {refused} refused");
         let mut missing = table.clone();
         missing.views.last_mut().unwrap().pop();
         missing.decisions.pop();

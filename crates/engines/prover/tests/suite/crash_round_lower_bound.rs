@@ -2,7 +2,7 @@
 
 use quorate_prover::{ExecutionsExamined, RoundModel};
 
-use crate::{chain_len, prove_exhaustively, prove_with, question};
+use crate::{chain_len, prove_exhaustively, prove_with, question, size};
 
 #[test]
 fn runs_views_and_components_are_those_of_an_independent_computation() {
@@ -21,6 +21,9 @@ fn runs_views_and_components_are_those_of_an_independent_computation() {
         (5, 2, 2, 128_032, 64_080, 13_521, true),
         (5, 2, 3, 314_912, 329_040, 91_392, false),
     ] {
+        if n > size(4, 5) && rounds > 1 {
+            continue;
+        }
         let proof = prove_exhaustively(question(RoundModel::Crash, n, f, rounds));
         let counts = proof.counts;
         let found = (counts.runs, counts.views, counts.components, chain_len(&proof).is_some());
@@ -44,6 +47,9 @@ fn shortest_chains_have_the_lengths_of_an_independent_computation() {
         (4, 3, 2, 31),
         (5, 3, 2, 18),
     ] {
+        if n > size(4, 5) && rounds > 1 {
+            continue;
+        }
         let proof = prove_exhaustively(question(RoundModel::Crash, n, f, rounds));
         assert_eq!(chain_len(&proof), Some(links + 1), "n = {n}, f = {f}, {rounds} rounds");
     }
@@ -63,7 +69,8 @@ fn consensus_needs_min_of_f_plus_1_and_n_minus_1_rounds() {
 
 #[test]
 fn anonymous_views_prove_solvability_and_reduced_executions_impossibility() {
-    for (n, f) in [(3, 1), (4, 1), (4, 2), (5, 2), (5, 3), (6, 2)] {
+    let groups = [(3, 1), (4, 1), (4, 2), (5, 2), (5, 3), (6, 2)];
+    for (n, f) in groups.into_iter().take(size(3, 6)) {
         for rounds in 1..=f + 1 {
             let problem = question(RoundModel::Crash, n, f, rounds);
             let (table, few) = (

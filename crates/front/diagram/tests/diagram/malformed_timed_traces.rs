@@ -6,13 +6,13 @@ use quorate_diagram::{TextOptions, html, mermaid, shiviz, svg, table, text};
 use quorate_trace::EventKind;
 
 use crate::exports::{clocks, states};
-use crate::malformed_traces::{draw, draw_quickly};
+use crate::malformed_traces::{draw, draw_quickly, places};
 use crate::samples::{self, heartbeats, saved};
 
 #[test]
 fn times_may_be_missing_huge_or_out_of_order() {
     for (_, valid) in samples::timed() {
-        for at in 0..valid.events.len() {
+        for at in places(&valid) {
             for time in [None, Some(0), Some(u64::MAX), Some(1)] {
                 let mut trace = valid.clone();
                 trace.events[at].at = time;
@@ -34,7 +34,7 @@ fn times_may_be_missing_huge_or_out_of_order() {
 #[test]
 fn invalid_indices_and_processes_are_tolerated() {
     for (_, valid) in samples::timed() {
-        for at in 0..valid.events.len() {
+        for at in places(&valid) {
             for far in [0, 1, 7, u16::MAX] {
                 let mut trace = valid.clone();
                 trace.events[at].process = far;

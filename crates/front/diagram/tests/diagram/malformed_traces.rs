@@ -38,10 +38,18 @@ fn converted(trace: &Trace) -> String {
     states + &log + &diagram
 }
 
+/// Returns the indices of the events to damage: the first of each kind, or in the long tier all.
+pub(crate) fn places(trace: &Trace) -> impl Iterator<Item = usize> {
+    let mut kinds = std::collections::HashSet::new();
+    let mut is_first =
+        move |at: usize| kinds.insert(std::mem::discriminant(&trace.events[at].kind));
+    (0..trace.events.len()).filter(move |at| crate::size(is_first(*at), true))
+}
+
 #[test]
 fn damaged_traces_are_drawn_without_panic() {
     for (_, valid) in samples::in_rounds().filter(|(_, run)| run.header.n <= 5) {
-        for (at, far) in (0..valid.events.len()).zip([u16::MAX, 9, 4].into_iter().cycle()) {
+        for (at, far) in places(&valid).zip([u16::MAX, 9, 4].into_iter().cycle()) {
             let mut trace = valid.clone();
             trace.events[at].process = far;
             draw_quickly(&trace);

@@ -431,7 +431,7 @@ fn samples() -> [String; 4] {
 #[test]
 fn parsers_never_panic_on_corrupted_input() {
     let mut rng = fastrand::Rng::with_seed(11);
-    for round in 0..20_000 {
+    for round in 0..crate::size(4_000, 20_000) {
         let mut characters: Vec<char> = samples()[round % 4].chars().collect();
         for _ in 0..=rng.usize(..4) {
             let at = rng.usize(..characters.len());
@@ -452,7 +452,7 @@ fn parsers_never_panic_on_corrupted_input() {
 
 #[test]
 fn adversarial_input_parses_in_linear_time() {
-    let size = 300_000;
+    let size = crate::size(60_000, 300_000);
     let event = "0 :invoke :write 1\n";
     for text in [
         "[".repeat(size),

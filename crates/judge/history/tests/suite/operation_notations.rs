@@ -2,7 +2,8 @@
 //! one.
 
 use quorate_history::{
-    ConsistencyModel, HistoryQuery, HistoryQueryResult, InitialValue, Limits, Verdict, parse_events,
+    ConsistencyModel, HistoryQuery, HistoryQueryResult, InitialValue, Limits, Verdict,
+    check_linearizability, parse_events,
 };
 
 use crate::history;
@@ -141,8 +142,12 @@ fn drain_must_empty_the_queue_in_order() {
 fn the_reason_names_the_element() {
     let adds: String = (0..100).map(|value| format!("0 add {value} -> {value}; ")).collect();
     let found: Vec<String> = (0..100).filter(|it| *it != 50).map(|it| it.to_string()).collect();
+    let set = history(&log(&format!("{adds}1 read nil -> #{{{}}}", found.join(" "))));
+    // The attempt to shrink this witness takes seconds.
+    let limits = Limits { shrinks: crate::size(false, true), ..Limits::NONE };
+    let Verdict::Violated(witness) = check_linearizability(&set, limits).verdict else { panic!() };
     assert_eq!(
-        reason(&format!("{adds}1 read nil -> #{{{}}}", found.join(" "))),
+        witness.reason(&set),
         "line 201 (process 1): 50 is missing, though it was added in line 101"
     );
     assert_eq!(

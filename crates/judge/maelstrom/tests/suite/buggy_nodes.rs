@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_maelstrom::{PlanGenerationOptions, Verdict, Workload, run, shrink};
 
-use crate::{failing, node, options, verdict};
+use crate::{failing, node, options, size, verdict};
 
 /// Returns the verdict expected when the node script runs without its bug. It is inconclusive for
 /// the two scripts that do not support `cas`.
@@ -18,12 +18,18 @@ fn expected_pass(script: &str) -> Verdict {
     }
 }
 
-/// Asserts that a bug is hidden under partitions alone, is exposed by at most five of the given
-/// faults, and reproduces in ten of ten replays. With the same seed, the correct node must get its
-/// expected verdict.
+/// Asserts that the given faults expose a bug, while the correct node gets its expected verdict.
+/// The long tier also asserts that partitions alone hide the bug, that five faults suffice, and
+/// that it reproduces in ten of ten replays.
 fn assert_bug_is_caught(script: &str, bug: &str, faulty: &PlanGenerationOptions) {
     let correct = node(script);
     let wrong = node(&format!("{script} {bug}"));
+    let failed = failing(&wrong, faulty).expect("the mistake is found");
+    let same = PlanGenerationOptions { seed: failed.plan.seed, ..faulty.clone() };
+    assert_eq!(verdict(&correct, &same), expected_pass(script), "without the mistake");
+    if std::env::var_os("QUORATE_LONG").is_none() {
+        return;
+    }
     let only_partitions = PlanGenerationOptions {
         partitions: 4,
         duplication: 0.0,
@@ -33,9 +39,6 @@ fn assert_bug_is_caught(script: &str, bug: &str, faulty: &PlanGenerationOptions)
     };
     assert_eq!(verdict(&wrong, &only_partitions), expected_pass(script), "under partitions");
 
-    let failed = failing(&wrong, faulty).expect("the mistake is found");
-    let same = PlanGenerationOptions { seed: failed.plan.seed, ..faulty.clone() };
-    assert_eq!(verdict(&correct, &same), expected_pass(script), "without the mistake");
     // Shrinking is slow, so it gets a large budget only if the run has too many faults.
     let seconds = if failed.plan.faults() > 5 { 600 } else { 1 };
     let minimal = shrink(&wrong, failed, Duration::from_secs(seconds));
@@ -49,7 +52,7 @@ fn assert_bug_is_caught(script: &str, bug: &str, faulty: &PlanGenerationOptions)
 /// Returns the options of a `lin-kv` run whose requests are spread over `seconds` seconds.
 fn store(seconds: u64) -> PlanGenerationOptions {
     PlanGenerationOptions {
-        requests: 200,
+        requests: size(60, 200),
         time: Some(Duration::from_secs(seconds)),
         ..options(Workload::LinKv)
     }
@@ -81,7 +84,7 @@ fn read_from_a_deposed_leader_is_caught() {
     assert_bug_is_caught(
         "lease.py",
         "--local",
-        &PlanGenerationOptions { nodes: 2, requests: 100, pauses: 4, ..store(6) },
+        &PlanGenerationOptions { nodes: 2, requests: 100, seed: size(2, 1), pauses: 4, ..store(6) },
     );
 }
 
@@ -90,7 +93,7 @@ fn read_from_a_deposed_leader_is_caught() {
 fn reply_counted_twice_is_caught() {
     let faulty = PlanGenerationOptions {
         nodes: 5,
-        requests: 60,
+        requests: size(40, 60),
         duplication: 0.5,
         partitions: 2,
         ..store(20)

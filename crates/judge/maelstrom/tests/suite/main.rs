@@ -10,6 +10,11 @@ use quorate_maelstrom::{
     run, shrink,
 };
 
+/// Returns the size of a test in the fast tier, or the full one if `QUORATE_LONG` is set.
+fn size<T>(short: T, full: T) -> T {
+    if std::env::var_os("QUORATE_LONG").is_some() { full } else { short }
+}
+
 /// Returns the command for a script in `tests/nodes`, followed by its options.
 fn node(args: &str) -> NodeLaunchCommand {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/nodes");
@@ -40,9 +45,9 @@ fn options(workload: Workload) -> PlanGenerationOptions {
     }
 }
 
-/// Returns the first failing run among seeds 1 to 8.
+/// Returns the first failing run from the seed of the options up to 8.
 fn failing(program: &NodeLaunchCommand, options: &PlanGenerationOptions) -> Option<RunOutcome> {
-    let outcomes = (1..=8).map(|seed| {
+    let outcomes = (options.seed..=8).map(|seed| {
         run(program, &RequestAndFaultPlan::new(&PlanGenerationOptions { seed, ..options.clone() }))
             .expect("the nodes work")
     });
@@ -153,29 +158,49 @@ fn verdict(program: &NodeLaunchCommand, options: &PlanGenerationOptions) -> Verd
     run(program, &RequestAndFaultPlan::new(options)).expect("the nodes work").verdict
 }
 
+/// Returns the options of a run of `primary.py` without faults. With two clients, `--takeover`
+/// would need no fault: a request overlaps the one before.
+fn one_client() -> PlanGenerationOptions {
+    PlanGenerationOptions { requests: size(40, 100), clients: 1, ..options(Workload::LinKv) }
+}
+
+/// The length of a run in which nodes are down for a while.
+const OUTAGE_RUN: Option<Duration> = Some(Duration::from_secs(20));
+
+fn assert_primary_bug_needs(bug: &str, faulty: PlanGenerationOptions) {
+    let wrong = node(&format!("primary.py {bug}"));
+    assert_eq!(verdict(&wrong, &one_client()), Verdict::Holds, "{bug} without faults");
+    let failed = failing(&wrong, &faulty).expect(bug);
+    let same = PlanGenerationOptions { seed: failed.plan.seed, ..faulty };
+    assert_eq!(verdict(&node("primary.py"), &same), Verdict::Holds, "without {bug}");
+}
+
 #[test]
 #[ignore = "needs python3"]
-fn each_primary_bug_needs_its_fault() {
-    let correct = node("primary.py");
-    // With two clients, `--takeover` needs no fault: a request overlaps the one before.
-    let fault_free =
-        PlanGenerationOptions { requests: 100, clients: 1, ..options(Workload::LinKv) };
-    let time = Some(Duration::from_secs(20));
-    for (bug, faulty) in [
-        ("--late", PlanGenerationOptions { crashes: 4, time, ..fault_free.clone() }),
-        ("--twice", PlanGenerationOptions { duplication: 0.5, ..fault_free.clone() }),
-        ("--takeover", PlanGenerationOptions { pauses: 4, time, ..fault_free.clone() }),
-    ] {
-        let wrong = node(&format!("primary.py {bug}"));
-        assert_eq!(verdict(&wrong, &fault_free), Verdict::Holds, "{bug} without faults");
-        let failed = failing(&wrong, &faulty).expect(bug);
-        let same = PlanGenerationOptions { seed: failed.plan.seed, ..faulty };
-        assert_eq!(verdict(&correct, &same), Verdict::Holds, "without {bug}");
-    }
-    assert!(
-        failing(&correct, &PlanGenerationOptions { wipes: 4, time, ..fault_free }).is_some(),
-        "the file is gone"
-    );
+fn a_late_write_needs_a_crash() {
+    let faulty = PlanGenerationOptions { crashes: 4, time: OUTAGE_RUN, ..one_client() };
+    assert_primary_bug_needs("--late", faulty);
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_second_application_needs_a_duplicate() {
+    let faulty = PlanGenerationOptions { duplication: 0.5, ..one_client() };
+    assert_primary_bug_needs("--twice", faulty);
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_takeover_needs_a_pause() {
+    let faulty = PlanGenerationOptions { pauses: 4, time: OUTAGE_RUN, ..one_client() };
+    assert_primary_bug_needs("--takeover", faulty);
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_wipe_loses_the_files_of_a_node() {
+    let faulty = PlanGenerationOptions { wipes: 4, time: OUTAGE_RUN, ..one_client() };
+    assert!(failing(&node("primary.py"), &faulty).is_some(), "the file is gone");
     assert!(!Path::new("state").exists(), "nodes write into folders of their own");
 }
 
@@ -225,8 +250,13 @@ fn lost_messages_wrong_refusals_and_races_inside_a_node_are_found() {
         (Workload::Kafka, 40, "wrong.py polls-nothing", "no poll ever returns it"),
         (Workload::Kafka, 40, "wrong.py polls-three", "no poll ever returns it"),
         (Workload::LinKv, 40, "wrong.py refuses-cas", "= false"),
-        (Workload::TxnListAppend, 2_000, "wrong.py swaps-appends", "before an earlier append"),
-        (Workload::Kafka, 200, "racy.py", "key"),
+        (
+            Workload::TxnListAppend,
+            size(100, 2_000),
+            "wrong.py swaps-appends",
+            "before an earlier append",
+        ),
+        (Workload::Kafka, size(40, 200), "racy.py", "key"),
     ] {
         let options = PlanGenerationOptions { nodes: 1, requests, ..options(workload) };
         assert_eq!(verdict(&node("wrong.py none"), &options), Verdict::Holds, "{workload:?}");

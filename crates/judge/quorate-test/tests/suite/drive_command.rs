@@ -10,15 +10,21 @@ fn node(name: &str) -> String {
     path.display().to_string()
 }
 
+fn is_long() -> bool {
+    std::env::var_os("QUORATE_LONG").is_some()
+}
+
 #[test]
 #[ignore = "needs python3"]
 fn failing_run_is_shrunk_and_reproducible() {
     let node = node("broadcast.py");
     let at = temp_folder("drives");
     let [saved, picture] = ["run.json", "run.svg"].map(|name| at.join(name).display().to_string());
-    let command = "drive -w broadcast --nodes 3 --requests 20 --loss 20 --budget 5m";
+    let requests = if is_long() { 20 } else { 4 };
+    let command =
+        format!("drive -w broadcast --nodes 3 --requests {requests} --loss 20 --budget 5m");
     let mut line: Vec<&str> = command.split(' ').collect();
-    line.extend(["--trace", &saved, "--svg", &picture, "--", "python3", &node]);
+    line.extend(["--trace", &saved, "--svg", &picture, "--", "python3", "-BS", &node]);
     let output = run_args(&line);
     assert_eq!((output.code, &*output.err), (10, ""), "{}", output.out);
     assert!(output.out.contains("3 nodes, 1 request, 1 answered, 1 fault"), "{}", output.out);
@@ -32,7 +38,7 @@ fn failing_run_is_shrunk_and_reproducible() {
     let changed = std::fs::read_to_string(&saved).expect("a run").replace("python3", "true");
     std::fs::write(&saved, changed).expect("it can be written");
     assert_rejected(&run_args(&["replay", &saved]), 2, "a command that was not saved here");
-    assert_eq!(run_args(&["replay", &saved, "--", "python3", &node]).code, 0);
+    assert_eq!(run_args(&["replay", &saved, "--", "python3", "-BS", &node]).code, 0);
     let again = run_printed(output.line("reproduce:").expect("a command"));
     assert_eq!(again.line("  shown:"), output.line("  shown:"));
 }
@@ -42,7 +48,8 @@ fn failing_run_is_shrunk_and_reproducible() {
 fn reported_lines_refer_to_the_history_file() {
     let node = node("primary.py");
     let history = temp_folder("drives-history").join("history.jsonl").display().to_string();
-    let command = "drive -w lin-kv --nodes 3 --duplicates 50 --budget 0s --history";
+    let size = if is_long() { "" } else { " --requests 60" };
+    let command = format!("drive -w lin-kv --nodes 3{size} --duplicates 50 --budget 0s --history");
     let mut line: Vec<&str> = command.split(' ').collect();
     line.extend([&history, "--", "python3", "-B", &node, "--twice"]);
     let output = run_args(&line);
