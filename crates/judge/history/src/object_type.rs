@@ -132,12 +132,6 @@ impl ObjectType {
         matches!(self, Self::Registers | Self::Lists)
     }
 
-    /// Returns the object type with the given `--model` name.
-    #[must_use]
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|object| object.name() == name)
-    }
-
     const fn operation_names(self) -> &'static [OperationAliases] {
         match self {
             Self::Register => &[READ, WRITE],

@@ -44,12 +44,6 @@ impl HistoryFormat {
             Self::Plume => "plume",
         }
     }
-
-    /// Returns the format with the given command-line name.
-    #[must_use]
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|format| format.as_str() == name)
-    }
 }
 
 const HINT: &str = "a history has lines such as 0 :invoke :read nil, or a map for each event in \
