@@ -285,10 +285,9 @@ async fn compare(
 async fn users_are_answered_as_by_etcd() {
     let etcd = EtcdProcess::start().await.expect("etcd is installed");
     let running = TestServer::start(InjectedReplicaFaults::default()).await;
-    let requests = std::env::var("QUORATE_REQUESTS").ok().and_then(|count| count.parse().ok());
     let (mut ours, mut theirs) =
         (AuthTestClient::connect(&running.url).await, AuthTestClient::connect(&etcd.url).await);
-    let outcomes = compare(&mut ours, &mut theirs, 1, requests.unwrap_or(1500)).await;
+    let outcomes = compare(&mut ours, &mut theirs, 1, 1_500).await;
     for kind in ["allowed", "etcdserver: permission denied", "permission denied", "answered"] {
         assert!(outcomes.get(kind).is_some_and(|count| *count > 50), "{kind}: {outcomes:#?}");
     }

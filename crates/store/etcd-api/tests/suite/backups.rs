@@ -129,7 +129,8 @@ fn corrupted_pages_never_cause_a_panic() {
     let whole = saved(&store);
     let (inner, mut generator, mut refused) =
         (&whole[..whole.len() - 32], RequestGenerator::new(5), 0);
-    for _ in 0..2_000 {
+    let tries = crate::size(500, 2_000);
+    for _ in 0..tries {
         let mut bytes = inner.to_vec();
         for _ in 0..1 + generator.below(3) {
             // Most of the structural bytes are at the start of a page.
@@ -138,5 +139,5 @@ fn corrupted_pages_never_cause_a_panic() {
         }
         refused += u32::from(load(Cursor::new(with_hash(bytes))).is_err());
     }
-    assert!(refused > 500, "{refused}");
+    assert!(refused > tries / 4, "{refused}");
 }

@@ -24,7 +24,7 @@ async fn start_both() -> (TestServer, ComparedServerClient, EtcdProcess, Compare
 #[ignore = "needs etcd"]
 async fn random_requests_are_answered_as_etcd_answers_them() {
     let (running, mut ours, _etcd, mut theirs) = start_both().await;
-    let requests = if std::env::var_os("QUORATE_LONG").is_some() { 100_000 } else { 3_000 };
+    let requests = crate::size(3_000, 100_000);
     let count = differential::compare(&mut ours, &mut theirs, 1, requests).await;
     let count = count.unwrap_or_else(|difference| panic!("{difference}"));
     assert!(count.refused > 300 && count.hashes > 30 && count.events > 500, "{count:?}");

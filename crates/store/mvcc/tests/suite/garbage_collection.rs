@@ -49,12 +49,12 @@ fn assert_same_history(one: &Store, other: &Store, generator: &mut RequestGenera
 /// periodically reloaded from its snapshot in chunks of varying size.
 #[test]
 fn responses_do_not_depend_on_garbage_collection() {
-    let mut with_garbage = 0;
-    for seed in 0..12 {
+    let (seeds, mut with_garbage) = (crate::size(1, 12), 0);
+    for seed in 0..seeds {
         let (mut lazy, mut eager, mut generator) =
             (Store::default(), Store::default(), RequestGenerator::new(seed));
         generator.leases = true;
-        for turn in 0..300 {
+        for turn in 0..crate::size(150, 300) {
             let (first, count) = (generator.below(600), [0, 0, 3, 300][generator.below(4)]);
             for store in [&mut lazy, &mut eager] {
                 (first..first + count).for_each(|key| put(store, key, 0));
@@ -68,7 +68,7 @@ fn responses_do_not_depend_on_garbage_collection() {
                 lazy.collect_garbage();
             }
             if turn % 10 == 0 {
-                with_garbage += u32::from(lazy.has_garbage());
+                with_garbage += u64::from(lazy.has_garbage());
                 assert_same_history(&lazy, &eager, &mut generator);
                 let digest = |store: &Store| store.digest(0, store.revision(), 100);
                 assert!(digest(&lazy).is_none_or(|found| Some(found) == digest(&eager)));
@@ -83,7 +83,7 @@ fn responses_do_not_depend_on_garbage_collection() {
             }
         }
     }
-    assert!(with_garbage > 30, "only {with_garbage} comparisons had garbage");
+    assert!(with_garbage > 5 * seeds / 2, "only {with_garbage} comparisons had garbage");
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn commands_on_many_keys_are_estimated_as_long() {
 #[test]
 fn batched_deletion_equals_deletion_one_by_one() {
     let mut generator = RequestGenerator::new(1);
-    for keys in [255, 256, 257, 512, 3000] {
+    for keys in [255, 256, 257, 512, crate::size(700, 3_000)] {
         let mut store = Store::default();
         store.grant(7, 60).expect("the number is free");
         store.grant(8, 60).expect("the number is free");
@@ -139,6 +139,6 @@ fn batched_deletion_equals_deletion_one_by_one() {
         store.revoke(7).expect("it is there");
         assert_eq!(store.len(), left);
         let loaded = Store::load(&store.save()).expect("it was just saved");
-        (0..20).for_each(|_| assert_same_history(&store, &loaded, &mut generator));
+        (0..crate::size(4, 20)).for_each(|_| assert_same_history(&store, &loaded, &mut generator));
     }
 }

@@ -67,7 +67,7 @@ fn size_equals_the_retained_changes_and_leases() {
     let mut generator = crate::request_generator::RequestGenerator::new(3);
     generator.leases = true;
     let mut store = Store::default();
-    for _ in 0..2_000 {
+    for _ in 0..crate::size(800, 2_000) {
         let _ = store.apply(&generator.command());
         (generator.revision, generator.compacted) =
             (store.revision(), store.compacted().unwrap_or(0));

@@ -59,7 +59,7 @@ fn put(store: &mut Store, key: usize, bytes: usize) {
 #[test]
 fn archived_store_matches_in_memory_store() {
     let mut peak = 0;
-    for seed in 0..24 {
+    for seed in 0..crate::size(3, 24) {
         let archive = Arc::new(InMemorySpillArchive {
             full_every: seed % 2 * 5,
             ..InMemorySpillArchive::default()

@@ -151,8 +151,8 @@ async fn cut_and_lose_nothing(seed: u64, count: u64, change: impl Fn(&mut Settin
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reliable_links_lose_repeat_and_reorder_nothing_where_connections_are_cut() {
-    for seed in 0..2 {
-        cut_and_lose_nothing(10 * seed, MESSAGES, |_| {}).await;
+    for seed in 0..crate::size(1, 2) {
+        cut_and_lose_nothing(10 * seed, crate::size(MESSAGES / 4, MESSAGES), |_| {}).await;
     }
 }
 

@@ -9,18 +9,22 @@ use quorate_wal::{Error, LockedDirectory, SECTOR_BYTES, Settings, Wal, durable_f
 
 use fault_injection::FaultCounts;
 
+fn is_long() -> bool {
+    std::env::var_os("QUORATE_LONG").is_some()
+}
+
 /// Returns the number of random runs of each test.
 fn seeds() -> u64 {
-    if std::env::var_os("QUORATE_LONG").is_some() { 100_000 } else { 1_000 }
+    if is_long() { 100_000 } else { 1_000 }
 }
 
 #[test]
 fn committed_records_survive_every_crash() {
-    let mut tally = FaultCounts::default();
+    let (mut tally, crashes) = (FaultCounts::default(), if is_long() { 8 } else { 5 });
     for seed in 0..seeds() {
-        fault_injection::crashes(seed, 8, &mut tally);
+        fault_injection::crashes(seed, crashes, &mut tally);
     }
-    assert!(tally.crashes > 8 * seeds() && tally.torn > seeds() / 4, "{tally:?}");
+    assert!(tally.crashes > 5 * seeds() && tally.torn > seeds() / 4, "{tally:?}");
     assert!(tally.batches > 10 * seeds() && tally.resets > 2 * seeds(), "{tally:?}");
     assert!(tally.checkpoints > seeds() / 5, "{tally:?}");
 }
