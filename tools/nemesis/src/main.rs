@@ -32,12 +32,14 @@ mod watch_workload;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
 use quorate_server::TraitorStrategy;
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::Semaphore;
 
 use cluster::{ClusterSpec, NodeStorageKind, SIMPLEX, SystemUnderTest, TWIN};
 use random_workloads::RandomWorkloadOptions;
@@ -51,7 +53,7 @@ use scenarios::{ALL, FaultScenario};
 struct NemesisArgs {
     /// The scenarios to run (see --list); all by default
     scenarios: Vec<String>,
-    /// Run each scenario for only a few seconds
+    /// Run each scenario for only a few seconds, under a light load, and several at once
     #[arg(long, conflicts_with = "seconds")]
     quick: bool,
     /// The duration of the faults in each scenario, in seconds
@@ -107,6 +109,8 @@ enum Format {
 
 /// The exit code when the tests could not be run or were interrupted.
 const EXIT_UNUSABLE: u8 = 2;
+/// The number of scenarios that `--quick` runs at once. They spend most of their time waiting.
+const QUICK_CLUSTERS: usize = 3;
 
 fn selected_scenarios(args: &NemesisArgs) -> Result<Vec<FaultScenario>, String> {
     let mut all = named_scenarios(args)?;
@@ -166,7 +170,10 @@ async fn run(args: &NemesisArgs, scenarios: &[FaultScenario], program: PathBuf) 
     if text {
         print!("{}", ScenarioReport::heading());
     }
-    let mut reports = Vec::new();
+    let (mut running, mut reports) = (Vec::new(), Vec::new());
+    // Signatures keep the processes of Simplex busy.
+    let at_once = if args.quick && args.protocol != SIMPLEX { QUICK_CLUSTERS } else { 1 };
+    let turns = Arc::new(Semaphore::new(at_once));
     let no_images = scenarios.iter().any(|one| one.kind.disks() == NodeStorageKind::Images);
     let no_images = if no_images { disk_images::unavailable_reason() } else { None };
     for (number, scenario) in (0..).zip(scenarios) {
@@ -188,15 +195,22 @@ async fn run(args: &NemesisArgs, scenarios: &[FaultScenario], program: PathBuf) 
             peer: args.peer,
             program: program.clone(),
             protocol: args.protocol.clone(),
-            snapshot: scenario.kind.snapshot(),
+            snapshot: scenario.kind.snapshot(args.quick),
             disks: scenario.kind.disks(),
             loopback: false,
             traitor: args.traitor,
         };
         let seconds = if args.quick { scenario.quick_seconds } else { args.seconds };
-        let one =
-            ScenarioRunOptions { spec, seconds, seed: args.seed, number, keep: args.keep.clone() };
-        let report = run_scenario(*scenario, &one).await;
+        let (quick, seed, keep) = (args.quick, args.seed, args.keep.clone());
+        let options = ScenarioRunOptions { spec, seconds, quick, seed, number, keep };
+        let (scenario, turns) = (*scenario, turns.clone());
+        running.push(tokio::spawn(async move {
+            let _turn = turns.acquire().await;
+            run_scenario(scenario, &options).await
+        }));
+    }
+    for scenario in running {
+        let report = scenario.await.expect("a scenario does not panic");
         if text {
             print!("{}", report.line());
         }
@@ -254,7 +268,10 @@ async fn run_all(args: &NemesisArgs) -> Result<bool, String> {
 
 /// Runs the tests until they finish or a signal arrives, and cleans up in either case.
 fn run_until_signal(args: &NemesisArgs) -> Result<ExitCode, String> {
-    let made = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+    // A scenario blocks its thread while it mounts a disk or changes the network.
+    let threads = QUICK_CLUSTERS + std::thread::available_parallelism().map_or(1, usize::from);
+    let made =
+        tokio::runtime::Builder::new_multi_thread().worker_threads(threads).enable_all().build();
     let runtime = made.map_err(|error| error.to_string())?;
     runtime.block_on(async {
         let listen = |kind| signal(kind).map_err(|error| error.to_string());

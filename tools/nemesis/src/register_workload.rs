@@ -19,8 +19,11 @@ use crate::nemesis::PROBE_KEY;
 pub(crate) const CLIENTS: u32 = 5;
 /// The request timeout, after which a client moves to another node.
 pub(crate) const CLIENT_TIMEOUT: Duration = Duration::from_secs(1);
-/// The delay between two operations of a client. `RECONNECT_DELAY` follows a failed connection.
+/// The delay between two operations of a client.
 const PAUSE: Duration = Duration::from_millis(4);
+/// The same with `--quick`, where several unoptimised clusters share the machine.
+const QUICK_PAUSE: Duration = Duration::from_millis(80);
+/// The delay after a failed connection.
 const RECONNECT_DELAY: Duration = Duration::from_millis(20);
 /// Keys that are only read and written, so that even long histories are checked quickly.
 pub(crate) const PLAIN_KEYS: &[&str] = &["plain-0", "plain-1", "plain-2"];
@@ -36,7 +39,8 @@ pub(crate) struct RegisterWorkload {
 
 impl RegisterWorkload {
     /// Starts the concurrent clients of the register workload against the given nodes.
-    pub(crate) fn start(endpoints: &[String], seed: u64) -> Self {
+    pub(crate) fn start(endpoints: &[String], seed: u64, quick: bool) -> Self {
+        let pause = if quick { QUICK_PAUSE } else { PAUSE };
         let (history, stop) =
             (Arc::new(HistoryRecorder::default()), Arc::new(AtomicBool::new(false)));
         let mut tasks = JoinSet::new();
@@ -48,7 +52,7 @@ impl RegisterWorkload {
                 known: HashMap::new(),
                 values: 0,
             };
-            tasks.spawn(client.work(endpoints.to_vec(), stop.clone()));
+            tasks.spawn(client.work(endpoints.to_vec(), pause, stop.clone()));
         }
         Self { history, stop, tasks }
     }
@@ -76,7 +80,7 @@ struct RegisterClient {
 type CallWithRevision = (OperationCall, i64, bool);
 
 impl RegisterClient {
-    async fn work(mut self, endpoints: Vec<String>, stop: Arc<AtomicBool>) {
+    async fn work(mut self, endpoints: Vec<String>, pause: Duration, stop: Arc<AtomicBool>) {
         let mut at = self.number as usize;
         while !stop.load(Ordering::Relaxed) {
             let endpoint = &endpoints[at % endpoints.len()];
@@ -86,7 +90,7 @@ impl RegisterClient {
                 continue;
             };
             while !stop.load(Ordering::Relaxed) && self.operate(&node).await {
-                sleep(PAUSE).await;
+                sleep(pause).await;
             }
         }
     }

@@ -29,6 +29,8 @@ const FINAL_READER: u32 = 100;
 pub(crate) struct ScenarioRunOptions {
     pub(crate) spec: ClusterSpec,
     pub(crate) seconds: u64,
+    /// True if the clients make a light load.
+    pub(crate) quick: bool,
     pub(crate) seed: u64,
     pub(crate) number: u32,
     /// The directory for the nodes' log output if a check fails.
@@ -87,7 +89,7 @@ async fn run_on_cluster(
         }
         _ => WatchOrLockWorkload::None,
     };
-    let load = RegisterWorkload::start(&endpoints, options.seed);
+    let load = RegisterWorkload::start(&endpoints, options.seed, options.quick);
     nemesis.history = load.history.clone();
     let from = Instant::now();
     sleep(WARM_UP).await;

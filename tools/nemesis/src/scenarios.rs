@@ -143,10 +143,10 @@ impl FaultKind {
     }
 
     /// Returns the number of log entries between snapshots, if the scenario needs them often.
-    pub(crate) fn snapshot(self) -> Option<u32> {
+    pub(crate) fn snapshot(self, quick: bool) -> Option<u32> {
         let often = matches!(self, Self::DiskFull | Self::BitInSnapshot | Self::KillAny)
             || matches!(self, Self::Watches | Self::Locks);
-        (often || matches!(self, Self::PowerCut(_))).then_some(200)
+        (often || matches!(self, Self::PowerCut(_))).then_some(if quick { 30 } else { 200 })
     }
 
     /// Returns the kind of disk that the scenario needs.

@@ -37,8 +37,9 @@ const LATENCY_BOUND: Duration = Duration::from_secs(1);
 /// The time limit for the workload of one randomised test round, and again for the comparison of
 /// the members afterwards. Exceeding it counts as a violation.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(240);
-/// The number of test rounds with randomised workloads that `--quick` runs.
-const QUICK_ROUNDS: u64 = 6;
+/// The number of test rounds with randomised workloads that `--quick` runs: one for each kind of
+/// value size.
+const QUICK_ROUNDS: u64 = 3;
 /// The id of the first client that does the final reads.
 const FINAL_READER: u32 = 100;
 
@@ -204,7 +205,7 @@ impl RandomWorkloadOptions {
         nemesis.wait_until_serving(&(0..nemesis.n()).collect::<Vec<_>>()).await?;
         let (urls, (_, term)) = (nemesis.cluster.endpoints(), nemesis.leader().await?);
         let round = Arc::new(SharedWorkloadState::new(shape, urls.clone())?);
-        let clients = RegisterWorkload::start(&urls, round.spec.seed);
+        let clients = RegisterWorkload::start(&urls, round.spec.seed, self.time.is_none());
         let threads = LatencyProbeThreads::start(&round, urls);
         let worked = work(nemesis, &round).await;
         verdict.add_violations(
