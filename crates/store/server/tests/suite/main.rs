@@ -5,31 +5,28 @@ mod cluster_simulation;
 mod linearizable_reads;
 mod traitors;
 
-use cluster_simulation::{MEMBERS, PROTOCOLS, Tally, simulate};
+use cluster_simulation::{Tally, simulate};
 
-const SEEDS: u64 = 100;
+/// Returns the size of a test: `long` if `QUORATE_LONG` is set, and otherwise `short`.
+fn size<T>(short: T, long: T) -> T {
+    if std::env::var_os("QUORATE_LONG").is_some() { long } else { short }
+}
 
 /// Under all faults, acknowledged writes survive and the history is linearizable.
 #[test]
 fn simulated_faults_lose_no_acknowledged_write() {
-    for protocol in PROTOCOLS {
-        let mut tally = Tally::default();
-        for seed in 0..SEEDS {
-            let result = simulate(protocol, seed);
-            tally.add(&result.unwrap_or_else(|error| panic!("{protocol}, seed {seed}, {error}")));
-        }
-        let Tally { in_commits, torn, full, fails, .. } = tally;
-        let faults = [in_commits, torn, full, fails, tally.flips, tally.silent, tally.refused];
-        let forgotten = [tally.replaced, tally.remembered];
-        let states =
-            [tally.checkpoints, tally.beside, tally.installed, tally.brought, tally.digests];
-        let observed = [tally.acknowledged, tally.unknown, tally.reads, tally.renewed, tally.ended];
-        assert!(
-            [&faults[..], &forgotten, &states, &observed].concat().iter().all(|count| *count > 0),
-            "{tally}"
-        );
-        assert_eq!(tally.undecided, 0, "{tally}");
-    }
+    let mut tally = Tally::default();
+    (0..size(20, 1_000)).for_each(|seed| tally.add(&simulate(seed, false)));
+    let Tally { in_commits, torn, full, fails, .. } = tally;
+    let faults = [in_commits, torn, full, fails, tally.flips, tally.silent, tally.refused];
+    let forgotten = [tally.replaced, tally.remembered];
+    let states = [tally.checkpoints, tally.beside, tally.installed, tally.digests];
+    let observed = [tally.acknowledged, tally.unknown, tally.reads, tally.renewed, tally.ended];
+    assert!(
+        [&faults[..], &forgotten, &states, &observed].concat().iter().all(|count| *count > 0),
+        "{tally}"
+    );
+    assert_eq!(tally.undecided, 0, "{tally}");
 }
 
 /// With concurrent additions, promotions and removals of members, no acknowledged write is lost and
@@ -37,10 +34,7 @@ fn simulated_faults_lose_no_acknowledged_write() {
 #[test]
 fn membership_changes_under_simulated_faults_are_safe() {
     let mut tally = Tally::default();
-    for seed in 0..SEEDS {
-        let result = simulate(MEMBERS, seed);
-        tally.add(&result.unwrap_or_else(|error| panic!("{MEMBERS}, seed {seed}, {error}")));
-    }
+    (0..size(4, 1_000)).for_each(|seed| tally.add(&simulate(seed, true)));
     let observed = [tally.changes, tally.left, tally.installed, tally.acknowledged, tally.reads];
     assert!(observed.iter().all(|count| *count > 0) && tally.undecided == 0, "{tally}");
 }
@@ -49,6 +43,6 @@ fn membership_changes_under_simulated_faults_are_safe() {
 /// in-memory store, so nothing is lost and all members converge.
 #[test]
 fn snapshot_corrupted_on_disk_is_not_sent_to_peers() {
-    let tally = simulate("raft", 7_002_387).unwrap();
+    let tally = simulate(7_002_387, false);
     assert!(tally.silent > 0 && tally.installed > 0, "{tally}");
 }

@@ -7,11 +7,11 @@ use quorate_mvcc::{
     Command, CommandResult, Compare, CompareOp, Delete, KeyRange, KeyValue, Put, Range, Store, Txn,
     TxnOperation,
 };
+use quorate_replication::LogProtocol;
 use quorate_server::KvRequest;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::oneshot::{Receiver, channel};
 
-use super::SimulatedProtocol;
 use super::client_history::{AcknowledgedWrite, history_value};
 use super::event_loop::{ClusterSimulation, MS, SimEvent};
 use super::sim_member::MemberInput;
@@ -112,7 +112,7 @@ fn command(key: u8, op: ClientOp, value: i64) -> Option<Command> {
     })
 }
 
-impl<L: SimulatedProtocol> ClusterSimulation<L> {
+impl<L: LogProtocol> ClusterSimulation<L> {
     /// Wakes a client, which times out its pending operation if due and invokes the next.
     pub(crate) fn client(&mut self, number: usize) -> Result<(), String> {
         let client = &mut self.clients[number];
@@ -168,7 +168,7 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
 
     /// Chooses a client's next operation: a random one, or after GST a read of each key.
     fn next_op(&mut self, number: usize) -> Option<(u8, ClientOp)> {
-        if self.after_gst {
+        if self.after_gst && self.history.changes.len() >= self.writes_min {
             return self.clients[number].left.last().map(|key| (*key, ClientOp::Read));
         }
         let key = self.random_below(u64::from(KEYS)) as u8;
@@ -256,7 +256,7 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
         self.tally.reads += 1;
         let call = OperationCall::read(Some(history_value(value)));
         self.history.complete(pending.at, call, (pending.floor, revision))?;
-        if self.after_gst {
+        if self.after_gst && self.history.changes.len() >= self.writes_min {
             self.clients[number].left.retain(|key| *key != pending.key);
         }
         self.remember(number, pending.key, value);

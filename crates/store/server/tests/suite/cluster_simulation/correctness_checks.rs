@@ -5,17 +5,22 @@ use std::collections::BTreeMap;
 use quorate_history::{Limits, Verdict, check_linearizability};
 use quorate_kernel::Process;
 use quorate_mvcc::{KeyRange, Range, Store};
+use quorate_replication::LogProtocol;
 use quorate_runtime::{Application, BacklogStatus};
 
+use super::Tally;
 use super::event_loop::{ClusterSimulation, SimEvent};
-use super::{SimulatedProtocol, Tally};
+use super::sim_member::SimMember;
 
 /// The memory limit of the linearizability checker.
 const LIMITS: Limits = Limits { deadline: None, bytes: 32 << 20, ..Limits::NONE };
 
-impl<L: SimulatedProtocol> ClusterSimulation<L> {
+impl<L: LogProtocol> ClusterSimulation<L> {
     /// Checks the store of `p` against that of other members at the same slot.
     pub(crate) fn check_state(&mut self, p: Process) -> Result<(), String> {
+        if !self.must_agree(p) {
+            return Ok(());
+        }
         let member = &mut self.members[p.index()];
         let Some(node) = &mut member.node else { return Ok(()) };
         let slot = node.application().slot();
@@ -31,13 +36,16 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
         }
     }
 
-    /// Returns the applied slot of each remaining member; `None` if it is down.
+    /// Returns the applied slot of each remaining member; `None` if it is down. A traitor can fill
+    /// slots for ever, so on Simplex it is the revision.
     fn applied_slots(&mut self) -> Vec<(Process, Option<u64>)> {
         let lasting = self.remaining();
         let there = self.members.iter_mut().filter(|member| lasting.contains(&member.me));
-        there
-            .map(|member| (member.me, member.node.as_mut().map(|node| node.application().slot())))
-            .collect()
+        let position = |member: &mut SimMember<L>| {
+            let slot = member.node.as_mut()?.application().slot();
+            Some(if L::IS_BYZANTINE { member.shared.store().revision() as u64 } else { slot })
+        };
+        there.map(|member| (member.me, position(member))).collect()
     }
 
     /// Returns whether the run can end: the final reads are done, all leases have expired, and all
@@ -79,6 +87,7 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
             return Err(format!("at the end {q} has another store than {p}"));
         }
         let store = Store::load(first).map_err(|error| format!("{p} saves nonsense: {error}"))?;
+        self.check_accusations()?;
         self.check_durability(&store)?;
         self.check_exactly_once(&store)?;
         self.tally.add(&self.oracle.borrow().tally);

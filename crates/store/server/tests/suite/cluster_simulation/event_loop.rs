@@ -7,13 +7,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_kernel::{Group, Process, Randomness};
-use quorate_replication::ElectionTiming;
+use quorate_replication::{ElectionTiming, LogProtocol};
 use quorate_runtime::{ProcessSetup, RuntimeRandomness};
 use quorate_server::KvRequest;
 use quorate_wal::Error;
 use quorate_wal::memory::DiskFault;
 use tokio::sync::oneshot::channel;
 
+use super::Tally;
 use super::client_history::ClientHistory;
 use super::clients::SimulatedKvClient;
 use super::lease_clients::LeaseClient;
@@ -21,14 +22,13 @@ use super::membership_changes::{INITIAL_MEMBERS, initial_members};
 use super::monitored_store::ReplicaAgreementOracle;
 use super::nemesis::NetworkFaultModel;
 use super::sim_member::{DiskDamage, LogOpenOutcome, MemberInput, PeerRegistries, SimMember};
-use super::{SimulatedProtocol, Tally};
 
 /// The number of simulator ticks in a millisecond.
 pub(crate) const MS: u64 = 1_000;
 const HEARTBEAT: Duration = Duration::from_millis(10);
 const ELECTION: Duration = Duration::from_millis(50);
 /// The maximum duration, in ticks, of the phase of a run in which faults are injected.
-const FAULT_PHASE_MAX: u64 = 3_000 * MS;
+pub(crate) const FAULT_PHASE_MAX: u64 = 3_000 * MS;
 /// The time after GST within which all members must converge: a hundred election timeouts.
 const LIVENESS_BOUND: u64 = 5_000 * MS;
 /// The delay before a commit is retried on a full disk.
@@ -64,7 +64,7 @@ pub(crate) enum SimEvent {
 }
 
 /// A simulated cluster with its clients, network and event queue.
-pub(crate) struct ClusterSimulation<L: SimulatedProtocol> {
+pub(crate) struct ClusterSimulation<L: LogProtocol> {
     pub(crate) now: u64,
     pub(crate) group: Group,
     config: L::Config,
@@ -74,6 +74,7 @@ pub(crate) struct ClusterSimulation<L: SimulatedProtocol> {
     count: u64,
     rng: RuntimeRandomness,
     pub(crate) seed: u64,
+    /// The machines: one for each process, and then the second copies of twins.
     pub(crate) members: Vec<SimMember<L>>,
     pub(crate) clients: Vec<SimulatedKvClient>,
     pub(crate) lease_clients: Vec<LeaseClient>,
@@ -83,6 +84,8 @@ pub(crate) struct ClusterSimulation<L: SimulatedProtocol> {
     pub(crate) tally: Tally,
     pub(crate) after_gst: bool,
     pub(crate) gst: u64,
+    /// The clients go on writing after GST until this many writes are acknowledged.
+    pub(crate) writes_min: usize,
     /// Interval between checks for convergence; the run ends after one without progress.
     pub(crate) check_interval: u64,
     /// The minimum time for which a client waits for a reply.
@@ -92,7 +95,7 @@ pub(crate) struct ClusterSimulation<L: SimulatedProtocol> {
     pub(crate) checked: Option<u64>,
 }
 
-impl<L: SimulatedProtocol> ClusterSimulation<L> {
+impl<L: LogProtocol> ClusterSimulation<L> {
     /// Creates a simulated cluster whose size, settings and fault schedule are drawn from `seed`.
     pub(crate) fn new(seed: u64, dynamic_membership: bool) -> Result<Self, String> {
         let mut rng = RuntimeRandomness::seeded(seed, 7);
@@ -111,44 +114,85 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
         };
         let each = 1 + rng.choose(3);
         let homes = group.processes().flat_map(|p| (0..each).map(move |_| p));
+        let mut members: Vec<_> = group.processes().map(|p| SimMember::new(p, seed)).collect();
+        for member in members.iter_mut().filter(|_| dynamic_membership) {
+            member.initial_members = Some(initial_members(member.me, group.n));
+        }
+        let mut world = Self::idle(seed, rng, group, config, members);
+        world.dynamic_membership = dynamic_membership;
+        if dynamic_membership {
+            world.schedule(300 * MS, SimEvent::Members);
+        }
+        Ok(world.with_clients_and_faults(homes, FAULT_PHASE_MAX))
+    }
+
+    /// Creates a cluster without clients and faults, whose machines are about to boot.
+    pub(crate) fn idle(
+        seed: u64,
+        rng: RuntimeRandomness,
+        group: Group,
+        config: L::Config,
+        members: Vec<SimMember<L>>,
+    ) -> Self {
         let mut world = Self {
             now: 0,
             group,
             config,
-            dynamic_membership,
+            dynamic_membership: false,
             events: BTreeMap::new(),
             count: 0,
             rng,
             seed,
-            members: group.processes().map(|p| SimMember::new(p, seed)).collect(),
-            clients: homes.map(SimulatedKvClient::new).collect(),
-            lease_clients: group.processes().map(|_| LeaseClient::default()).collect(),
-            link_model: NetworkFaultModel::reliable(group.n),
+            clients: Vec::new(),
+            lease_clients: members.iter().map(|_| LeaseClient::default()).collect(),
+            link_model: NetworkFaultModel::reliable(members.len()),
+            members,
             history: ClientHistory::default(),
             oracle: Rc::default(),
-            tally: Tally { runs: 1, five: five.into(), ..Tally::default() },
-            after_gst: false,
+            tally: Tally { runs: 1, five: (group.n == 5).into(), ..Tally::default() },
+            after_gst: true,
             gst: 0,
+            writes_min: 0,
             check_interval: 500 * MS,
             client_timeout: 300 * MS,
             checked: None,
         };
-        if dynamic_membership {
-            world.schedule(300 * MS, SimEvent::Members);
-        }
-        for p in group.processes() {
-            world.members[p.index()].initial_members =
-                dynamic_membership.then(|| initial_members(p, group.n));
+        for p in world.machines() {
             world.schedule(0, SimEvent::Restart(p));
             let first = world.random_below(50 * MS);
             world.schedule(first, SimEvent::Probe(p));
             world.schedule(first, SimEvent::LeaseTick(p));
         }
-        (0..world.clients.len()).for_each(|number| world.schedule(MS, SimEvent::Client(number)));
-        world.start_faults();
-        let long = FAULT_PHASE_MAX / 4 + world.random_below(FAULT_PHASE_MAX * 3 / 4);
-        world.schedule(long, SimEvent::Gst);
-        Ok(world)
+        world
+    }
+
+    /// Adds a client at each of `homes`, and random faults for at most `ticks`.
+    pub(crate) fn with_clients_and_faults(
+        mut self,
+        homes: impl Iterator<Item = Process>,
+        ticks: u64,
+    ) -> Self {
+        (self.clients, self.after_gst) = (homes.map(SimulatedKvClient::new).collect(), false);
+        (0..self.clients.len()).for_each(|number| self.schedule(MS, SimEvent::Client(number)));
+        self.lease_clients.fill_with(LeaseClient::default);
+        self.start_faults();
+        let long = ticks / 4 + self.random_below(ticks * 3 / 4);
+        self.schedule(long, SimEvent::Gst);
+        self
+    }
+
+    /// Returns the numbers of all machines.
+    pub(crate) fn machines(&self) -> impl Iterator<Item = Process> + use<L> {
+        (0..self.members.len() as u16).map(Process)
+    }
+
+    /// Handles the next event, and checks safety. Returns true if the run is over.
+    pub(crate) fn step(&mut self) -> Result<bool, String> {
+        let Some(((now, _), event)) = self.events.pop_first() else { return Ok(true) };
+        self.now = now;
+        let over = self.handle(event)?;
+        self.check_expired_leases()?;
+        self.oracle.borrow_mut().violation.take().map_or(Ok(over), Err)
     }
 
     /// Returns a random number below `bound`, or 0 if `bound` is 0.
@@ -165,18 +209,8 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
     /// Runs the simulation to its end. Returns the statistics, or a description of the first
     /// violation.
     pub(crate) fn run(mut self) -> Result<Tally, String> {
-        while let Some(((now, _), event)) = self.events.pop_first() {
-            self.now = now;
-            let over = self.handle(event).map_err(|violation| self.with_time(&violation))?;
-            self.check_expired_leases().map_err(|violation| self.with_time(&violation))?;
-            let violation = self.oracle.borrow_mut().violation.take();
-            if let Some(violation) = violation {
-                return Err(self.with_time(&violation));
-            }
-            if over {
-                break;
-            }
-            if self.after_gst && now > self.gst + LIVENESS_BOUND {
+        while !self.step().map_err(|violation| self.with_time(&violation))? {
+            if self.after_gst && self.now > self.gst + LIVENESS_BOUND {
                 let violation = self.liveness_failure();
                 return Err(self.with_time(&violation));
             }
@@ -299,7 +333,9 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
         let goes_on = node.backlog() != quorate_runtime::BacklogStatus::Empty;
         let (pending, wakes) =
             (node.is_pending(), if goes_on { Some(now) } else { node.next_deadline() });
-        sent.iter().for_each(|(to, bytes)| self.send(p, *to, bytes));
+        for (to, bytes) in sent {
+            self.members[p.index()].tamper(to, bytes).iter().for_each(|it| self.send(p, to, it));
+        }
         self.poll(p)?;
         self.check_state(p)?;
         self.leave(p);
@@ -346,12 +382,16 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
         self.schedule(down, SimEvent::Restart(p));
     }
 
-    fn restart(&mut self, p: Process) -> Result<(), String> {
+    pub(crate) fn restart(&mut self, p: Process) -> Result<(), String> {
         let randomness =
             RuntimeRandomness::seeded(self.seed << 20 ^ self.now << 4 ^ u64::from(p.0), 7);
-        let setup = ProcessSetup { me: p, group: self.group, config: self.config.clone() };
+        let SimMember { me, keys, .. } = &self.members[p.index()];
+        let config = L::with_keys(self.config.clone(), keys.clone())?;
+        let setup = ProcessSetup { me: *me, group: self.group, config };
+        let oracle = if self.must_agree(p) { self.oracle.clone() } else { Rc::default() };
         let (often, operation) = (self.random_below(10), 1 + self.random_below(5));
-        let up = self.members.iter().filter(|member| member.me != p);
+        // Where members may lie, no single one's word refuses a log.
+        let up = self.members.iter().filter(|member| member.me != p && !L::IS_BYZANTINE);
         let others =
             up.filter_map(|member| Some((member.me, member.node.as_ref()?.logs().clone())));
         let others: PeerRegistries = others.collect();
@@ -376,7 +416,7 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
             (member.damage, member.may_be_damaged) = (None, true);
             self.tally.replaced += 1;
         }
-        match member.open(setup, (randomness, &others), &self.oracle, self.now)? {
+        match member.open(setup, (randomness, &others), &oracle, self.now)? {
             LogOpenOutcome::Up if member.rolled_back => {
                 // No running peer detected the rollback. In production the high-water mark file
                 // would.

@@ -5,11 +5,11 @@ use std::time::Duration;
 use quorate_etcd_api::{LeaseTtl, ProposalOutcome, Unavailable};
 use quorate_kernel::Process;
 use quorate_mvcc::{Command, CommandResult};
+use quorate_replication::LogProtocol;
 use quorate_server::KvRequest;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::oneshot::{Receiver, channel};
 
-use super::SimulatedProtocol;
 use super::event_loop::{ClusterSimulation, MS, SimEvent};
 use super::sim_member::MemberInput;
 
@@ -41,13 +41,27 @@ pub(crate) struct LeaseClient {
     abandons: bool,
 }
 
-impl<L: SimulatedProtocol> ClusterSimulation<L> {
+impl<L: LogProtocol> ClusterSimulation<L> {
+    /// The clocks of the leases run this much faster than the simulation. A member on Simplex
+    /// expects a tick every 250 ms.
+    pub(crate) const CLOCK_RATE: u64 = if L::IS_BYZANTINE { 5 } else { 1 };
+
     /// Gives `p` a clock tick, and lets its client request or renew a lease.
     pub(crate) fn lease_tick(&mut self, p: Process) -> Result<(), String> {
         self.schedule(POLL_TICKS, SimEvent::LeaseTick(p));
         // Every process has a different clock offset.
-        let clock = self.now + u64::from(p.0) * 7_000 * MS;
-        self.post(p, MemberInput::Request(KvRequest::Tick(Duration::from_micros(clock))));
+        let clock =
+            Duration::from_micros(Self::CLOCK_RATE * self.now + u64::from(p.0) * 7_000 * MS);
+        let member = &mut self.members[p.index()];
+        let takes_writes =
+            member.keys.as_ref().is_none_or(|keys| !keys.public.is_member(member.me));
+        // A member on Simplex tells its pauses by the gaps between its ticks.
+        if !L::IS_BYZANTINE || member.paused_until <= self.now {
+            let lie = member.traitor.as_mut().and_then(|traitor| traitor.tick(&member.shared));
+            for request in [KvRequest::Tick(clock)].into_iter().chain(lie.map(KvRequest::Submit)) {
+                self.post(p, MemberInput::Request(request));
+            }
+        }
         self.poll_lease_reply(p)?;
         let abandons = self.random_below(12) == 0;
         let now = self.now;
@@ -57,7 +71,7 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
         if tenant.abandons && tenant.lease.is_some_and(|(_, until)| until < now) {
             (tenant.lease, tenant.abandons) = (None, false);
         }
-        if tenant.awaiting.is_some() || tenant.abandons || self.after_gst {
+        if tenant.awaiting.is_some() || tenant.abandons || self.after_gst || !takes_writes {
             return Ok(());
         }
         let (awaiting, request) = match tenant.lease {
@@ -69,7 +83,7 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
                 tenant.requested += 1;
                 let id = (i64::from(p.0) + 1) * 1_000 + tenant.requested;
                 let (to, awaiting) = channel();
-                let grant = Command::Grant { id, ttl: TTL };
+                let grant = Command::Grant { id, ttl: TTL * Self::CLOCK_RATE as i64 };
                 (AwaitedLeaseReply::Grant(awaiting), KvRequest::Propose(grant.encode(), to))
             }
         };

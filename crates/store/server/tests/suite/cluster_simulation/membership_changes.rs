@@ -2,10 +2,10 @@
 
 use quorate_kernel::Process;
 use quorate_mvcc::{Command, Member, MemberChange, Members};
+use quorate_replication::LogProtocol;
 use quorate_server::{InitialMembers, KvRequest};
 use tokio::sync::oneshot::channel;
 
-use super::SimulatedProtocol;
 use super::event_loop::{ClusterSimulation, MS, SimEvent};
 use super::sim_member::MemberInput;
 
@@ -24,7 +24,7 @@ pub(crate) fn initial_members(me: Process, slots: u16) -> InitialMembers {
     InitialMembers { members, slots, own: (format!("{me}"), Vec::new()) }
 }
 
-impl<L: SimulatedProtocol> ClusterSimulation<L> {
+impl<L: LogProtocol> ClusterSimulation<L> {
     /// Asks a random process to add, remove or promote a member.
     pub(crate) fn change_members(&mut self) {
         if self.after_gst {
@@ -76,10 +76,9 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
             && leader.is_some_and(|leader| !has(leader.shared.store().members()))
     }
 
-    /// Returns the members still in the cluster: those that are neither removed nor permanently
-    /// down.
+    /// Returns the correct members that are neither removed nor permanently down.
     pub(crate) fn remaining(&self) -> Vec<Process> {
-        let all = self.members.iter().filter(|node| !node.refused).map(|node| node.me);
+        let all = self.correct().filter(|node| !node.refused).map(|node| node.me);
         all.filter(|p| !self.is_removed(*p)).collect()
     }
 }

@@ -9,11 +9,11 @@ use bytes::Bytes;
 use quorate_kernel::{InputOf, OutputOf, Process, RecordOf};
 use quorate_mvcc::Command;
 use quorate_problems::LogOutput;
-use quorate_replication::LogCommand;
+use quorate_replication::{LogCommand, LogProtocol};
 use quorate_runtime::{Application, BacklogStatus, SnapshotStream};
 use quorate_server::{KvRequest, KvStateMachine};
 
-use super::{SimulatedProtocol, Tally};
+use super::Tally;
 
 /// An applied log entry: its proposer, the proposer's sequence number and the command; `None` for a
 /// no-op or a membership change.
@@ -79,17 +79,15 @@ pub(crate) struct MonitoredStore<L> {
     undurable: Vec<(u64, AppliedEntry)>,
     /// True after booting, when installed snapshots no longer come from the local disk.
     pub(crate) booted: bool,
-    /// True if the message being handled is a leader's `InstallSnapshot`.
-    pub(crate) installs: bool,
 }
 
-impl<L: SimulatedProtocol> MonitoredStore<L> {
+impl<L: LogProtocol> MonitoredStore<L> {
     pub(crate) fn new(
         me: Process,
         inner: KvStateMachine<L>,
         oracle: Rc<RefCell<ReplicaAgreementOracle>>,
     ) -> Self {
-        Self { me, inner, oracle, slot: 0, undurable: Vec::new(), booted: false, installs: false }
+        Self { me, inner, oracle, slot: 0, undurable: Vec::new(), booted: false }
     }
 
     /// Returns the number of log slots that this member has applied.
@@ -109,14 +107,13 @@ impl<L: SimulatedProtocol> MonitoredStore<L> {
 
     fn installed(&mut self, through: u64) {
         if self.slot < through && self.booted {
-            let tally = &mut self.oracle.borrow_mut().tally;
-            *(if self.installs { &mut tally.installed } else { &mut tally.brought }) += 1;
+            self.oracle.borrow_mut().tally.installed += 1;
         }
         self.slot = self.slot.max(through);
     }
 }
 
-impl<L: SimulatedProtocol> Application<L> for MonitoredStore<L> {
+impl<L: LogProtocol> Application<L> for MonitoredStore<L> {
     type Request = KvRequest;
 
     fn request(&mut self, ask: KvRequest, stable: &L::Stable) -> Option<InputOf<L>> {
@@ -137,6 +134,11 @@ impl<L: SimulatedProtocol> Application<L> for MonitoredStore<L> {
             _ => {}
         }
         let expires = match &output {
+            // Any entry may be the last of the votes that end a lease.
+            LogOutput::Command { .. } if L::IS_BYZANTINE => {
+                self.inner.flush();
+                Some(self.inner.shared().store().leases().map(|(id, _)| id).collect())
+            }
             LogOutput::Command { payload, .. } => {
                 payload.parts().and_then(|(.., command)| match Command::decode(command) {
                     Ok(Command::Expire { ids, .. }) => Some(ids),
@@ -197,6 +199,18 @@ impl<L: SimulatedProtocol> Application<L> for MonitoredStore<L> {
         self.inner.on_message(from, payload)
     }
 
+    fn admits(&mut self, from: Process, message: &L::Message) -> bool {
+        self.inner.admits(from, message)
+    }
+
+    fn poll_released(&mut self) -> Option<(Process, L::Message)> {
+        self.inner.poll_released()
+    }
+
+    fn is_congested(&self) -> bool {
+        self.inner.is_congested()
+    }
+
     fn poll_message(&mut self) -> Option<(Process, Bytes)> {
         self.inner.poll_message()
     }
@@ -227,7 +241,6 @@ impl<L: SimulatedProtocol> Application<L> for MonitoredStore<L> {
     }
 
     fn accept_snapshot(&mut self, from: Process, message: &L::Message, state: Bytes) -> bool {
-        self.installs = L::is_install(message);
         self.inner.accept_snapshot(from, message, state)
     }
 }

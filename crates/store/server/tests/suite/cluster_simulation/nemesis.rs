@@ -1,12 +1,14 @@
 //! The simulation's nemesis: chooses and injects network, process and disk faults.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use quorate_kernel::Process;
+use quorate_replication::LogProtocol;
 use quorate_server::KvRequest;
 use quorate_wal::memory::DiskFault;
 use tokio::sync::oneshot::channel;
 
-use super::SimulatedProtocol;
 use super::event_loop::{ClusterSimulation, MS, SimEvent};
 use super::sim_member::{DiskDamage, MemberInput};
 
@@ -20,25 +22,33 @@ pub(crate) struct NetworkFaultModel {
     /// The maximum time between two injected faults, in ticks.
     fault_interval: u64,
     /// `cut[from][to]` is true if messages in that direction are dropped.
-    cut: Vec<Vec<bool>>,
+    pub(crate) cut: Vec<Vec<bool>>,
+    /// The time of the latest arrival on each link that keeps the order of its messages.
+    arrivals: BTreeMap<(Process, Process), u64>,
 }
 
 impl NetworkFaultModel {
-    pub(crate) fn reliable(n: u16) -> Self {
-        let none = vec![false; n.into()];
-        Self { loss: 0, duplicate: 0, slow: 0, fault_interval: 1, cut: vec![none; n.into()] }
+    pub(crate) fn reliable(n: usize) -> Self {
+        let (cut, arrivals) = (vec![vec![false; n]; n], BTreeMap::new());
+        Self { loss: 0, duplicate: 0, slow: 0, fault_interval: 1, cut, arrivals }
     }
 }
 
-impl<L: SimulatedProtocol> ClusterSimulation<L> {
+impl<L: LogProtocol> ClusterSimulation<L> {
     /// Draws this run's fault rates, and chooses up to f disks that may be destroyed.
     pub(crate) fn start_faults(&mut self) {
         self.link_model.loss = [0, 20, 100, 250][self.random_below(4) as usize];
         self.link_model.duplicate = [0, 50, 200][self.random_below(3) as usize];
         self.link_model.slow = [0, 50, 200][self.random_below(3) as usize];
         self.link_model.fault_interval = [20, 60, 150][self.random_below(3) as usize] * MS;
-        // With membership changes, f is not known in advance.
-        let lost = if self.dynamic_membership { 0 } else { self.group.f };
+        // Beside a traitor any fault stops the group, so it needs time to work between them.
+        if L::IS_BYZANTINE {
+            (self.link_model.fault_interval, self.link_model.loss) =
+                (200 * MS, self.link_model.loss / 3);
+            self.link_model.slow /= 20;
+        }
+        // With membership changes, f is not known in advance. A traitor has used it up.
+        let lost = if self.dynamic_membership || L::IS_BYZANTINE { 0 } else { self.group.f };
         for _ in 0..self.random_below(u64::from(lost) + 1) {
             let p = self.random_process();
             let fault = match self.random_below(7) {
@@ -55,11 +65,14 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
     }
 
     fn random_process(&mut self) -> Process {
-        Process(self.random_below(self.group.n.into()) as u16)
+        Process(self.random_below(self.members.len() as u64) as u16)
     }
 
     /// Sends a message, which may be lost, duplicated or delayed.
     pub(crate) fn send(&mut self, from: Process, to: Process, bytes: &Bytes) {
+        let Some(to) = self.route(from, to) else { return };
+        // These are the tags of the application, of a group with traitors, a transfer and a part.
+        self.tally.parts += u64::from(bytes.get(8..12) == Some(&[2, 8, 2, 3]));
         let NetworkFaultModel { loss, duplicate, slow, .. } = self.link_model;
         if self.link_model.cut[from.index()][to.index()] || self.random_below(1_000) < loss {
             self.tally.lost += 1;
@@ -69,7 +82,14 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
         self.tally.doubled += u64::from(twice);
         for _ in 0..=u64::from(twice) {
             let late = if self.random_below(1_000) < slow { self.random_below(80 * MS) } else { 0 };
-            let delay = MS / 2 + self.random_below(2 * MS) + late;
+            let mut delay = MS / 2 + self.random_below(2 * MS) + late;
+            // The links of Simplex keep the order, as those of the real transport do.
+            if L::IS_BYZANTINE {
+                let last = self.link_model.arrivals.entry((from, to)).or_default();
+                *last = (self.now + delay).max(*last);
+                delay = *last - self.now;
+            }
+            let from = self.members[from.index()].me;
             self.schedule(delay, SimEvent::Deliver { to, from, bytes: bytes.clone() });
         }
     }
@@ -98,6 +118,7 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
                 self.tally.pauses += 1;
             }
             11..13 => self.partition(2 * time),
+            13 if L::IS_BYZANTINE => self.machines().for_each(|p| self.crash(p)),
             13 => self.step_down_and_stop(p),
             _ => self.inject_silent_fault(p),
         }
@@ -148,10 +169,10 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
     /// Partitions the group at random for `time` ticks, in one direction or both.
     fn partition(&mut self, time: u64) {
         self.tally.cuts += 1;
-        let side = self.random_below(1 << self.group.n);
+        let side = self.random_below(1 << self.members.len());
         let direction = self.random_below(4);
-        for from in self.group.processes() {
-            for to in self.group.processes() {
+        for from in self.machines() {
+            for to in self.machines() {
                 let parts = [from, to].map(|p| side >> p.0 & 1);
                 let stops = match direction {
                     0 => parts == [0, 1],
@@ -172,8 +193,10 @@ impl<L: SimulatedProtocol> ClusterSimulation<L> {
     pub(crate) fn reach_gst(&mut self) {
         self.after_gst = true;
         self.gst = self.now;
-        self.link_model = NetworkFaultModel::reliable(self.group.n);
-        for p in self.group.processes() {
+        // A traitor goes on lying, and must not keep writes from being acknowledged.
+        self.writes_min = if L::IS_BYZANTINE { self.history.changes.len() + 20 } else { 0 };
+        self.link_model = NetworkFaultModel::reliable(self.members.len());
+        for p in self.machines() {
             let member = &mut self.members[p.index()];
             member.disk.set_capacity(u64::MAX);
             member.paused_until = self.now;

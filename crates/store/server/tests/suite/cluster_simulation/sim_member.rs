@@ -7,15 +7,15 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use quorate_kernel::{Process, Randomness};
+use quorate_replication::{Evidence, LogProtocol, SigningKeys};
 use quorate_runtime::{
     LogOwner, Node, PeerLogRegistry, ProcessSetup, RecoveryError, RuntimeRandomness,
     ScannedStorage, Storage,
 };
-use quorate_server::{InitialMembers, KvRequest, KvStateMachine, MemberSharedState};
+use quorate_server::{InitialMembers, KvRequest, KvStateMachine, MemberSharedState, Traitor};
 use quorate_wal::memory::{DiskFault, MemoryDisk};
 use quorate_wal::{Disk, Error, SECTOR_BYTES, Settings};
 
-use super::SimulatedProtocol;
 use super::monitored_store::{MonitoredStore, ReplicaAgreementOracle};
 
 /// Write-ahead log settings with tiny segments, so that the log often moves to a new one.
@@ -58,7 +58,7 @@ pub(crate) enum LogOpenOutcome {
 pub(crate) type PeerRegistries = Vec<(Process, Arc<PeerLogRegistry>)>;
 
 /// A simulated member of the store.
-pub(crate) struct SimMember<L: SimulatedProtocol> {
+pub(crate) struct SimMember<L: LogProtocol> {
     pub(crate) me: Process,
     pub(crate) disk: MemoryDisk,
     pub(crate) node: Option<Node<L, MonitoredStore<L>, MemoryDisk>>,
@@ -95,9 +95,14 @@ pub(crate) struct SimMember<L: SimulatedProtocol> {
     pub(crate) compared: u64,
     /// The cluster's initial member list; `None` in runs without membership changes.
     pub(crate) initial_members: Option<InitialMembers>,
+    /// The keys with which it signs, if members may lie.
+    pub(crate) keys: Option<Arc<SigningKeys>>,
+    pub(crate) traitor: Option<Traitor>,
+    /// The evidence that earlier incarnations have found, which a real process has in files.
+    evidence: Vec<Evidence>,
 }
 
-impl<L: SimulatedProtocol> SimMember<L> {
+impl<L: LogProtocol> SimMember<L> {
     pub(crate) fn new(me: Process, seed: u64) -> Self {
         Self {
             me,
@@ -120,6 +125,9 @@ impl<L: SimulatedProtocol> SimMember<L> {
             refused: false,
             compared: 0,
             initial_members: None,
+            keys: None,
+            traitor: None,
+            evidence: Vec::new(),
         }
     }
 
@@ -234,9 +242,12 @@ impl<L: SimulatedProtocol> SimMember<L> {
             Err(other) => return Err(format!("{me} cannot open its log: {other}")),
         };
         oracle.borrow_mut().tally.torn += u64::from(found.torn);
-        self.shared = Arc::default();
+        self.evidence.extend(std::mem::take(&mut self.shared).evidence());
         let store = KvStateMachine::<L>::new(me, n, self.shared.clone(), self.incarnation << 32);
         let mut store = store.with_initial_members(self.initial_members.clone());
+        if let Some(keys) = &self.keys {
+            store = store.with_keys(keys.clone(), &self.evidence);
+        }
         // Some incarnations apply only one command per commit, to build up a backlog.
         if (self.incarnation + u64::from(me.0)) % 3 == 1 {
             store = store.with_apply_budget(1);
@@ -251,6 +262,14 @@ impl<L: SimulatedProtocol> SimMember<L> {
         Ok(LogOpenOutcome::Up)
     }
 
+    /// Returns what the member sends in place of a message: the message itself, unless it lies.
+    pub(crate) fn tamper(&mut self, to: Process, bytes: Bytes) -> Vec<Bytes> {
+        match &mut self.traitor {
+            Some(traitor) => traitor.tamper(to, &bytes),
+            None => vec![bytes],
+        }
+    }
+
     /// Handles up to `limit` queued inputs, and fires the due timers.
     pub(crate) fn handle_inputs(&mut self, limit: usize, now: u64) -> Result<(), String> {
         let Some(node) = &mut self.node else { return Ok(()) };
@@ -258,15 +277,15 @@ impl<L: SimulatedProtocol> SimMember<L> {
             let Some(inbox) = self.inbox.pop_front() else { break };
             match inbox {
                 MemberInput::Message(from, bytes) => {
-                    node.application().installs = false;
-                    let heard = node.receive(from, &bytes, now);
-                    heard.map_err(|_| format!("{} cannot read what {from} sent", self.me))?;
+                    // A traitor may send garbage.
+                    if node.receive(from, &bytes, now).is_err() && !L::IS_BYZANTINE {
+                        return Err(format!("{} cannot read what {from} sent", self.me));
+                    }
                 }
                 MemberInput::Request(request) => node.request(request, now),
                 MemberInput::Stop => self.stopping = true,
             }
         }
-        node.application().installs = false;
         node.fire_timers(now);
         Ok(())
     }
