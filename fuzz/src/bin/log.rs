@@ -5,7 +5,7 @@
 use quorate_fuzz::group::{Member, SETTINGS, run};
 use quorate_fuzz::{parts, run_until_stopped, write_seeds};
 use quorate_protocols::log::raft::Raft;
-use quorate_replication::{LogCommand, LogProtocol};
+use quorate_server::replication::{LogCommand, LogProtocol};
 use quorate_wal::memory::MemoryDisk;
 use quorate_wal::{Disk, Wal};
 

@@ -5,7 +5,7 @@
 use quorate_fuzz::group::{MEMBERS, Member, run};
 use quorate_fuzz::{parts, run_until_stopped, write_seeds};
 use quorate_protocols::log::raft::Raft;
-use quorate_replication::{LogCommand, LogProtocol};
+use quorate_server::replication::{LogCommand, LogProtocol};
 use quorate_wal::memory::MemoryDisk;
 
 fn seeds<L: LogProtocol>(protocol: u8) -> impl Iterator<Item = Vec<Vec<u8>>> {

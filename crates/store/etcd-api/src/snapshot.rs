@@ -3,13 +3,13 @@
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 
-use crate::backup::{SnapshotHasher, save};
 use tokio::sync::mpsc::{Sender, channel};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 use tonic::codegen::BoxStream;
 
 use crate::api_server::ApiServer;
+use crate::backup::{SnapshotHasher, save};
 use crate::proto::etcdserverpb::SnapshotResponse;
 use crate::replica::{Replica, Unavailable};
 use crate::{CLUSTER_VERSION, grpc_errors};

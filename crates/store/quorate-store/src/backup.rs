@@ -12,7 +12,7 @@ use quorate_etcd_api::backup::{ChecksumStatus, load, load_from};
 use quorate_etcd_api::proto::etcdserverpb::SnapshotRequest;
 use quorate_etcd_api::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use quorate_mvcc::Store;
-use quorate_replication::STORE_PROTOCOLS;
+use quorate_server::replication::STORE_PROTOCOLS;
 use quorate_wal::durable_files::create_dir_all;
 use tempfile::NamedTempFile;
 

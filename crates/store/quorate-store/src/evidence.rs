@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use clap::Args;
 use quorate_cli::command_error::{CommandError, exit};
 use quorate_cli::output::print;
-use quorate_replication::Evidence;
 use quorate_server::read_public_keys;
+use quorate_server::replication::Evidence;
 
 /// No file of evidence has this many bytes.
 const FILE_BYTES_MAX: u64 = 1 << 16;

@@ -8,7 +8,7 @@ use clap::Args;
 use quorate_etcd_api::proto::etcdserverpb::cluster_client::ClusterClient;
 use quorate_etcd_api::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use quorate_etcd_api::proto::etcdserverpb::{HashKvRequest, MemberListRequest, StatusRequest};
-use quorate_replication::PublicKeys;
+use quorate_server::replication::PublicKeys;
 use quorate_server::{Config, MEMBER_SLOTS_MAX, member_id};
 use serde_json::json;
 use tokio::time::timeout;
@@ -168,7 +168,7 @@ fn judge_members(
         }
     }
     let public = configs.iter().find_map(|it| it.keys.as_ref()).map(|keys| folder.join(keys));
-    let alarm = |(evidence, file): &(quorate_replication::Evidence, PathBuf)| {
+    let alarm = |(evidence, file): &(quorate_server::replication::Evidence, PathBuf)| {
         let (file, keys) = (file.display(), public.as_deref().unwrap_or(folder).display());
         format!("ALARM: {evidence}. To check that:\n  {} evidence {file} --keys {keys}\n", name())
     };

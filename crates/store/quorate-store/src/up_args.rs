@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use bytesize::ByteSize;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use quorate_replication::STORE_PROTOCOLS;
+use quorate_server::replication::STORE_PROTOCOLS;
 use quorate_server::{ClientTls, ServiceConfig};
 
 use crate::byzantine_group::{NamedTraitor, parse_traitor};

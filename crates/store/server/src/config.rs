@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use bytesize::ByteSize;
 use quorate_kernel::Group;
-use quorate_replication::{ElectionTiming, SigningKeys};
 use quorate_transport::certs::client_api::ServerTlsFiles;
 use quorate_wal::durable_files::write_file;
 use serde::{Deserialize, Serialize};
 
 use crate::certs::security;
 use crate::keys;
+use crate::replication::{ElectionTiming, SigningKeys};
 use crate::service_config::ServiceConfig;
 use crate::settings::{ServerError, Settings, parse_duration};
 

@@ -13,7 +13,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_kernel::{Process, Randomness};
 use quorate_mvcc::Quota;
-use quorate_replication::{LogProtocol, TICK};
 use quorate_runtime::{
     Application, Envelope, MessageSink, Node, NodeEvent, PeerLogRegistry, ProcessSetup,
     RecoveryError, RuntimeRandomness, StopReason, Storage, TickClock, run,
@@ -28,6 +27,7 @@ use crate::data_dir;
 use crate::evidence_files::stored_evidence;
 use crate::kv::{InitialMembers, KvRequest, KvStateMachine};
 use crate::peer_rate_limit::PeerRateLimit;
+use crate::replication::{LogProtocol, TICK};
 use crate::retransmission_filter::RetransmissionFilter;
 use crate::settings::{ServerError, Settings, member_id};
 use crate::shared_state::MemberSharedState;

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 
 use quorate_kernel::{Process, Stable};
 use quorate_mvcc::Store;
-use quorate_replication::{LogProtocol, StoreProtocolVisitor, visit_store};
 use quorate_runtime::{LogOwner, Storage};
 use quorate_wal::{LockedDirectory, Wal};
 
 use crate::kv::snapshot::{CHUNK_BYTES, StoreSnapshot};
+use crate::replication::{LogProtocol, StoreProtocolVisitor, visit_store};
 use crate::settings::{ServerError, Settings};
 
 /// Builds the configuration of the member's replication protocol.

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_kernel::Process;
-use quorate_replication::{Evidence, PublicKeys, SigningKeys};
 use quorate_wal::durable_files::{create_dir_all, write_file};
 
 use crate::node_handle::NodeHandle;
+use crate::replication::{Evidence, PublicKeys, SigningKeys};
 
 /// The interval at which new evidence is written.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

@@ -6,9 +6,9 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use quorate_kernel::Process;
-use quorate_replication::{PublicKeys, SigningKeys};
 use quorate_wal::durable_files::{create_dir_all, write_file};
 
+use crate::replication::{PublicKeys, SigningKeys};
 use crate::settings::ServerError;
 
 /// The name of the file with the public keys.

@@ -26,7 +26,6 @@ use quorate_kernel::engine::decode;
 use quorate_kernel::{Process, RecordOf};
 use quorate_mvcc::Quota;
 use quorate_problems::{LogOutput, LogRequest};
-use quorate_replication::{LogCommand, LogProtocol};
 use quorate_runtime::{Application, BacklogStatus, SnapshotStream};
 use tokio::sync::oneshot::Sender;
 
@@ -40,6 +39,7 @@ use self::membership::MembershipTracker;
 pub use self::peer_coordination::InitialMembers;
 use self::pending_requests::{BarrierWaiter, HeldReply, PendingWrite};
 use self::snapshot::{CHUNK_BYTES, LoadedSnapshot, PartialSnapshot, StoreSnapshot};
+use crate::replication::{LogCommand, LogProtocol};
 use crate::shared_state::MemberSharedState;
 use crate::shared_state::leadership::LeadershipTracker;
 

@@ -15,6 +15,7 @@ mod metrics;
 mod node_handle;
 mod peer_admission;
 mod peer_rate_limit;
+pub mod replication;
 mod retransmission_filter;
 mod serve;
 mod service_config;

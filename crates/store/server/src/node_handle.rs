@@ -12,13 +12,13 @@ use quorate_etcd_api::{
 };
 use quorate_kernel::Process;
 use quorate_mvcc::Store;
-use quorate_replication::SigningKeys;
 use quorate_runtime::NodeEvent;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::kv::KvRequest;
+use crate::replication::SigningKeys;
 use crate::settings::member_id;
 use crate::shared_state::MemberSharedState;
 

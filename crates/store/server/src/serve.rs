@@ -10,9 +10,6 @@ use std::time::{Duration, Instant};
 use quorate_etcd_api::{Listener, Member, Replica};
 use quorate_kernel::Process;
 use quorate_mvcc::{RECENT_BYTES, Store};
-use quorate_replication::{
-    ElectionTiming, LogProtocol, STORE_PROTOCOLS, StoreProtocolVisitor, visit_store,
-};
 use quorate_runtime::{NodeEvent, ProcessSetup, StopReason, handshake_hooks};
 use quorate_transport::protocol::handshake::HandshakeRefusal;
 use quorate_transport::{DeliveryGuarantee, ReceivedMessage};
@@ -28,6 +25,9 @@ use crate::member_list_sync;
 use crate::metrics::MemberMetrics;
 use crate::node_handle::{NodeHandle, PROPOSED_BYTES};
 use crate::peer_admission::PeerAdmission;
+use crate::replication::{
+    ElectionTiming, LogProtocol, STORE_PROTOCOLS, StoreProtocolVisitor, visit_store,
+};
 use crate::service_config::{monitoring, within_file_limit};
 use crate::settings::{ServerError, Settings, member_id};
 use crate::shared_state::MemberSharedState;

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use quorate_etcd_api::Options;
 use quorate_kernel::Group;
-use quorate_replication::{ElectionTiming, SigningKeys};
 use quorate_runtime::RecoveryError;
 use quorate_transport::PeerSecurity;
 use quorate_transport::certs::client_api::ServerTlsFiles;
 use quorate_transport::protocol::handshake::HandshakeRefusal;
 
+use crate::replication::{ElectionTiming, SigningKeys};
 use crate::traitor_strategy::TraitorStrategy;
 
 /// The validated settings of one member of the store: its identity, addresses, data directory,

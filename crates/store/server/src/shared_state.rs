@@ -8,11 +8,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorate_etcd_api::Histogram;
 use quorate_mvcc::Store;
-use quorate_replication::Evidence;
 use tokio::sync::watch;
 
 use self::leadership::LeadershipCounts;
 use self::stalls::StallDetector;
+use crate::replication::Evidence;
 
 /// A replaced store with at least this many keys is freed on a background thread.
 const BACKGROUND_FREE_KEYS: usize = 1 << 12;

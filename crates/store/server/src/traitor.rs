@@ -10,12 +10,12 @@ use quorate_mvcc::{Caller, Command, Delete, KeyRange, Put, Quota, ROOT, Range};
 use quorate_protocols::log::simplex::{
     Batch, Block, Checkpoint, Cryptography, Hash, Keyring, Message, Statement, View, Vote, VoteKind,
 };
-use quorate_replication::{LogCommand, SigningKeys};
 use quorate_runtime::{Envelope, RuntimeRandomness};
 
 use crate::kv::byzantine::PeerMessage;
 use crate::kv::expiry_votes::LeaseCommand;
 use crate::kv::state_transfer::TransferMessage;
+use crate::replication::{LogCommand, SigningKeys};
 use crate::shared_state::MemberSharedState;
 use crate::traitor_strategy::TraitorStrategy::{self, *};
 

@@ -12,10 +12,10 @@ use quorate_etcd_api::ProposalOutcome;
 use quorate_kernel::Process;
 use quorate_mvcc::{Command, CommandResult, Error, LONG_WORK, Store};
 use quorate_problems::LogOutput;
-use quorate_replication::{LogCommand, LogProtocol};
 use quorate_runtime::BacklogStatus;
 
 use super::KvStateMachine;
+use crate::replication::{LogCommand, LogProtocol};
 
 /// The work of applying commands that is allowed between two commits, in bytes-equivalent units
 /// ([`Store::work`]): about 8 ms.

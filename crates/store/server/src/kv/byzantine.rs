@@ -11,9 +11,6 @@ use quorate_kernel::{Data, Process, encoded};
 use quorate_mvcc::{AuthError, Command, Error};
 use quorate_problems::{LogRequest, Membership};
 use quorate_protocols::log::simplex::BoundedList;
-use quorate_replication::{
-    Evidence, EvidenceCollector, LogCommand, LogProtocol, SignedVote, SigningKeys,
-};
 
 use super::expiry_votes::LeaseCommand;
 use super::membership::bit;
@@ -21,6 +18,9 @@ use super::pending_requests::ProposalWaiter;
 use super::permissions::gateway_may;
 use super::state_transfer::{Download, StateTransfer, TransferMessage};
 use super::{BYZANTINE, KvStateMachine};
+use crate::replication::{
+    Evidence, EvidenceCollector, LogCommand, LogProtocol, SignedVote, SigningKeys,
+};
 
 /// The largest number of votes in one message, each of which may cost the check of a signature.
 const VOTES_MAX: usize = 16;

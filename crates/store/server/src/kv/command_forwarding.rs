@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use quorate_kernel::Process;
-use quorate_replication::LogCommand;
+
+use crate::replication::LogCommand;
 
 /// Size of a forwarded batch's header: the leader's term and the sender's incarnation.
 const HEADER_BYTES: usize = 16;

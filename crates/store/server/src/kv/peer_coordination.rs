@@ -4,9 +4,9 @@ use bytes::Bytes;
 use quorate_kernel::Process;
 use quorate_mvcc::Quota;
 use quorate_problems::Membership;
-use quorate_replication::LogProtocol;
 
 use super::{CLAIM, KvStateMachine, membership};
+use crate::replication::LogProtocol;
 
 /// The initial members of a group whose membership can change.
 #[derive(Clone, Debug)]

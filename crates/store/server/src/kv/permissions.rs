@@ -2,7 +2,8 @@
 //! everything, since the correct members apply whatever is in the log.
 
 use quorate_mvcc::{AuthChange, Caller, Command, ROOT};
-use quorate_replication::PublicKey;
+
+use crate::replication::PublicKey;
 
 /// Returns true if a gateway may submit `command`. The store then checks the rights of its user.
 pub(super) fn gateway_may(gateway: &PublicKey, command: &Command) -> bool {

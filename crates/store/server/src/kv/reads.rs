@@ -6,13 +6,13 @@ use std::time::Duration;
 use quorate_etcd_api::{LeaseTtl, Unavailable};
 use quorate_mvcc::{Command, Member, MemberChange};
 use quorate_problems::LogRequest;
-use quorate_replication::{LogCommand, LogProtocol};
 use quorate_runtime::BacklogStatus;
 use tokio::sync::oneshot::Sender;
 
 use super::expiry_votes::LeaseCommand;
 use super::pending_requests::{BarrierWaiter, HeldReply, ProposalWaiter};
 use super::{InitialMembers, KvStateMachine};
+use crate::replication::{LogCommand, LogProtocol};
 
 /// The maximum number of reads waiting for a read index.
 const READS_MAX: usize = 1 << 15;

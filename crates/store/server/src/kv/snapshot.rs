@@ -3,11 +3,11 @@
 use quorate_kernel::engine::decode;
 use quorate_kernel::{Process, encoded};
 use quorate_mvcc::{SnapshotDecoder, SnapshotEncoder, Store};
-use quorate_replication::{LogCommand, LogProtocol};
 use quorate_runtime::{Application, SnapshotStream};
 
 use super::KvStateMachine;
 use super::expiry_votes::ExpiryVotes;
+use crate::replication::{LogCommand, LogProtocol};
 
 /// The approximate size of a chunk of a snapshot, in bytes.
 pub(crate) const CHUNK_BYTES: usize = 256 << 10;

@@ -12,10 +12,10 @@ use std::sync::Arc;
 use quorate_kernel::{Data, Process, encoded};
 use quorate_mvcc::Store;
 use quorate_protocols::log::simplex::{BoundedList, Hash, Keyring, Signature, Statement};
-use quorate_replication::{LogCommand, SigningKeys};
 use quorate_runtime::SnapshotStream;
 
 use super::snapshot::{CHUNK_BYTES, PartialSnapshot};
+use crate::replication::{LogCommand, SigningKeys};
 
 /// The largest number of parts, which is twice that of the largest store.
 const PARTS_MAX: usize = 1 << 16;

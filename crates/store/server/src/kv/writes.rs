@@ -4,11 +4,11 @@ use std::collections::VecDeque;
 
 use quorate_etcd_api::{ProposalOutcome, Unavailable};
 use quorate_problems::LogRequest;
-use quorate_replication::{LogCommand, LogProtocol};
 use tokio::sync::oneshot::Sender;
 
 use super::KvStateMachine;
 use super::pending_requests::{BarrierWaiter, HeldReply, PendingWrite, ProposalWaiter};
+use crate::replication::{LogCommand, LogProtocol};
 
 /// The total size of unapplied local commands above which new ones are rejected.
 const PENDING_BYTES_MAX: usize = 64 << 20;

@@ -7,8 +7,8 @@ use quorate_protocols::log::simplex::{
     Batch, Block, BlockId, Certificate, Checkpoint, Cryptography, Keyring, Message, Statement,
     Vote, VoteKind,
 };
-use quorate_replication::{Evidence, LogCommand};
 use quorate_runtime::Envelope;
+use quorate_server::replication::{Evidence, LogCommand};
 use quorate_server::{KvRequest, TraitorStrategy};
 use quorate_wal::memory::MemoryDisk;
 

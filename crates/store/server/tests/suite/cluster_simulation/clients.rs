@@ -7,8 +7,8 @@ use quorate_mvcc::{
     Command, CommandResult, Compare, CompareOp, Delete, KeyRange, KeyValue, Put, Range, Store, Txn,
     TxnOperation,
 };
-use quorate_replication::LogProtocol;
 use quorate_server::KvRequest;
+use quorate_server::replication::LogProtocol;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::oneshot::{Receiver, channel};
 

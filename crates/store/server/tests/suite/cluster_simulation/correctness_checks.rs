@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use quorate_history::{Limits, Verdict, check_linearizability};
 use quorate_kernel::Process;
 use quorate_mvcc::{KeyRange, Range, Store};
-use quorate_replication::LogProtocol;
 use quorate_runtime::{Application, BacklogStatus};
+use quorate_server::replication::LogProtocol;
 
 use super::Tally;
 use super::event_loop::{ClusterSimulation, SimEvent};

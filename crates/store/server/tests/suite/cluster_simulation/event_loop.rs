@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_kernel::{Group, Process, Randomness};
-use quorate_replication::{ElectionTiming, LogProtocol};
 use quorate_runtime::{ProcessSetup, RuntimeRandomness};
 use quorate_server::KvRequest;
+use quorate_server::replication::{ElectionTiming, LogProtocol};
 use quorate_wal::Error;
 use quorate_wal::memory::DiskFault;
 use tokio::sync::oneshot::channel;

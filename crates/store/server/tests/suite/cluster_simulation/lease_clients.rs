@@ -5,8 +5,8 @@ use std::time::Duration;
 use quorate_etcd_api::{LeaseTtl, ProposalOutcome, Unavailable};
 use quorate_kernel::Process;
 use quorate_mvcc::{Command, CommandResult};
-use quorate_replication::LogProtocol;
 use quorate_server::KvRequest;
+use quorate_server::replication::LogProtocol;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::oneshot::{Receiver, channel};
 

@@ -2,7 +2,7 @@
 
 use quorate_kernel::Process;
 use quorate_mvcc::{Command, Member, MemberChange, Members};
-use quorate_replication::LogProtocol;
+use quorate_server::replication::LogProtocol;
 use quorate_server::{InitialMembers, KvRequest};
 use tokio::sync::oneshot::channel;
 

@@ -19,7 +19,7 @@ mod statistics;
 pub(crate) mod traitors;
 
 use quorate_protocols::log::raft::Raft;
-use quorate_replication::LogCommand;
+use quorate_server::replication::LogCommand;
 
 pub(crate) use event_loop::{FAULT_PHASE_MAX, MS};
 pub(crate) use sim_member::MemberInput;

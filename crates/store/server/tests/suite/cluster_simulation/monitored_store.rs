@@ -9,8 +9,8 @@ use bytes::Bytes;
 use quorate_kernel::{InputOf, OutputOf, Process, RecordOf};
 use quorate_mvcc::Command;
 use quorate_problems::LogOutput;
-use quorate_replication::{LogCommand, LogProtocol};
 use quorate_runtime::{Application, BacklogStatus, SnapshotStream};
+use quorate_server::replication::{LogCommand, LogProtocol};
 use quorate_server::{KvRequest, KvStateMachine};
 
 use super::Tally;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use quorate_kernel::Process;
-use quorate_replication::LogProtocol;
 use quorate_server::KvRequest;
+use quorate_server::replication::LogProtocol;
 use quorate_wal::memory::DiskFault;
 use tokio::sync::oneshot::channel;
 

@@ -3,8 +3,8 @@
 use quorate_etcd_api::{ProposalOutcome, Unavailable};
 use quorate_kernel::Process;
 use quorate_mvcc::Command;
-use quorate_replication::LogProtocol;
 use quorate_server::KvRequest;
+use quorate_server::replication::LogProtocol;
 use tokio::sync::oneshot::{self, Receiver};
 
 use super::event_loop::{ClusterSimulation, MS};

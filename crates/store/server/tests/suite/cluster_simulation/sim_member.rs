@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use quorate_kernel::{Process, Randomness};
-use quorate_replication::{Evidence, LogProtocol, SigningKeys};
 use quorate_runtime::{
     LogOwner, Node, PeerLogRegistry, ProcessSetup, RecoveryError, RuntimeRandomness,
     ScannedStorage, Storage,
 };
+use quorate_server::replication::{Evidence, LogProtocol, SigningKeys};
 use quorate_server::{InitialMembers, KvRequest, KvStateMachine, MemberSharedState, Traitor};
 use quorate_wal::memory::{DiskFault, MemoryDisk};
 use quorate_wal::{Disk, Error, SECTOR_BYTES, Settings};

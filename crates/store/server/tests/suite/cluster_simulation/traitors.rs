@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use quorate_kernel::{Group, Process};
 use quorate_protocols::log::simplex::Simplex;
-use quorate_replication::{ElectionTiming, LogCommand, LogProtocol, PublicKeys, SigningKeys};
 use quorate_runtime::RuntimeRandomness;
+use quorate_server::replication::{
+    ElectionTiming, LogCommand, LogProtocol, PublicKeys, SigningKeys,
+};
 use quorate_server::{Traitor, TraitorStrategy};
 
 use super::event_loop::ClusterSimulation;

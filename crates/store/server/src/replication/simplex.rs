@@ -8,9 +8,9 @@ use quorate_protocols::log::simplex::{
     VoteKind,
 };
 
-use crate::evidence::SignedVote;
-use crate::keys::SigningKeys;
-use crate::{ElectionTiming, LogCommand, LogProtocol};
+use crate::replication::evidence::SignedVote;
+use crate::replication::keys::SigningKeys;
+use crate::replication::{ElectionTiming, LogCommand, LogProtocol};
 
 /// The view timeout doubles up to 32 times the heartbeat interval.
 const DOUBLINGS_MAX: u32 = 5;

@@ -6,7 +6,7 @@
 //!
 //! ```
 //! use quorate_kernel::Process;
-//! use quorate_replication::LogCommand;
+//! use quorate_server::replication::LogCommand;
 //!
 //! let command = LogCommand::with_origin(Process(1), 7, b"put");
 //! assert_eq!(command.parts(), Some((Process(1), 7, &b"put"[..])));
@@ -30,7 +30,8 @@ use quorate_protocols::log::raft::{
 pub use self::command::LogCommand;
 pub use self::evidence::{Evidence, EvidenceCollector, SignedVote};
 pub use self::keys::{PublicKey, PublicKeys, SigningKeys};
-pub use self::protocol_dispatch::{STORE_PROTOCOLS, StoreProtocolVisitor, visit_store};
+pub use self::protocol_dispatch::STORE_PROTOCOLS;
+pub(crate) use self::protocol_dispatch::{StoreProtocolVisitor, visit_store};
 
 /// The real duration of one protocol tick.
 pub const TICK: Duration = Duration::from_micros(1);

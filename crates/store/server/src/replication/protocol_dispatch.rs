@@ -4,10 +4,10 @@ pub use quorate_protocols::log::STORE_PROTOCOLS;
 use quorate_protocols::log::raft::Raft;
 use quorate_protocols::log::simplex::Simplex;
 
-use crate::{LogCommand, LogProtocol};
+use crate::replication::{LogCommand, LogProtocol};
 
 /// An operation that is generic over the store's replication protocol.
-pub trait StoreProtocolVisitor {
+pub(crate) trait StoreProtocolVisitor {
     /// The value that the visitor returns after running with the selected replication protocol.
     type Out;
     /// Runs the visitor's generic operation with `L` as the store's replication protocol.
@@ -16,7 +16,7 @@ pub trait StoreProtocolVisitor {
 
 /// Runs `visitor` with the protocol in [`STORE_PROTOCOLS`] called `name`. Returns `None` for an
 /// unknown name.
-pub fn visit_store<V: StoreProtocolVisitor>(name: &str, visitor: V) -> Option<V::Out> {
+pub(crate) fn visit_store<V: StoreProtocolVisitor>(name: &str, visitor: V) -> Option<V::Out> {
     Some(match name {
         "raft" | "raft-plain" | "raft-no-prevote" | "raft-single-server" => {
             visitor.visit::<Raft<LogCommand>>()
