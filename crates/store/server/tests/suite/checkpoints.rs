@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_etcd_api::{ProposalOutcome, Unavailable};
-use quorate_kernel::{Group, Process};
+use quorate_kernel::{Group, Process, Protocol};
 use quorate_mvcc::{Command, CommandResult, Delete, KeyRange, Put};
 use quorate_protocols::log::raft::Raft;
 use quorate_runtime::{BacklogStatus, LogOwner, Node, ProcessSetup, RuntimeRandomness, Storage};
@@ -16,12 +16,20 @@ use tokio::sync::oneshot::{Receiver, channel};
 type StoreRaft = Raft<LogCommand>;
 
 const ME: Process = Process(0);
+const OWNER: LogOwner = LogOwner { cluster: 7, process: ME, log: 1 };
 const GROUP: Group = Group { n: 1, f: 0 };
 /// The number of log entries between two compactions by the protocol. Not every compaction writes a
 /// snapshot to disk.
 const ENTRIES: u64 = 100;
 /// The size of each value in bytes, large enough for a snapshot to need several chunks.
 const BYTES: usize = 8 << 10;
+
+fn config() -> <StoreRaft as Protocol>::Config {
+    let timing =
+        ElectionTiming { heartbeat: Duration::from_millis(1), election: Duration::from_millis(4) };
+    let set = [("snapshot".to_string(), ENTRIES.to_string())];
+    StoreRaft::configure_store("", GROUP, timing, &set).expect("these fit")
+}
 
 /// The only member of a group, on an in-memory disk and in virtual time.
 struct SingleNodeCluster {
@@ -43,15 +51,9 @@ impl SingleNodeCluster {
 
     /// Starts a member that writes no snapshot until its log has grown by `log_bytes`.
     fn start_with_min_growth(disk: &MemoryDisk, incarnation: u64, log_bytes: usize) -> Self {
-        let timing = ElectionTiming {
-            heartbeat: Duration::from_millis(1),
-            election: Duration::from_millis(4),
-        };
-        let set = [("snapshot".to_string(), ENTRIES.to_string())];
-        let config = StoreRaft::configure_store("", GROUP, timing, &set).expect("these fit");
-        let owner = LogOwner { cluster: 7, process: ME, log: 1 };
+        let config = config();
         let found =
-            Storage::open::<StoreRaft>(disk.clone(), Default::default(), owner, (&config, 1));
+            Storage::open::<StoreRaft>(disk.clone(), Default::default(), OWNER, (&config, 1));
         let (mut found, shared) =
             (found.expect("the disk is whole"), Arc::new(MemberSharedState::default()));
         found.storage.set_min_log_growth(log_bytes);
@@ -242,4 +244,16 @@ fn a_committed_command_that_cannot_be_decoded_stops_the_member() {
     member.node.request(KvRequest::Propose(vec![1, 200], to), member.now);
     member.waiting.push(answer);
     member.run_until_idle();
+}
+
+#[test]
+fn log_of_another_format_is_refused() {
+    let disk = MemoryDisk::new(1);
+    drop(SingleNodeCluster::start(&disk, 1));
+    let mut log = quorate_wal::Wal::open(disk.clone(), Default::default()).expect("it is whole");
+    // The first byte of the first record names the format.
+    log.records[0][0] += 1;
+    log.wal.reset(&[&[&log.records[0]]]).expect("there is room");
+    let refused = Storage::read::<StoreRaft>(disk, OWNER, (&config(), 1)).map(drop);
+    assert!(refused.is_err_and(|why| why.to_string().contains("another format")));
 }
