@@ -4,7 +4,8 @@
 #   benches/clients/run.sh [PROGRAM]
 #
 # The pinned libraries are installed into a temporary directory. A client that cannot be installed
-# is reported and skipped. Patroni and PostgreSQL come from Debian (patroni.py).
+# is reported and skipped. Patroni and PostgreSQL come from Debian (patroni.py); they run only
+# if QUORATE_LONG is set.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 program=$(realpath "${1:-$here/../../target/release/quorate-store}")
@@ -59,4 +60,4 @@ fi
 test_on raft
 test_on simplex --traitor p2
 # Debian's Python has what Patroni needs.
-/usr/bin/python3 "$here/patroni.py" --quorate "$program"
+[ -z "${QUORATE_LONG:-}" ] || /usr/bin/python3 "$here/patroni.py" --quorate "$program"
