@@ -38,7 +38,7 @@ pub(crate) enum Command {
     /// Explain a protocol, a requirement or a term
     Explain {
         /// What to explain [default: list everything that can be explained]
-        #[arg(value_parser = describe_catalogue::completions())]
+        #[arg(value_parser = describe_catalogue::completions(), hide_possible_values = true)]
         word: Option<String>,
     },
     /// Simulate one run: show who decided what and when, and check the requirements

@@ -112,6 +112,10 @@ fn with_help(
 
 /// Hides a long list of possible values from `-h`. `--help` lists those that have a description.
 fn shorten_possible_values(arg: clap::Arg) -> clap::Arg {
+    // Some lists are parsed from a file, which must not happen at every start.
+    if arg.is_hide_possible_values_set() {
+        return arg;
+    }
     let values = arg.get_possible_values();
     if values.len() <= SHORT_HELP_VALUES_MAX {
         return arg;

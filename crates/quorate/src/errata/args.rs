@@ -13,6 +13,7 @@ use quorate_cli::output::{OutputArgs, OutputFormat};
 pub(crate) struct ErrataArgs {
     /// The published error to show [default: list all]
     #[arg(value_parser = ShellCompletionParser(|| errata().map(|one| &*one.name).collect()))]
+    #[arg(hide_possible_values = true)]
     pub(crate) name: Option<String>,
     /// The case to show, if the error has several incorrect rules [default: the first]
     #[arg(long, value_name = "NAME", requires = "name")]
