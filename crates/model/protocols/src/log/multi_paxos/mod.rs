@@ -369,6 +369,9 @@ fn accepted_after(slot: u64, cx: &Cx<'_>) -> Vec<(u64, Vote)> {
     votes.map(|(slot, vote)| (*slot, vote.clone())).collect()
 }
 
+/// How many slots a message may be ahead of all that its receiver has voted in or learned.
+const GAP_MAX: u64 = 256;
+
 impl Protocol for MultiPaxos {
     type Problem = ReplicatedLog;
     type Config = Config;
@@ -415,7 +418,13 @@ impl Protocol for MultiPaxos {
     }
 
     fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
+        // A new leader fills every gap, so a slot far beyond all known ones would keep it busy for
+        // ever. Such a message counts as lost.
+        let last_voted = cx.stable().votes.last_key_value().map_or(0, |(slot, _)| *slot);
+        let horizon = last_voted.max(self.commit_index()).saturating_add(GAP_MAX);
         match message {
+            Message::Accept(_, slot, _) if slot > horizon => {}
+            Message::Promise(_, votes) if votes.iter().any(|(slot, _)| *slot > horizon) => {}
             Message::Prepare(ballot, after) => self.on_prepare(from, (ballot, after), cx),
             Message::Promise(ballot, votes) if ballot == self.ballot => {
                 self.on_promise(from, votes, cx);
