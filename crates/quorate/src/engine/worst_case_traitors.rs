@@ -2,6 +2,7 @@
 //! violates a requirement if sampling finds it, and otherwise an illustrative lie.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use quorate_kernel::Process;
 use quorate_simulator::RunPlan;
@@ -98,10 +99,13 @@ impl NetworkRunner<'_> {
         }
         let names: Vec<String> = traitors.iter().map(|who| who.to_string()).collect();
         let who = names.join(" and ");
-        let Some((seed, drawn, violated)) = self.find_violating_run() else {
+        let started = Instant::now();
+        let is_time_up = || self.experiment.budget.is_some_and(|it| started.elapsed() >= it);
+        let Some((seed, drawn, violated)) = self.find_violating_run(is_time_up) else {
+            let cut = if is_time_up() { " until the time was up" } else { "" };
             let (plan, how) = self.plan_with_clear_lie(plan, &traitors, &who);
             let why = format!(
-                "The worst that {who} can do was searched for, and no run broke a requirement."
+                "The worst that {who} can do was searched for{cut}, and no run broke a requirement."
             );
             return (plan, vec![format!("{why} {how}")]);
         };
@@ -116,11 +120,11 @@ impl NetworkRunner<'_> {
 
     /// Samples random runs and returns the seed, the plan (inputs and faults) and the requirement
     /// index of the first violation. Violations of claimed requirements take precedence.
-    fn find_violating_run(&self) -> Option<(u64, RunPlan, usize)> {
+    fn find_violating_run(&self, is_time_up: impl Fn() -> bool) -> Option<(u64, RunPlan, usize)> {
         let runner = self.protocol.runner();
         let (mut left, mut unclaimed) = (WORST_EVENTS, None);
         for seed in 1..=WORST_RUNS {
-            if left == 0 {
+            if left == 0 || is_time_up() {
                 break;
             }
             let drawn = runner.plan(seed);
