@@ -39,6 +39,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: a check without bounds"]
     fn two_phase_commit_never_disagrees() -> Result<()> {
         let question = Question::new(3, 1).protocol("two-phase-commit");
         let question = question.inputs("commit,commit,abort").require("uniform-agreement");

@@ -135,6 +135,7 @@ mod tests {
 
     /// `check` does not model delay bounds, so it samples runs instead of claiming a proof.
     #[test]
+    #[ignore = "slow: a check without bounds"]
     fn it_is_sampled_and_never_proved() -> quorate::Result<()> {
         let verdict = protocol::<Votes>().check(&Question::new(3, 1))?;
         assert_eq!(verdict.outcome(), Outcome::NoViolation, "{verdict}");

@@ -26,16 +26,18 @@ fn main() -> ExitCode {
     Program::new().protocol::<fast_hotstuff::FastHotStuff>().protocol::<hbft::Hbft>().run()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+#[test]
+#[ignore = "slow: a plain check of a Byzantine protocol"]
+fn the_attack_on_fast_hotstuff_is_found_without_options() -> quorate::Result<()> {
+    protocol::<fast_hotstuff::FastHotStuff>()
+        .check(&Question::default())?
+        .assert_violated("agreement");
+    Ok(())
+}
 
-    #[test]
-    fn both_attacks_are_found_without_options() {
-        let question = Question::default();
-        let verdict = protocol::<fast_hotstuff::FastHotStuff>().check(&question);
-        verdict.expect("there is a verdict").assert_violated("agreement");
-        let verdict = protocol::<hbft::Hbft>().check(&question);
-        verdict.expect("there is a verdict").assert_violated("agreement");
-    }
+#[test]
+#[ignore = "slow: a plain check of a Byzantine protocol"]
+fn the_attack_on_hbft_is_found_without_options() -> quorate::Result<()> {
+    protocol::<hbft::Hbft>().check(&Question::default())?.assert_violated("agreement");
+    Ok(())
 }

@@ -10,23 +10,22 @@ use quorate_all_sizes::{FaultKind, Prover, Sizes, Theorem, WitnessSearch, find_r
 use rand_core::{Rng, SeedableRng};
 use rand_pcg::Pcg64;
 
-const IN_ROUNDS: [&str; 6] =
-    ["wait-for-all", "flood-set", "min-flood", "phase-king", "phase-king-3f", "turpin-coan"];
-
-fn is_long() -> bool {
-    std::env::var_os("QUORATE_LONG").is_some()
-}
+use crate::program::by_tier;
 
 fn entry(name: &str) -> &'static CatalogueEntry {
     Catalogue::known().find(name).expect("it is built in")
 }
 
-/// Returns the protocol without a mutant, and with each.
+/// Returns the protocol without a mutant, and with each. Where proofs are long, the fast tier takes
+/// only some mutants.
 fn variants(name: &str) -> Vec<Question> {
     let plain = Question::default().protocol(name);
     let mutants =
         entry(name).descriptor.mutant_variants.iter().map(|it| plain.clone().mutant(&it.id));
-    mutants.chain([plain.clone()]).collect()
+    let few = ["at-least", "keep-at-one-less", "tosses-anyway", "f-acks", "yes-not-stored"];
+    let is_chosen = |it: &Question| it.mutant.as_deref().is_some_and(|id| few.contains(&id));
+    let takes_all = by_tier(!mutants.clone().any(|it| is_chosen(&it)), true);
+    mutants.filter(|it| takes_all || is_chosen(it)).chain([plain.clone()]).collect()
 }
 
 /// Asserts that no requirement is both proved and violated in one group. In synchronous rounds also
@@ -103,31 +102,26 @@ fn compare(question: &Question, n: u16, f: u16) -> bool {
 
 /// Returns the groups that are searched, also those outside the bounds.
 fn groups(is_byzantine: bool) -> Vec<(u16, u16)> {
-    let f_max = |n: u16| {
-        if is_long() && !is_byzantine { 3 } else { 1 + u16::from(n == 3 || is_long() && n == 4) }
-    };
-    let all = (1..=if is_long() { 7 } else { 4 })
-        .flat_map(|n| (0..n.min(f_max(n) + 1)).map(move |f| (n, f)));
-    all.chain((!is_long()).then_some((5, 1))).collect()
+    let f_max = |n: u16| if is_byzantine { 1 + u16::from(n == 3 || n == 4) } else { 3 };
+    let all = (1..=7).flat_map(|n| (0..n.min(f_max(n) + 1)).map(move |f| (n, f)));
+    by_tier(vec![(2, 0), (3, 1), (4, 1)], all.collect())
 }
 
-#[test]
-fn every_mutant_in_rounds_is_proved_exactly_where_the_search_finds_nothing() {
-    for name in IN_ROUNDS {
-        let groups = groups(entry(name).descriptor.faults == Faults::Byzantine);
-        let verdicts: Vec<bool> = variants(name)
-            .iter()
-            .flat_map(|it| groups.iter().map(|(n, f)| compare(it, *n, *f)))
-            .collect();
-        assert!(verdicts.contains(&true) && verdicts.contains(&false), "{name}");
-    }
+/// Asserts that each mutant in rounds is proved exactly where the search finds nothing.
+fn compare_in_rounds(name: &str) {
+    let groups = groups(entry(name).descriptor.faults == Faults::Byzantine);
+    let verdicts: Vec<bool> = variants(name)
+        .iter()
+        .flat_map(|it| groups.iter().map(|(n, f)| compare(it, *n, *f)))
+        .collect();
+    assert!(verdicts.contains(&true) && verdicts.contains(&false), "{name}");
 }
 
 /// Kings that crash are a case of their own in the formulas.
 #[test]
 fn no_king_that_crashes_is_both_proved_and_violated() {
     for question in ["phase-king", "phase-king-3f"].into_iter().flat_map(variants) {
-        for (n, f) in [(2, 1), (3, 1), (4, 2)] {
+        for (n, f) in by_tier(vec![(3, 1)], vec![(2, 1), (3, 1), (4, 2)]) {
             compare(&question.clone().faults(Faults::Crash), n, f);
         }
     }
@@ -137,7 +131,7 @@ fn no_king_that_crashes_is_both_proved_and_violated() {
 fn random_thresholds_are_proved_exactly_where_the_search_finds_nothing() {
     let (mut random, groups) = (Pcg64::seed_from_u64(1), groups(true));
     let mut below = |limit: usize| random.next_u32() as usize % limit;
-    let (protocols, mut violated) = (if is_long() { 10_000 } else { 150 }, 0);
+    let (protocols, mut violated) = (by_tier(12, 10_000), 0);
     for _ in 0..protocols {
         let name = ["phase-king", "phase-king", "phase-king-3f"][below(3)];
         let keys = entry(name).code.symbolic.as_ref().map_or(&[][..], |code| code.thresholds);
@@ -155,20 +149,33 @@ fn random_thresholds_are_proved_exactly_where_the_search_finds_nothing() {
     assert!((protocols / 10..protocols * 9 / 10).contains(&violated), "{violated} are violated");
 }
 
-#[test]
-fn no_mutant_on_a_network_is_both_proved_and_violated() {
-    let one_sender = |inputs: &'static str| move |it: Question| it.inputs(inputs).max_timeouts(0);
-    type Change = dyn Fn(Question) -> Question;
-    let cases: [(&str, u16, &Change); 5] = [
-        ("reliable", 3, &one_sender("1,-,-")),
-        ("uniform", 3, &one_sender("1,-,-")),
-        ("bracha", 4, &one_sender("1,-,-,-")),
-        ("two-phase-commit", 2, &|it| it.max_timeouts(1).max_crashes(1).max_restarts(1)),
-        ("ben-or", 3, &|it| it.rounds(2).inputs("0,1,1").max_crashes(0)),
-    ];
-    for (name, n, bounded) in cases {
-        let verdicts: Vec<bool> =
-            variants(name).into_iter().map(|it| compare(&bounded(it), n, 1)).collect();
-        assert!(verdicts.contains(&true) && verdicts.contains(&false), "{name}");
-    }
+/// Asserts that no mutant on a network is both proved and violated within some bounds.
+fn compare_on_a_network(name: &str, n: u16, bounded: impl Fn(Question) -> Question) {
+    let verdicts: Vec<bool> =
+        variants(name).into_iter().map(|it| compare(&bounded(it), n, 1)).collect();
+    assert!(verdicts.contains(&true) && verdicts.contains(&false), "{name}");
+}
+
+macro_rules! tests {
+    ($($(#[$attribute:meta])* $name:ident: $body:expr;)*) => {
+        $(#[test] $(#[$attribute])* fn $name() { $body })*
+    };
+}
+
+tests! {
+    wait_for_all: compare_in_rounds("wait-for-all");
+    flood_set: compare_in_rounds("flood-set");
+    min_flood: compare_in_rounds("min-flood");
+    phase_king: compare_in_rounds("phase-king");
+    phase_king_3f: compare_in_rounds("phase-king-3f");
+    #[ignore = "slow: the longest proof in rounds, for each mutant"]
+    turpin_coan: compare_in_rounds("turpin-coan");
+    reliable: compare_on_a_network("reliable", 3, |it| it.inputs("1,-,-").max_timeouts(0));
+    uniform: compare_on_a_network("uniform", 3, |it| it.inputs("1,-,-").max_timeouts(0));
+    #[ignore = "slow: the longest proof on a network, for each mutant"]
+    bracha: compare_on_a_network("bracha", 4, |it| it.inputs("1,-,-,-").max_timeouts(0));
+    two_phase_commit: compare_on_a_network("two-phase-commit", 2, |it| {
+        it.max_timeouts(1).max_crashes(1).max_restarts(1)
+    });
+    ben_or: compare_on_a_network("ben-or", 3, |it| it.rounds(2).inputs("0,1,1").max_crashes(0));
 }

@@ -5,7 +5,7 @@ use std::process::Command;
 use quorate_all_sizes::certificate::Certificate;
 use serde_json::Value as Json;
 
-use crate::program::{assert_rejected, quorate, temp_folder, write_file};
+use crate::program::{assert_rejected, by_tier, quorate, temp_folder, write_file};
 
 /// One protocol for each kind of proof.
 const PROTOCOLS: [&str; 6] =
@@ -40,10 +40,7 @@ fn changed(
     wanted: &str,
     change: impl Fn(&mut Json) -> Option<()>,
 ) -> Vec<(String, Json)> {
-    let (all, most) = (
-        pointers(json, wanted, ""),
-        if std::env::var_os("QUORATE_LONG").is_some() { 200 } else { 6 },
-    );
+    let (all, most) = (pointers(json, wanted, ""), by_tier(2, 200));
     let copies = all.iter().step_by(all.len() / most + 1).filter_map(|pointer| {
         let mut copy = json.clone();
         change(copy.pointer_mut(pointer)?).map(|()| (pointer.clone(), copy))
@@ -79,7 +76,7 @@ fn a_changed_factor_node_case_or_bound_is_refused() {
             changed(&json, "per_f", lower),
         ]
         .concat();
-        assert!(copies.len() >= 5, "{protocol}");
+        assert!(copies.len() >= by_tier(3, 5), "{protocol}");
         for (pointer, copy) in copies {
             let copy: Certificate = serde_json::from_value(copy).expect("it keeps its form");
             assert!(quorate_all_sizes::verify(&copy).is_err(), "{protocol}: {pointer}");

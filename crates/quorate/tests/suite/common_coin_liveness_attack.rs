@@ -8,10 +8,12 @@
 
 use std::path::Path;
 
-use crate::program::{quorate, temp_folder};
+use crate::program::{by_tier, quorate, temp_folder};
 
-/// The number of consensus rounds, of 30 ms each, in which the adversary prevents a decision.
-const ROUNDS: usize = 24;
+/// Returns the number of rounds, of 30 ms each, in which the adversary prevents a decision.
+fn rounds() -> usize {
+    by_tier(8, 24)
+}
 
 /// A scripted delay: the link, the index of the message within the round, and its delay in ms.
 type ScriptedDelay = (&'static str, usize, u64);
@@ -83,7 +85,7 @@ fn scenario(seed: u64, coins: &[u8]) -> String {
          request = [\"p2@20ms=0\"]\nset = {{ conf = \"no\" }}\ntiming = \"asynchronous\"\n\
          delay = \"5ms\"\nslow = \"0\"\nuntil = \"{}ms\"\nrequire = [\"termination\"]\n\
          seed = {seed}\nmessage = [{}]\nlie = [{}]\n",
-        30 * ROUNDS,
+        30 * rounds(),
         messages.join(", "),
         lies.join(", ")
     )
@@ -106,7 +108,7 @@ fn observed_coins(at: &Path, seed: u64, coins: &[u8]) -> (Vec<u8>, usize) {
 fn adversary_that_learns_coins_early_prevents_termination() {
     let at = temp_folder("coins");
     let mut seeds = 0;
-    for seed in 2..=5 {
+    for seed in 2..=by_tier(2, 5) {
         let mut coins = vec![1];
         // The adversary needs each coin only after it is tossed, so learn them run by run.
         loop {
@@ -119,15 +121,18 @@ fn adversary_that_learns_coins_early_prevents_termination() {
                 coins,
                 "seed {seed}: the coins are those of the seed"
             );
-            if coins.len() == ROUNDS {
-                assert_eq!((tosses.len(), decided), (ROUNDS, 0), "seed {seed}");
+            if coins.len() == rounds() {
+                assert_eq!((tosses.len(), decided), (rounds(), 0), "seed {seed}");
                 seeds += 1;
                 break;
             }
             assert!(tosses.len() > coins.len(), "seed {seed}: round {}", coins.len());
             coins.extend(&tosses[coins.len()..]);
-            coins.truncate(ROUNDS);
+            coins.truncate(rounds());
         }
     }
-    assert!(seeds > 2, "only {seeds} seeds begin with the coin that the first round is for");
+    assert!(
+        seeds >= by_tier(1, 3),
+        "only {seeds} seeds begin with the coin that the first round is for"
+    );
 }

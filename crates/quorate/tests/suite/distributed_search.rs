@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::Value as Json;
 
-use crate::program::{assert_rejected, quorate, split, temp_folder, write_file};
+use crate::program::{quorate, split, temp_folder, write_file};
 
 const PAXOS: &str =
     "check paxos --inputs 0,1,- --set start=all --timing asynchronous --format json";
@@ -66,12 +66,5 @@ fn hosts_with_different_questions_do_not_search() {
         start(&at, "127.0.27.3", ["check paxos --max-timeouts 0", "check paxos --max-timeouts 1"])
     {
         assert_eq!(host.wait().expect("it ends").code(), Some(2));
-    }
-    for text in ["", "127.0.0.1", "127.0.0.1:9\n127.0.0.1:9"] {
-        assert_rejected(
-            &quorate(&format!("check paxos --hosts {}", write_file(&at, "bad", text))),
-            3,
-            text,
-        );
     }
 }

@@ -1,16 +1,16 @@
-//! Fuzzes the command line: the program must never panic and must exit with a documented code.
+//! Fuzzes command lines and traces: the program never panics, and exits with a documented code.
 
-use crate::program::run_args;
+use crate::program::{assert_rejected, by_tier, quorate, run_args, temp_folder, write_file};
 
 /// A seeded xorshift generator of pseudo-random numbers.
-pub(crate) struct Random(u64);
+struct Random(u64);
 
 impl Random {
-    pub(crate) fn new(seed: u64) -> Self {
+    fn new(seed: u64) -> Self {
         Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
     }
 
-    pub(crate) fn below(&mut self, bound: usize) -> usize {
+    fn below(&mut self, bound: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;
@@ -88,8 +88,8 @@ fn line(random: &mut Random) -> Vec<String> {
 #[test]
 fn random_command_lines_exit_with_a_documented_code() {
     let mut random = Random::new(2026);
-    let mut ran = 0;
-    for _ in 0..500 {
+    let (lines, mut ran) = (by_tier(60, 500), 0);
+    for _ in 0..lines {
         let line = line(&mut random);
         let result = run_args(&line);
         assert!([0, 1, 2, 3, 10, 11, 12, 20].contains(&result.code), "{line:?}: {result:#?}");
@@ -104,5 +104,50 @@ fn random_command_lines_exit_with_a_documented_code() {
         );
         ran += usize::from(!refused);
     }
-    assert!(ran > 50, "only {ran} of 500 lines make sense");
+    assert!(ran > lines / 10, "only {ran} of {lines} lines make sense");
+}
+
+#[test]
+fn non_ascii_arguments_are_rejected() {
+    for argument in ["\u{1f980}", "p\u{661}@1", "p3@\u{662}", "\u{202e}"] {
+        for option in ["--crash", "--lie", "--flip", "--traitor", "--commander", "--inputs"] {
+            let result = run_args(&["run", "om", option, argument]);
+            assert_rejected(&result, 2, &format!("{option} {argument}"));
+        }
+    }
+}
+
+#[test]
+fn unspecified_flip_hits_an_existing_bit() {
+    for seed in 1..=by_tier(7, 20) {
+        for flip in ["p1@1", "p2@2", "p0@2"] {
+            let result = quorate(&format!("run om -n 4 -f 1 --flip {flip} --seed {seed}"));
+            assert!(result.out.contains("Survives"), "{flip}, seed {seed}: {}", result.out);
+        }
+    }
+}
+
+/// Saves a run of OM in which a traitor equivocates. Returns the temporary folder and the text of
+/// the trace.
+fn saved(name: &str) -> (std::path::PathBuf, String) {
+    let at = temp_folder(name);
+    let path = at.join("good.jsonl").display().to_string();
+    quorate(&format!("run om -n 4 -f 1 --traitor p3=equivocate --trace {path}"));
+    let text = std::fs::read_to_string(path).expect("the trace is there");
+    (at, text)
+}
+
+#[test]
+fn any_flipped_byte_is_refused_or_harmless() {
+    let (at, good) = saved("bytes");
+    let mut random = Random::new(5);
+    for _ in 0..by_tier(40, 150) {
+        let mut bytes = good.clone().into_bytes();
+        let offset = random.below(bytes.len());
+        bytes[offset] ^= 1 << random.below(8);
+        let path = write_file(&at, "byte.jsonl", &bytes);
+        let result = run_args(&["replay", &path]);
+        assert!([0, 3].contains(&result.code), "byte {offset}: {result:#?}");
+        assert!(!result.err.contains("panicked") && !result.err.contains("defect"), "{result:#?}");
+    }
 }

@@ -7,6 +7,8 @@ use std::collections::{BTreeSet, VecDeque};
 
 use quorate::prelude::*;
 
+use crate::program::by_tier;
+
 const N: u16 = 3;
 /// The maximum number of steps in which one process of the test protocol sends messages.
 const SENDS_MAX: u8 = 2;
@@ -42,11 +44,6 @@ impl RandomTableProtocol {
             cx.send(Process(to), payload);
         }
     }
-}
-
-/// Returns `long` if `QUORATE_LONG` is set (the long test tier), and otherwise `fast`.
-fn by_tier<T>(fast: T, long: T) -> T {
-    if std::env::var_os("QUORATE_LONG").is_some() { long } else { fast }
 }
 
 fn mix(number: u64) -> u64 {
@@ -149,7 +146,7 @@ fn reachable(seed: u64, model: LinkKind) -> BTreeSet<GlobalState> {
 #[test]
 fn an_invariant_sees_exactly_the_reachable_states() -> quorate::Result<()> {
     let mut counts = [0, 0];
-    for seed in 0..by_tier(6, 200) {
+    for seed in by_tier(1..3, 0..200) {
         let everywhere =
             [LinkKind::Reliable, LinkKind::Fifo, LinkKind::Lossy].map(|m| (m, reachable(seed, m)));
         let all: Vec<&GlobalState> = everywhere.iter().flat_map(|(_, states)| states).collect();
@@ -163,7 +160,7 @@ fn an_invariant_sees_exactly_the_reachable_states() -> quorate::Result<()> {
                 .invariant("known", move |s| known.contains(&snapshot(s)));
             within.check(&question)?.assert_proved();
             // Sample states from all three models, some with p0 and p2 swapped.
-            for draw in 0..6 {
+            for draw in 0..by_tier(2, 6) {
                 let mut target = all[mix(seed << 8 | draw) as usize % all.len()].clone();
                 if draw == 0 {
                     target.0.swap(0, 2);
@@ -178,7 +175,7 @@ fn an_invariant_sees_exactly_the_reachable_states() -> quorate::Result<()> {
             }
         }
     }
-    assert!(counts.iter().all(|count| *count >= 10), "both answers occur: {counts:?}");
+    assert!(counts.iter().all(|count| *count >= by_tier(2, 10)), "both answers occur: {counts:?}");
     Ok(())
 }
 

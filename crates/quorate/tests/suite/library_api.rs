@@ -36,18 +36,12 @@ fn a_scenario_is_read_as_a_question() -> quorate::Result<()> {
 fn errors_have_kinds() {
     let unknown = quorate::check(&Question::default().protocol("paxoss"));
     assert!(matches!(unknown, Err(Error::Question(text)) if text.contains("paxos")));
+    let option = Program::new().answer("quorate check om --valeus 3");
+    assert!(matches!(option, Err(Error::Question(_))), "{option:?}");
+    let requirement = protocol::<TimeoutCounter>().check(&Question::default().require("agrement"));
+    assert!(matches!(requirement, Err(Error::Question(_))), "{requirement:?}");
     let missing = quorate::run(&Question::default().protocol("nowhere/run.toml"));
     assert!(matches!(missing, Err(Error::File(_))), "{missing:?}");
-}
-
-/// One lost message hides a value for a round, so flooding needs a round without loss.
-#[test]
-fn rounds_can_lose_messages() -> quorate::Result<()> {
-    let question = Question::new(2, 0).protocol("flood-set").require("agreement").rounds(2);
-    quorate::check(&question.clone().max_losses(0))?.assert_proved();
-    quorate::check(&question.clone().max_losses(2))?.assert_violated("agreement");
-    quorate::check(&question.links(Links::Lossy))?.assert_violated("agreement");
-    Ok(())
 }
 
 /// A protocol whose state has fields of the commonly used Rust types.
@@ -321,25 +315,6 @@ fn requiring_liveness_too_hides_no_violation_of_safety() -> quorate::Result<()> 
     Ok(())
 }
 
-#[test]
-fn rounds_refuse_a_bound_that_they_would_ignore() -> quorate::Result<()> {
-    let short = Question::new(3, 1).protocol("flood-set").rounds(1);
-    quorate::check(&short.clone().max_crashes(1))?.assert_violated("agreement");
-    for question in [short.max_crashes(0), Question::new(3, 1).protocol("om").max_lies(0)] {
-        let refused = quorate::check(&question);
-        assert!(matches!(refused, Err(Error::Question(text)) if text.contains("-f")), "{question}");
-    }
-    Ok(())
-}
-
-/// A timed run has no bit flip by round. Such a flip was once read as a crash in that round.
-#[test]
-fn a_timed_run_refuses_a_flip_by_round() {
-    let flip = Question { flip: vec!["p2@1".into()], ..Question::new(3, 1) };
-    let refused = quorate::run(&flip.protocol("flood-set").timing(Timing::Partial));
-    assert!(matches!(refused, Err(Error::Question(text)) if text.contains("names a round")));
-}
-
 /// The search for infinite runs goes beyond the bound on timeouts. A panic that it met there once
 /// ended the run unnoticed, and the property was proved.
 #[test]
@@ -348,13 +323,5 @@ fn a_panic_beyond_the_bounds_proves_no_leads_to() -> quorate::Result<()> {
     let ticker = protocol::<TimeoutCounter>().leads_to("follows", trigger, |_| false);
     let verdict = ticker.check(&Question::new(1, 0).max_timeouts(1))?;
     assert_ne!(verdict.outcome(), Outcome::Proved, "{verdict}");
-    Ok(())
-}
-
-#[test]
-fn without_crashes_a_lossy_disk_changes_nothing() -> quorate::Result<()> {
-    let plain = Question::new(2, 0).protocol("paxos").max_timeouts(0).max_crashes(0);
-    let lossy = quorate::check(&Question { lossy_disks: true, ..plain.clone() })?;
-    assert_eq!(lossy.states(), quorate::check(&plain)?.states());
     Ok(())
 }

@@ -161,3 +161,31 @@ pub(crate) fn check_help(command: &str) {
     let long = quorate(&format!("{command} --help")).out;
     assert!(long.contains("Exit codes:") || command == "prove", "{long}");
 }
+
+/// Returns `long` if `QUORATE_LONG` is set, and otherwise `fast`.
+pub(crate) fn by_tier<T>(fast: T, long: T) -> T {
+    if std::env::var_os("QUORATE_LONG").is_some() { long } else { fast }
+}
+
+/// Returns the items of a JSON list.
+#[track_caller]
+pub(crate) fn items(list: &Json) -> &[Json] {
+    list.as_array().expect("it is a list")
+}
+
+/// Returns the content of a JSON string.
+#[track_caller]
+pub(crate) fn text(string: &Json) -> &str {
+    string.as_str().expect("it is a string")
+}
+
+/// Returns the names of the requirements that have this outcome in a JSON verdict.
+pub(crate) fn judged<'j>(verdict: &'j Json, outcome: &str) -> Vec<&'j str> {
+    let all = items(&verdict["requirements"]).iter();
+    all.filter(|it| it["verdict"] == outcome).map(|it| text(&it["name"])).collect()
+}
+
+/// Returns the names of the violated requirements of a JSON verdict.
+pub(crate) fn violated(verdict: &Json) -> Vec<&str> {
+    judged(verdict, "violated")
+}

@@ -1,8 +1,6 @@
 //! Tests checkpointing and resuming a search.
 
-use crate::program::{
-    ProgramOutput, assert_rejected, quorate, run_printed, temp_folder, write_file,
-};
+use crate::program::{ProgramOutput, quorate, run_printed, temp_folder};
 
 /// The command line of a Paxos search of 109,852 states, of which a few thousand fit in 1 MB.
 const PAXOS_CHECK: &str = "check paxos -n 3 --inputs 0,1,- --set start=all --timing asynchronous \
@@ -57,82 +55,6 @@ fn resumed_search_matches_an_uninterrupted_one() {
     assert_eq!(result.code, 0, "{result:#?}");
     assert_eq!(verdict(&result), verdict(&uninterrupted));
     assert!(result.out.contains("came to its end, so it was not saved"), "{}", result.out);
-}
-
-#[test]
-fn resumed_search_finds_the_same_violation() {
-    let question = "check paxos -n 3 --inputs 0,1,- --set start=all --timing asynchronous \
-                    --max-timeouts 0 --max-crashes 1 --lossy-disks --require agreement --threads 1";
-    let uninterrupted = quorate(&format!("{question} --format json"));
-    assert_eq!(uninterrupted.code, 10, "{uninterrupted:#?}");
-    let path = temp_folder("kept-violation").join("paxos.kept").display().to_string();
-    let result = quorate(&format!("{question} --budget 0s --checkpoint {path} --format json"));
-    assert_eq!(result.code, 20, "{result:#?}");
-    let result = run_printed(&format!("{} --threads 1 --format json", resume_command(&result)));
-    assert_eq!(result.code, 10, "{result:#?}");
-    assert_eq!(verdict(&result), verdict(&uninterrupted));
-    let why = "found a violation, so it was not saved";
-    assert!(result.out.contains(why), "{}", result.out);
-}
-
-#[test]
-fn checkpointed_search_defaults_to_the_widest_bounds() {
-    let path = temp_folder("kept-usual").join("uniform.kept").display().to_string();
-    let question = "check uniform -n 3 -f 1 --inputs 1,-,-";
-    let result = quorate(&format!("{question} --budget 0s --checkpoint {path} --format json"));
-    assert_eq!(result.code, 20, "{result:#?}");
-    let again = result.json()["reproduce"].as_str().unwrap_or_default().to_string();
-    assert!(again.contains("--max-timeouts 2 --max-crashes 1 --max-restarts 0"), "{again}");
-    let resumed = run_printed(&format!("{} --format json", resume_command(&result)));
-    assert_eq!(verdict(&resumed), verdict(&run_printed(&format!("{again} --format json"))));
-}
-
-#[test]
-fn corrupt_or_mismatched_checkpoint_is_rejected() {
-    let (path, _) = checkpointed_search("kept-refused");
-    let resume =
-        |options: &str, path: &str| quorate(&format!("{PAXOS_CHECK}{options} --resume {path}"));
-    let at = temp_folder("kept-bad");
-    let good = std::fs::read(&path).expect("it was written");
-    let mut bad = good.clone();
-    bad[good.len() / 2] ^= 4;
-    for (name, bytes) in [("damaged", &bad[..]), ("cut", &good[..good.len() / 16 * 8])] {
-        let result = resume("", &write_file(&at, name, bytes));
-        assert_rejected(&result, 3, name);
-        assert!(result.err.contains("or it is damaged: leave out --resume"), "{}", result.err);
-    }
-    let result = resume("", &at.join("missing").display().to_string());
-    assert_rejected(&result, 3, "missing");
-    assert!(result.err.contains("missing cannot be read"), "{}", result.err);
-    for other in [" --wide-fingerprints", " --no-duplicates", " --require agreement"] {
-        let result = resume(other, &path);
-        assert_rejected(&result, 3, other);
-        let question = "belongs to another command, `quorate check paxos -n 3 -f 1 --set start=all";
-        assert!(result.err.contains(question), "{}", result.err);
-    }
-}
-
-#[test]
-fn unsupported_checkpoints_are_rejected_before_the_search() {
-    let at = temp_folder("kept-never");
-    let path = at.join("file").display().to_string();
-    for (question, hint) in [
-        ("check ben-or --rounds 1 --probabilities 2", "--probabilities"),
-        ("check ben-or --undecided 9", "--undecided"),
-        ("check sm -n 3 -f 1", "a search in synchronous rounds cannot be saved"),
-    ] {
-        for option in ["checkpoint", "resume"] {
-            let result = quorate(&format!("{question} --{option} {path}"));
-            assert_rejected(&result, 2, question);
-            assert!(result.err.contains(hint), "{question}: {}", result.err);
-        }
-    }
-    let nowhere = at.join("no").join("file").display().to_string();
-    let result = quorate(&format!("{PAXOS_CHECK} --checkpoint {nowhere}"));
-    assert_rejected(&result, 3, "a folder that is not there");
-    let result = quorate(&format!("{PAXOS_CHECK} --checkpoint {path} --trace {path}"));
-    assert_rejected(&result, 2, "one file for two things");
-    assert!(!std::path::Path::new(&path).exists(), "nothing was written");
 }
 
 /// SIGINT and SIGTERM make a search write a checkpoint that can be resumed. To avoid a race, the

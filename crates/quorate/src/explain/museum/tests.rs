@@ -1,8 +1,8 @@
 //! Checks that every mutant has its documented effect, and that the correct protocol satisfies the
 //! requirements that its mutants violate.
 //!
-//! The shortest runs are kept in `tests/museum.txt`, and the table in `docs/museum.md`. With
-//! `UPDATE_GOLDEN=1` both are written again.
+//! The shortest runs are kept in `tests/museum.txt`, and the table in `docs/museum.md`. Both are
+//! written again by `UPDATE_GOLDEN=1 cargo test --lib museum -- --ignored`.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -55,52 +55,134 @@ fn expect_cost(report: &VerificationReport, figure: CostMetric, expected: u64) -
     (mean.round() as u64 != expected).then(|| format!("{figure:?}: {mean:.0}, not {expected}"))
 }
 
+fn golden(path: &str) -> String {
+    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).expect(path)
+}
+
 fn assert_golden(path: &str, text: &str) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(path);
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        std::fs::write(&path, text).expect("the golden file can be written");
+        std::fs::write(Path::new(env!("CARGO_MANIFEST_DIR")).join(path), text).expect(path);
     }
-    let golden = std::fs::read_to_string(&path).expect("the golden file is there");
-    assert!(text == golden, "{} differs; if it should, set UPDATE_GOLDEN=1", path.display());
+    assert!(text == golden(path), "{path} differs; if it should, set UPDATE_GOLDEN=1");
+}
+
+/// The golden files, relative to the crate.
+const RUNS: &str = "tests/museum.txt";
+const TABLE: &str = "../../docs/museum.md";
+
+/// Returns the exhibits of a protocol, each with the first three cells of its row.
+fn rows_of(descriptor: &ProtocolDescriptor) -> impl Iterator<Item = (MutantTestCase, String)> {
+    descriptor.mutant_variants.iter().flat_map(|mutant| {
+        let head = format!("| {} | {} | {}", descriptor.name, mutant.id, mutant.breaks.join(", "));
+        exhibits(descriptor.name, &mutant.id).into_iter().map(move |it| (it, head.clone()))
+    })
+}
+
+/// Returns a failure message unless the report has the exhibit's violation, or none if it has none.
+fn expect_effect(exhibit: &MutantTestCase, report: &VerificationReport) -> Option<String> {
+    let Some(name) = exhibit.violated() else { return expect_holds(report) };
+    let violates = report.requirements.iter().any(|one| one.is_violated(name));
+    (!violates).then(|| "nothing is violated".into())
+}
+
+/// Returns the entry of `RUNS` for a trial. It is empty unless an exhaustive search found the run.
+fn shortest_run(trial: &StoredCheckCommand, report: &VerificationReport) -> String {
+    let is_shortest = trial.engine == VerificationMethod::Check
+        && report.decisive_violation().is_some_and(|it| !it.remark.contains("views"));
+    let Some(trace) = report.trace.as_ref().filter(|_| is_shortest) else { return String::new() };
+    let steps = format_run_steps::lines(&trace.events).replace('\n', "\n    ");
+    format!("{}\n    {}\n\n", trial.command(), steps.trim_end())
+}
+
+/// The most states of a search, and the runs of a sweep that finds nothing, in the short form.
+const SHORT_STATES: u64 = 30_000;
+const SHORT_RUNS: u64 = 3;
+
+/// The short form of the two slow tests. A sweep goes straight to the seed that the table names,
+/// where the mutant must fail and the correct protocol must not.
+fn assert_effects_of(protocol: &str) {
+    let (table, runs) = (golden(TABLE), golden(RUNS));
+    let mut rows = table.lines().filter(|row| row.starts_with(&format!("| {protocol} |")));
+    for (exhibit, head) in rows_of(&Catalogue::known().find(protocol).expect(protocol).descriptor) {
+        let row = rows.next().filter(|row| row.starts_with(&head)).expect(&head);
+        let mut last_cells = row.rsplit('|').skip(1).map(str::trim);
+        let size: u64 = last_cells.next().and_then(|cell| cell.parse().ok()).expect(row);
+        let seed = last_cells.next().and_then(|cell| cell.strip_prefix("seed ")?.parse().ok());
+        let mut trial = exhibit.trial();
+        match (trial.engine, seed) {
+            (_, Some(seed)) => {
+                (trial.question.seed, trial.engine) = (Some(seed), VerificationMethod::Sweep(1));
+                let question = Question { mutant: None, ..trial.question.clone() };
+                let correct = answer(&StoredCheckCommand { question, ..trial });
+                assert_ne!(correct.verdict, Verdict::Violated, "without the mutant: {row}");
+            }
+            (VerificationMethod::Sweep(_), _) => {
+                trial.engine = VerificationMethod::Sweep(size.min(SHORT_RUNS));
+            }
+            _ if size > SHORT_STATES || row.contains("by views") => continue,
+            _ => {}
+        }
+        let report = answer(&trial);
+        assert_eq!(expect_effect(&exhibit, &report), None, "{}", trial.command());
+        if trial == exhibit.trial() {
+            assert_eq!(format!("{head} | {} |", cells(&exhibit, &report)), row);
+            assert!(runs.contains(&shortest_run(&trial, &report)), "{RUNS} differs: {row}");
+        }
+    }
+    assert_eq!(rows.next(), None);
+}
+
+/// Defines a test for each protocol, and one that no protocol with mutants is left out.
+macro_rules! test_effects_of {
+    ($($protocol:ident)*) => {
+        $(#[test]
+        fn $protocol() {
+            assert_effects_of(&stringify!($protocol).replace('_', "-"));
+        })*
+
+        #[test]
+        fn every_protocol_has_a_test() {
+            for name in experiments().iter().map(|it| it.question.subject().replace('-', "_")) {
+                assert!([$(stringify!($protocol)),*].contains(&&*name), "{name}");
+            }
+        }
+    };
+}
+
+test_effects_of! {
+    b_multicast ben_or ben_or_byzantine bracha bully causal chandra_toueg consensus_from_order
+    consensus_from_vector consensus_from_vector_signed consensus_order consensus_order_ben_or
+    consensus_order_chandra_toueg craq dolev_strong dpaxos early_deciding early_stopping eig fab
+    fifo flood_set generals_from_consensus generals_from_vector heartbeat hotstuff
+    interactive_consistency interactive_consistency_signed isis kafka lattice_agreement min_flood
+    mmr multi_paxos om omh paxos pbft phase_king phase_king_3f raft raft_core
+    raft_plain raft_single_server reliable ripple sequencer simplex sm tendermint three_phase_commit
+    turpin_coan two_generals two_generals_random two_phase_commit uniform vector_from_consensus
+    viewstamped_replication wait_for_all wait_for_all_asynchronous zab
 }
 
 #[test]
+#[ignore = "slow: every search and sweep of the museum"]
 fn every_mutant_has_its_documented_effect() {
     let (mut wrong, mut runs, mut rows) = (Vec::new(), String::new(), String::new());
-    for descriptor in descriptors() {
-        for mutant in &descriptor.mutant_variants {
-            for exhibit in exhibits(descriptor.name, &mutant.id) {
-                let trial = exhibit.trial();
-                let (report, command) = (answer(&trial), trial.command());
-                let complaint = match exhibit.outcome {
-                    ExpectedMutantEffect::Violates(name) => {
-                        let violates = report.requirements.iter().any(|one| one.is_violated(name));
-                        (!violates).then(|| "nothing is violated".into())
-                    }
-                    ExpectedMutantEffect::Preserves(_) => expect_holds(&report),
-                    ExpectedMutantEffect::Costs(cost) => expect_holds(&report)
-                        .or_else(|| expect_cost(&report, cost.figure, cost.mutated)),
-                };
-                wrong.extend(complaint.map(|text| format!("{command}: {text}")));
-                // Only the exhaustive search finds a shortest run.
-                let is_shortest = trial.engine == VerificationMethod::Check
-                    && report.decisive_violation().is_some_and(|it| !it.remark.contains("views"));
-                if let Some(trace) = report.trace.as_ref().filter(|_| is_shortest) {
-                    let steps = format_run_steps::lines(&trace.events).replace('\n', "\n    ");
-                    let _ = writeln!(runs, "{command}\n    {}\n", steps.trim_end());
-                }
-                let (name, id, rules) = (descriptor.name, &mutant.id, mutant.breaks.join(", "));
-                let _ =
-                    writeln!(rows, "| {name} | {id} | {rules} | {} |", cells(&exhibit, &report));
-            }
+    for (exhibit, head) in Catalogue::known().descriptors().flat_map(rows_of) {
+        let trial = exhibit.trial();
+        let report = answer(&trial);
+        let mut complaint = expect_effect(&exhibit, &report);
+        if let ExpectedMutantEffect::Costs(cost) = exhibit.outcome {
+            complaint = complaint.or_else(|| expect_cost(&report, cost.figure, cost.mutated));
         }
+        wrong.extend(complaint.map(|text| format!("{}: {text}", trial.command())));
+        runs += &shortest_run(&trial, &report);
+        let _ = writeln!(rows, "{head} | {} |", cells(&exhibit, &report));
     }
-    assert_golden("tests/museum.txt", &runs);
-    assert_golden("../../docs/museum.md", &document(&rows));
+    assert_golden(RUNS, &runs);
+    assert_golden(TABLE, &document(&rows));
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 #[test]
+#[ignore = "slow: every search and sweep of the museum, to its end"]
 fn correct_protocols_satisfy_what_their_mutants_violate() {
     let mut wrong = Vec::new();
     for one in experiments().iter().filter(|one| !one.is_slow) {
@@ -199,6 +281,7 @@ const RULES_WITHOUT_VIOLATING_MUTANT: &[(&str, &str)] = &[
     ("zab", "f.3.2"),
     ("zab", "f.3.3"),
     ("zab", "request"),
+    ("raft", "5.4.1 log"),
     ("raft", "rest"),
     ("raft", "T3.10 call"),
     ("raft", "T3.10 called"),

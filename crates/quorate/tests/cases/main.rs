@@ -1,0 +1,36 @@
+//! One named test for each transcript, and for each protocol, erratum, chapter and command.
+
+mod catalogue;
+#[expect(dead_code, reason = "several suites share these helpers")]
+#[path = "../suite/program.rs"]
+mod program;
+mod regressions;
+mod schema;
+mod transcript;
+
+use std::process::ExitCode;
+
+use libtest_mimic::{Arguments, Trial};
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
+
+/// Returns a test that passes unless `test` panics.
+fn trial(name: String, test: impl FnOnce() + Send + 'static) -> Trial {
+    Trial::test(name, || {
+        test();
+        Ok(())
+    })
+}
+
+/// Under two other names, this executable is a program that the tests start.
+fn main() -> ExitCode {
+    let called_as = std::env::args().next().unwrap_or_default();
+    match called_as.rsplit('/').next() {
+        Some("regressions") => regressions::main(),
+        Some("trycmd") => transcript::compare(),
+        _ => {
+            let trials = transcript::trials().into_iter().chain(catalogue::trials());
+            libtest_mimic::run(&Arguments::from_args(), trials.collect()).exit_code()
+        }
+    }
+}
