@@ -51,7 +51,8 @@ pub fn search(
     quorate_checker::search(question, threads, progress)
 }
 
-/// Executes one run of a type-erased round-based protocol. See [`quorate_simulator::semantics::run`].
+/// Executes one run of a type-erased round-based protocol. See
+/// [`quorate_simulator::semantics::run`].
 ///
 /// # Errors
 /// If the adversary injects a fault that the model does not allow, or cannot follow its script.

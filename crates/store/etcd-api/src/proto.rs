@@ -1,7 +1,7 @@
 //! The protobuf messages, gRPC clients and server traits of the etcd API.
 //!
 //! `build.rs` generates them from the files in `proto/`, which document the fields.
-#![allow(missing_docs, unreachable_pub, clippy::all)]
+#![allow(missing_docs, unreachable_pub, clippy::all, clippy::too_many_lines)]
 
 use std::sync::OnceLock;
 

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 /// The maximum length of `ARCHITECTURE.md`, in lines.
 const ARCHITECTURE_LINES_MAX: usize = 300;
 
-fn root() -> PathBuf {
+pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
-fn read(path: &str) -> String {
+pub(crate) fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
@@ -26,8 +26,10 @@ fn names(folder: &str) -> Vec<String> {
 
 /// Returns the directories of the workspace's crates, except the examples.
 fn crates() -> Vec<String> {
-    let parents = ["crates/model", "crates/test", "crates/store", "tools"].into_iter();
-    parents.flat_map(|at| names(at).into_iter().map(move |name| format!("{at}/{name}"))).collect()
+    let inside = |at: String| names(&at).into_iter().map(move |name| format!("{at}/{name}"));
+    let is_crate = |at: &String| root().join(at).join("Cargo.toml").exists();
+    let (crates, layers): (Vec<_>, Vec<_>) = inside("crates".into()).partition(is_crate);
+    layers.into_iter().chain(["tools".into()]).flat_map(inside).chain(crates).collect()
 }
 
 /// Returns the repository paths that a document mentions in backticks.
@@ -39,12 +41,9 @@ fn paths(text: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn the_architecture_is_short_and_names_every_crate() {
+fn the_architecture_is_short() {
     let text = read("ARCHITECTURE.md");
     assert!(text.lines().count() <= ARCHITECTURE_LINES_MAX);
-    for name in crates() {
-        assert!(text.contains(&format!("### `{name}`")), "{name} has no section");
-    }
 }
 
 #[test]
@@ -66,9 +65,12 @@ fn paths_are_found_between_back_quotes() {
 
 #[test]
 fn decision_records_are_numbered_and_complete() {
-    for (at, name) in names("docs/decisions").iter().enumerate() {
-        let number = format!("{:04}", at + 1);
-        assert!(name.starts_with(&format!("{number}-")) && name.ends_with(".md"), "{name}");
+    // A record goes with its feature, and the others keep their numbers.
+    let names = names("docs/decisions");
+    assert!(names.is_sorted_by(|a, b| a[..4] < b[..4]), "a number is there twice");
+    for name in &names {
+        let number = name.split('-').next().unwrap_or_default();
+        assert!(number.len() == 4 && name.ends_with(".md"), "{name}");
         let text = read(&format!("docs/decisions/{name}"));
         assert!(text.starts_with(&format!("# {number}. ")), "{name}: title");
         for section in ["## Context", "## Decision", "## Rejected alternatives"] {

@@ -2,3 +2,5 @@
 
 mod dependencies;
 mod docs;
+#[cfg(unix)]
+mod guides;
