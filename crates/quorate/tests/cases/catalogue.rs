@@ -28,10 +28,8 @@ pub(crate) fn trials() -> Vec<Trial> {
             all.push(trial(format!("traitor::{name}"), || the_default_traitor_lies(name)));
         }
     }
-    for row in errata() {
-        let is_slow = seconds(row[4]) + seconds(row[8]) > by_tier(0.15, 2.0);
-        let test = trial(format!("errata::{}::{}", row[0], row[1]), move || matches_its_row(&row));
-        all.push(test.with_ignored_flag(is_slow));
+    for row in errata().filter(|row| seconds(row[4]) + seconds(row[8]) <= by_tier(0.15, 2.0)) {
+        all.push(trial(format!("errata::{}::{}", row[0], row[1]), move || matches_its_row(&row)));
     }
     let chapters = file_names(&Path::new(env!("CARGO_MANIFEST_DIR")).join("course"));
     for (at, file) in chapters.iter().enumerate() {

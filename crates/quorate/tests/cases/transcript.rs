@@ -22,12 +22,11 @@ const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/transcripts");
 
 pub(crate) fn trials() -> Vec<Trial> {
     let mut trials = Vec::new();
-    for (tier, is_ignored) in [("", false), ("long/", by_tier(true, false))] {
+    for tier in by_tier(&[""][..], &["", "long/"]) {
         let files = file_names(&Path::new(FOLDER).join(tier));
         for name in files.iter().filter_map(|file| file.strip_suffix(".md")) {
             let name = format!("{tier}{name}");
-            let test = trial(format!("transcript::{name}"), move || run(&name));
-            trials.push(test.with_ignored_flag(is_ignored));
+            trials.push(trial(format!("transcript::{name}"), move || run(&name)));
         }
     }
     trials
