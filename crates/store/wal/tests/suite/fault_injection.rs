@@ -223,8 +223,18 @@ pub(crate) fn lost_writes(seed: u64, counts: &mut FaultCounts) {
     disk.inject(1 + draw(20), fault);
     let mut durable = vec![Vec::new(); 2];
     for _ in 0..30 {
+        let overlaps = log.checkpoint.as_ref().is_some_and(|(_, from)| *from < log.durable.len());
+        let checkpoints = counts.checkpoints;
         if log.step(&mut draw, counts).0.is_err() {
             break;
+        }
+        // A batch that was committed during a checkpoint is still the last one after it.
+        if overlaps
+            && counts.checkpoints > checkpoints
+            && let [.., before, after] = &durable[..]
+        {
+            let batch = after.len() - before.len();
+            durable.push(log.durable[..log.durable.len() - batch].to_vec());
         }
         if durable.last() != Some(&log.durable) {
             durable.push(log.durable.clone());

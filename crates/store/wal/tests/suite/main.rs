@@ -63,6 +63,11 @@ fn lost_chunk_of_a_snapshot_is_corruption() {
 }
 
 #[test]
+fn lost_last_batch_leaves_a_later_checkpoint_whole() {
+    fault_injection::lost_writes(22_838, &mut FaultCounts::default());
+}
+
+#[test]
 fn a_full_disk_loses_nothing() {
     let disk = MemoryDisk::new(1);
     let settings = Settings { segment_bytes: 4 * SECTOR_BYTES as u64 };
