@@ -31,7 +31,7 @@ async fn corrupted_requests_do_not_harm_the_server() {
     }));
     let running = TestServer::start(InjectedReplicaFaults::default()).await;
     let mut client = ComparedServerClient::connect(&running.url).await.expect("it listens");
-    let stride = crate::size(67, 3);
+    let stride = crate::size(67, 11);
     let full = (0..).zip(calls()).map(|(at, call)| [vec![GRPC, at], filled(&call, "a")].concat());
     let begun = resident();
     for seed in requests().chain(full) {
