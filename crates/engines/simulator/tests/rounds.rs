@@ -1,8 +1,10 @@
 //! Tests of which faults the round engine allows and which it rejects.
 
 use quorate_kernel::{Domain, Faults, Group, Message, Process, ProcessSet, Rounds, Setup, Value};
+use quorate_protocols::CataloguedRoundProtocol;
 use quorate_protocols::consensus::flood_set::{self, FloodSet};
-use quorate_protocols::{CataloguedRoundProtocol, RoundProtocolVisitor, visit};
+use quorate_protocols::generals::dolev_strong::DolevStrong;
+use quorate_protocols::generals::sm::SignedMessages;
 use quorate_simulator::semantics::{
     ByzantineStrategy, FaultModel, FaultScript, FinishedSynchronousRun, RoundFault, RoundSetup,
     RoundTraceRecorder, StrategyAdversary, ValueNames, run,
@@ -115,39 +117,32 @@ fn two_faults_on_one_message_and_unknown_processes_are_refused() {
 /// A traitor in a signed protocol sends only chains that the traitors can sign.
 #[test]
 fn traitors_cannot_forge_signatures() {
-    struct Signed;
-    impl RoundProtocolVisitor for Signed {
-        type Out = Vec<String>;
-
-        fn visit<R: CataloguedRoundProtocol>(self) -> Vec<String> {
-            let group = Group { n: 4, f: 1 };
-            let setup = Setup::of(group, Domain::BINARY);
-            let config = R::configure(&setup).expect("a plain setup");
-            let mut lies = Vec::new();
-            for seed in 0..200 {
-                let mut adversary = StrategyAdversary::<R::Message>::new(seed);
-                adversary.strategies.push((Process(3), ByzantineStrategy::Random));
-                let inputs = [Some(Value(1)), None, None, None];
-                let recorder =
-                    RoundTraceRecorder::new(4, ValueNames::default(), &R::describe().rules);
-                let faulty = adversary.traitors();
-                let round_setup = RoundSetup::<R>::new(group, &config);
-                let model = FaultModel::of(group, Faults::Byzantine);
-                let done =
-                    run(round_setup, &model, &inputs, faulty, &mut adversary, Some(recorder));
-                for event in done.expect("granted").events {
-                    if let quorate_trace::EventKind::Send { message, honest: Some(_), .. } =
-                        event.kind
-                    {
-                        lies.push(message);
-                    }
+    fn lies<R: CataloguedRoundProtocol>() -> Vec<String> {
+        let group = Group { n: 4, f: 1 };
+        let setup = Setup::of(group, Domain::BINARY);
+        let config = R::configure(&setup).expect("a plain setup");
+        let mut lies = Vec::new();
+        for seed in 0..200 {
+            let mut adversary = StrategyAdversary::<R::Message>::new(seed);
+            adversary.strategies.push((Process(3), ByzantineStrategy::Random));
+            let inputs = [Some(Value(1)), None, None, None];
+            let recorder = RoundTraceRecorder::new(4, ValueNames::default(), &R::describe().rules);
+            let faulty = adversary.traitors();
+            let round_setup = RoundSetup::<R>::new(group, &config);
+            let model = FaultModel::of(group, Faults::Byzantine);
+            let done = run(round_setup, &model, &inputs, faulty, &mut adversary, Some(recorder));
+            for event in done.expect("granted").events {
+                if let quorate_trace::EventKind::Send { message, honest: Some(_), .. } = event.kind
+                {
+                    lies.push(message);
                 }
             }
-            lies
         }
+        lies
     }
-    for protocol in ["sm", "dolev-strong"] {
-        let lies = visit(protocol, Signed).expect("it is in the catalogue");
+    for (protocol, lies) in
+        [("sm", lies::<SignedMessages>()), ("dolev-strong", lies::<DolevStrong>())]
+    {
         assert!(!lies.is_empty(), "{protocol}: a traitor that never lies shows nothing");
         // The loyal commander p0 signed 1 and nothing else, so no chain says that it signed 0.
         let forged: Vec<&String> = lies.iter().filter(|lie| lie.contains("0:p0")).collect();

@@ -63,8 +63,8 @@ pub use problem::{
     Monitor, Observation, Observations, Problem, Requirement, RequirementClass, RunEnd, Violation,
 };
 pub use protocol::{
-    ByzantineContext, Context, Effects, InputOf, OWN_MESSAGES_MAX, ObservationsOf, OutputOf,
-    Protocol, Randomness, RecordOf, ReleasedEffects, Stable, Stored, TimerCommand,
+    ByzantineContext, Context, Effects, FirstChoice, InputOf, OWN_MESSAGES_MAX, ObservationsOf,
+    OutputOf, Protocol, Randomness, RecordOf, ReleasedEffects, Stable, Stored, TimerCommand,
 };
 pub use protocol_description::{
     Bound, Claim, Cost, DefaultSearch, Description, Request, TailProbability, WeakerAssumption,

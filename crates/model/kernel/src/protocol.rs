@@ -318,6 +318,20 @@ pub trait Randomness {
     fn common_coin(&mut self, toss: u64) -> bool;
 }
 
+/// Always takes the first option, and tosses tails. It is for tests that call handlers by hand.
+#[derive(Clone, Copy, Debug)]
+pub struct FirstChoice;
+
+impl Randomness for FirstChoice {
+    fn choose(&mut self, _: u32) -> u32 {
+        0
+    }
+
+    fn common_coin(&mut self, _: u64) -> bool {
+        false
+    }
+}
+
 /// The effects of one step: records, messages, timer commands and outputs, each in the order of the
 /// handler's calls.
 ///

@@ -73,14 +73,6 @@ impl<R: Rounds<Problem: Problem<Input = Value>>> CataloguedRoundProtocol for R {
 /// [`Protocol::configure`].
 pub type ConfigureFn<P> = fn(&Setup) -> Result<<P as Protocol>::Config, String>;
 
-/// An operation that is generic over the type of a round-based protocol.
-pub trait RoundProtocolVisitor {
-    /// The type of the result of visiting a round-based protocol.
-    type Out;
-    /// Runs this visitor's operation on the round-based protocol type `R`.
-    fn visit<R: CataloguedRoundProtocol>(self) -> Self::Out;
-}
-
 /// A generic function that maps each protocol type of the catalogue to a value.
 pub trait ProtocolMapper {
     /// The type of the value to which each protocol of the catalogue is mapped.
@@ -122,18 +114,6 @@ macro_rules! catalogue {
                 )*
             ]
             .into()
-        }
-
-        /// Applies `visitor` to the round-based protocol with the given name or alias. Returns
-        /// `None` if there is no such protocol.
-        pub fn visit<V: RoundProtocolVisitor>(name: &str, visitor: V) -> Option<V::Out> {
-            let is_it = |one: Description| one.name == name || one.aliases.contains(&name);
-            $(
-                if is_it(<$rounds>::describe()) {
-                    return Some(visitor.visit::<$rounds>());
-                }
-            )*
-            None
         }
     };
 }

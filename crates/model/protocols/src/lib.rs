@@ -39,8 +39,7 @@ pub mod views;
 
 pub use ballot::Ballot;
 pub use catalogue::{
-    CataloguedRoundProtocol, ConfigureFn, ProtocolMapper, RoundProtocolVisitor, descriptors,
-    map_protocols, visit,
+    CataloguedRoundProtocol, ConfigureFn, ProtocolMapper, descriptors, map_protocols,
 };
 pub use claim_lookup::{SystemAssumptions, claim_applies, is_promised, promised};
 pub use composition::TwoStageMessage;

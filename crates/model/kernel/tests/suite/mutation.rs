@@ -2,12 +2,11 @@
 
 use quorate_kernel::engine::{self, HandlerEvent};
 use quorate_kernel::{
-    Annotations, ByzantineView, Context, Data, Domain, Effects, Group, Inbox, LieSpace, Mutation,
-    Outgoing, Process, Protocol, Renamed, Rounds, Stable, Value, View, mutants, rules,
+    Annotations, ByzantineView, Context, Data, Domain, Effects, FirstChoice, Group, Inbox,
+    LieSpace, Mutation, Outgoing, Process, Protocol, Renamed, Rounds, Stable, Value, View, mutants,
+    rules,
 };
 use quorate_problems::Consensus;
-
-use crate::test_simulator::SplitMix64;
 
 rules! {
     COUNT = "1": "count what comes, and say how much it is";
@@ -88,7 +87,7 @@ fn step(mutation: Mutation, seen: Option<u16>, event: HandlerEvent<SummingProtoc
     let (mut stable, mut effects) = (StoredSum(10), Effects::default());
     let mut state = seen.map(|seen| SummingProtocol { seen });
     let who = (Process(1), Group { n: 3, f: 1 }, &());
-    let random = &mut SplitMix64(1);
+    let random = &mut FirstChoice;
     engine::step(who, &mut state, event, &mut stable, &mut effects, random, &annotations);
     let mut records = 0;
     let mut out = effects

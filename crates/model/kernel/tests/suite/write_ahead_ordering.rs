@@ -1,12 +1,10 @@
 //! Tests of write-ahead ordering: no effect of a step is released before its records are stored.
 
 use quorate_kernel::{
-    Annotations, Bits, Context, Data, Domain, Effects, Fields, Group, Process, Protocol, Renamed,
-    Stable, SubProtocol, TimerCommand, Value, engine, rules,
+    Annotations, Bits, Context, Data, Domain, Effects, Fields, FirstChoice, Group, Process,
+    Protocol, Renamed, Stable, SubProtocol, TimerCommand, Value, engine, rules,
 };
 use quorate_problems::Consensus;
-
-use crate::test_simulator::SplitMix64;
 
 rules! {
     COUNT = "1": "count every input, and tell all";
@@ -86,7 +84,7 @@ fn run_input<P: Protocol<Problem = Consensus, Config = ()>>(
     input: Value,
 ) -> (P::Stable, u64) {
     let (mut stable, annotations, mut random) =
-        (P::Stable::default(), Annotations::new(false), SplitMix64(1));
+        (P::Stable::default(), Annotations::new(false), FirstChoice);
     let me = (Process(1), GROUP, &());
     let mut cx = engine::context(me, &mut stable, effects, &mut random, &annotations);
     let mut process = P::start(&mut cx);
@@ -171,7 +169,7 @@ fn write_is_called_even_without_records() {
 #[should_panic(expected = "a choice needs at least one option")]
 fn choosing_among_zero_options_panics() {
     let (mut stable, annotations, mut random) =
-        (StoredCount(0), Annotations::new(false), SplitMix64(1));
+        (StoredCount(0), Annotations::new(false), FirstChoice);
     let mut effects = Effects::<DurableCounter>::default();
     let me = (Process(0), GROUP, &());
     engine::context(me, &mut stable, &mut effects, &mut random, &annotations).choose(0);

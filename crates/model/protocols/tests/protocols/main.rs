@@ -1,8 +1,5 @@
-//! Tests the protocols against their declared properties: costs, correctness claims on both sides
-//! of each resilience bound, and the examples that the literature works out by hand.
-#![allow(missing_docs)]
+//! Tests that call the handlers of single processes by hand. Whole runs of every protocol are
+//! tested in `crates/engines/reference`.
 
-mod claims;
-mod lockstep_engine;
 mod monitor_outputs;
-mod textbook_examples;
+mod stale_messages;

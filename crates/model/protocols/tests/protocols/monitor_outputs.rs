@@ -3,25 +3,13 @@
 use std::collections::VecDeque;
 
 use quorate_kernel::{
-    Annotations, Domain, Effects, Group, Process, Protocol, Randomness, RecordOf, Setup,
+    Annotations, Domain, Effects, FirstChoice, Group, Process, Protocol, RecordOf, Setup,
     TimerCommand, Value, engine,
 };
 use quorate_problems::{LogOutput, LogRequest};
 use quorate_protocols::log::raft::{Config, Message, Raft, Timer};
 
 const GROUP: Group = Group { n: 3, f: 1 };
-
-struct ZeroRandomness;
-
-impl Randomness for ZeroRandomness {
-    fn choose(&mut self, _: u32) -> u32 {
-        0
-    }
-
-    fn common_coin(&mut self, _: u64) -> bool {
-        false
-    }
-}
 
 /// The disk records, messages, timer commands and outputs that three Raft servers produced in a
 /// test run, in order.
@@ -53,7 +41,7 @@ fn run(config: &Config, annotations: &Annotations) -> RecordedEffects {
                 who,
                 &mut stable,
                 &mut effects,
-                &mut ZeroRandomness,
+                &mut FirstChoice,
                 annotations,
             ));
             RaftTestNode { machine, stable, effects }
@@ -61,7 +49,7 @@ fn run(config: &Config, annotations: &Annotations) -> RecordedEffects {
         .collect();
     for step in 0..600u16 {
         let me = Process(step % GROUP.n);
-        let (node, mut zero) = (&mut nodes[me.index()], ZeroRandomness);
+        let (node, mut zero) = (&mut nodes[me.index()], FirstChoice);
         let mut cx = engine::context(
             (me, GROUP, config),
             &mut node.stable,

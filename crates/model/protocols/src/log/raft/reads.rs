@@ -235,24 +235,12 @@ mod tests {
     use alloc::vec::Vec;
 
     use quorate_kernel::{
-        Annotations, Domain, Effects, Group, Protocol, Randomness, Setup, Value, engine,
+        Annotations, Domain, Effects, FirstChoice, Group, Protocol, Setup, Value, engine,
     };
     use quorate_problems::LogRequest;
 
     use super::super::{AppliedCommands, LogId, PersistentState, Snapshot};
     use super::*;
-
-    struct Zeros;
-
-    impl Randomness for Zeros {
-        fn choose(&mut self, _: u32) -> u32 {
-            0
-        }
-
-        fn common_coin(&mut self, _: u64) -> bool {
-            false
-        }
-    }
 
     /// A busy store makes 2^32 requests within days. With counters of 32 bits, the leader then
     /// appended nothing, and its answers to reads had numbers that nobody waited for.
@@ -272,7 +260,7 @@ mod tests {
             ..PersistentState::default()
         };
         let (mut effects, annotations) = (Effects::default(), Annotations::default());
-        let (who, mut random) = ((Process(0), group, &config), Zeros);
+        let (who, mut random) = ((Process(0), group, &config), FirstChoice);
         let mut cx = engine::context(who, &mut stable, &mut effects, &mut random, &annotations);
         let mut leader = Raft::start(&mut cx);
         (leader.reads.requested, leader.reads.answered) = (before, before);

@@ -3,13 +3,15 @@
 
 use quorate_reference::differential::{ComparisonCounter, compare};
 
-#[test]
-fn the_engines_agree_with_the_reference() {
-    let tally = compare(0..3_000, 2);
+pub(crate) fn assert_agreement(seeds: std::ops::Range<u64>) {
+    let tally = compare(seeds, 1);
     let first = &tally.disagreements[..tally.disagreements.len().min(10)];
     assert!(first.is_empty(), "see `quorate-reference --show SEED` for {first:#?}");
+}
 
-    // Check that the generated cases remain varied enough to make the comparison meaningful.
+/// The comparison means something only while the generated cases are varied.
+pub(crate) fn the_cases_are_varied() {
+    let tally = compare(0..crate::size(150, 3_000), 1);
     let share = |count| tally.percent(count, ComparisonCounter::Cases);
     assert!((40.0..60.0).contains(&share(ComparisonCounter::Violating)), "{tally}");
     assert!(
@@ -27,19 +29,13 @@ fn the_engines_agree_with_the_reference() {
     );
 }
 
-#[test]
-fn the_reference_and_the_generator_import_no_engine() {
+pub(crate) fn the_reference_and_the_generator_import_no_engine() {
     for folder in ["model", "generator"] {
         let folder = format!("{}/src/{folder}", env!("CARGO_MANIFEST_DIR"));
         for file in std::fs::read_dir(folder).expect("the folder exists") {
             let path = file.expect("it can be listed").path();
             let text = std::fs::read_to_string(&path).expect("it can be read");
-            for engine in [
-                "quorate_checker",
-                "quorate_simulator",
-                "quorate_simulator::semantics",
-                "differential",
-            ] {
+            for engine in ["quorate_checker", "quorate_simulator", "differential"] {
                 assert!(!text.contains(engine), "{} names {engine}", path.display());
             }
         }

@@ -1,12 +1,12 @@
 //! Checks that the guarantees claimed by round-based protocols hold within their resilience bound,
 //! and that tight bounds are violated just outside it.
 
-use quorate_conformance::{RequirementCheckOutcome, RoundsFixture, test_groups};
 use quorate_kernel::{Claim, Domain, Faults, Group};
-use quorate_protocols::{ProtocolDescriptor, descriptors};
+use quorate_protocols::ProtocolDescriptor;
 use quorate_simulator::semantics::FaultModel;
 
-use crate::{for_each_round_protocol, settings};
+use crate::rounds_fixture::{RoundsFixture, searched_groups};
+use crate::{idle_rules, settings, size};
 
 /// Returns the kinds of fault under which a protocol guarantees anything.
 fn claimed_fault_kinds(descriptor: &ProtocolDescriptor) -> Vec<Faults> {
@@ -21,7 +21,7 @@ fn claimed_fault_kinds(descriptor: &ProtocolDescriptor) -> Vec<Faults> {
     claimed_fault_kinds
 }
 
-fn claimed_requirements(
+pub(crate) fn claimed_requirements(
     descriptor: &ProtocolDescriptor,
     kind: Faults,
     group: Group,
@@ -34,19 +34,11 @@ fn claimed_requirements(
     names
 }
 
-fn holds_inside(descriptor: &ProtocolDescriptor) {
-    for group in test_groups(descriptor) {
-        if descriptor.slow_groups.contains(&(group.n, group.f)) {
-            crate::log(&format!(
-                "skipped: {} at {group:?} has too many runs for a test",
-                descriptor.name
-            ));
-            continue;
-        }
+pub(crate) fn claims_hold_at_the_smallest_groups_inside_the_bound(descriptor: &ProtocolDescriptor) {
+    for group in searched_groups(descriptor) {
         for kind in claimed_fault_kinds(descriptor) {
             let names = claimed_requirements(descriptor, kind, group);
-            let fixture =
-                RoundsFixture::new(descriptor, group, Domain::BINARY, &[]).expect("a plain setup");
+            let fixture = RoundsFixture::binary(descriptor, group);
             let answer = fixture.search(kind, &names);
             assert_eq!(answer.stopped, None, "{} at {group:?} under {kind:?}", descriptor.name);
             let violated: Vec<&str> = answer
@@ -63,11 +55,6 @@ fn holds_inside(descriptor: &ProtocolDescriptor) {
     }
 }
 
-#[test]
-fn claims_hold_at_the_smallest_groups_inside_the_bound() {
-    for_each_round_protocol(holds_inside);
-}
-
 fn assert_violated(
     descriptor: &ProtocolDescriptor,
     claim: &Claim,
@@ -77,18 +64,12 @@ fn assert_violated(
     let group = Group { n, f };
     let inside = (claim.within.admits)(group);
     assert_eq!(inside, early, "{} {claim:?}: ({n}, {f}) is on the wrong side", descriptor.name);
-    let mut fixture =
-        RoundsFixture::new(descriptor, group, Domain::BINARY, &[]).expect("a plain setup");
+    let mut fixture = RoundsFixture::binary(descriptor, group);
     fixture.last_round -= u16::from(early);
     let names = [claim.requirement];
     let answer = fixture.search_until_violation(claim.faults, &names);
     let what = format!("{} {} at n = {n}, f = {f}", descriptor.name, claim.requirement);
-    assert_eq!(
-        RoundsFixture::outcome(&answer, 0),
-        RequirementCheckOutcome::Violated,
-        "{what} must break"
-    );
-    let found = &answer.findings[0];
+    let found = answer.findings.first().unwrap_or_else(|| panic!("{what} must break"));
     let model = FaultModel::of(group, claim.faults);
     let requirement = &fixture.requirements_named(&names)[0];
     let again = fixture
@@ -97,7 +78,9 @@ fn assert_violated(
     assert!(again, "{what}: the run that was found does not break it when made again");
 }
 
-fn violated_outside_bound(descriptor: &ProtocolDescriptor) {
+pub(crate) fn tight_claims_have_replayable_violations_just_outside_the_bound(
+    descriptor: &ProtocolDescriptor,
+) {
     let claims = &descriptor.claims;
     let strict = descriptor.bound.text != "n > f" && descriptor.faults > Faults::None;
     let tight = claims.iter().any(|claim| !claim.breaks.is_empty());
@@ -111,25 +94,20 @@ fn violated_outside_bound(descriptor: &ProtocolDescriptor) {
         for group in claim.breaks {
             assert_violated(descriptor, claim, *group, false);
         }
-        for group in claim.breaks_early {
+        for group in claim.breaks_early.iter().take(size(1, usize::MAX)) {
             assert_violated(descriptor, claim, *group, true);
         }
     }
 }
 
-#[test]
-fn tight_claims_have_replayable_violations_just_outside_the_bound() {
-    for_each_round_protocol(violated_outside_bound);
-}
-
-fn unfired_rules(descriptor: &ProtocolDescriptor) -> Option<String> {
+pub(crate) fn every_rule_fires(descriptor: &ProtocolDescriptor) {
     let mut fired = 0;
-    for group in test_groups(descriptor)
-        .into_iter()
-        .filter(|g| !descriptor.slow_groups.contains(&(g.n, g.f)))
-    {
+    for group in searched_groups(descriptor) {
         for domain in [Domain::BINARY, Domain { size: 3 }] {
             for setting in settings(descriptor) {
+                if idle_rules(descriptor, fired).is_empty() {
+                    return;
+                }
                 // A protocol may reject a domain. Three values are searched only for n <= 3.
                 let small = group.n <= 3 || domain == Domain::BINARY;
                 let Ok(fixture) = RoundsFixture::new(descriptor, group, domain, &setting) else {
@@ -148,22 +126,5 @@ fn unfired_rules(descriptor: &ProtocolDescriptor) -> Option<String> {
             }
         }
     }
-    let idle = &descriptor.rules;
-    let idle: Vec<&str> = idle
-        .iter()
-        .enumerate()
-        .filter(|(at, _)| fired >> at & 1 == 0)
-        .map(|(_, rule)| rule.id)
-        .collect();
-    (!idle.is_empty()).then(|| format!("{}: rules {idle:?} never fired", descriptor.name))
-}
-
-#[test]
-fn every_rule_fires_somewhere() {
-    let idle: Vec<String> = descriptors()
-        .iter()
-        .filter(|descriptor| descriptor.in_rounds)
-        .filter_map(unfired_rules)
-        .collect();
-    assert!(idle.is_empty(), "{idle:#?}");
+    assert_eq!(idle_rules(descriptor, fired), [""; 0], "these rules never fired");
 }

@@ -1,15 +1,17 @@
 //! Simulates every message-passing protocol to test its cost formula, its claims inside and outside
 //! their bounds, crashes within steps, and recovery from disk.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use quorate_conformance::{
-    ProtocolTestInstance, groups_within, instance, model_beyond, runner, sweep, weakest_model,
-};
 use quorate_kernel::{Claim, Faults, Group, ProcessSet, Setup, Value};
 use quorate_protocols::{ProtocolDescriptor, descriptors};
 use quorate_simulator::semantics::{FaultEvent, MidStepCrash};
-use quorate_simulator::{CounterexampleMinimiser, EVENTS_MAX, SimulationRunner};
+use quorate_simulator::{CounterexampleMinimiser, EVENTS_MAX};
+
+use crate::network_fixture::{
+    Fixture, groups_within, instance, model_beyond, runner, sweep, weakest_model,
+};
+use crate::{idle_rules, settings, size};
 
 /// The maximum number of simulated runs per claimed guarantee and (n, f) within its resilience
 /// bound. The next constant is the maximum outside that bound.
@@ -18,11 +20,6 @@ const RUNS_OUTSIDE_BOUND: u64 = 100_000;
 /// The approximate total number of simulated events allowed for testing one claimed guarantee at
 /// one (n, f).
 const EVENT_BUDGET: u64 = 100_000;
-
-/// Calls `check` for every protocol in the catalogue that is not round-based.
-pub(crate) fn for_each_timed_protocol(check: impl Fn(&ProtocolDescriptor)) {
-    descriptors().iter().filter(|descriptor| !descriptor.in_rounds).for_each(check);
-}
 
 fn all_or_one(descriptor: &ProtocolDescriptor, group: Group, one: bool) -> Vec<Option<Value>> {
     let proposes = |at: u16| if one || descriptor.one_input { at == 0 } else { true };
@@ -38,8 +35,8 @@ fn faultless(
     weakest_model(&claim, group)
 }
 
-fn costs(descriptor: &ProtocolDescriptor) {
-    let (mut sizes_checked, mut wrong) = (0, Vec::new());
+pub(crate) fn a_run_without_failures_costs_what_the_formula_says(descriptor: &ProtocolDescriptor) {
+    let mut wrong = Vec::new();
     for n in 1..=7 {
         let f = (0..n).rev().find(|f| (descriptor.bound.admits)(Group { n, f: *f }));
         let Some(f) = f else { continue };
@@ -52,7 +49,7 @@ fn costs(descriptor: &ProtocolDescriptor) {
             let inputs = all_or_one(descriptor, group, one);
             let Some(cost) = instance.workload.protocol.cost(group, &inputs) else { continue };
             let plan = instance.fault_free_plan(&inputs);
-            let outcome = instance.run(&plan, EVENTS_MAX).outcome;
+            let outcome = runner(&instance).run(&plan, EVENTS_MAX).outcome;
             let began = plan.requests.iter().map(|one| one.at).max();
             // A message takes half the delay bound, and a timed round all of it.
             let round = instance.workload.protocol.round_ticks().unwrap_or(Setup::DELAY_TICKS / 2);
@@ -63,19 +60,12 @@ fn costs(descriptor: &ProtocolDescriptor) {
             if actual != expected {
                 wrong.push(format!("n = {n}, f = {f}, one: {one}: {actual:?}, not {expected:?}"));
             }
-            sizes_checked += 1;
         }
     }
     assert!(wrong.is_empty(), "{}: messages and delays are {wrong:#?}", descriptor.name);
-    crate::log(&format!("{}: the formula holds at {sizes_checked} sizes", descriptor.name));
 }
 
-#[test]
-fn a_run_without_failures_costs_what_the_formula_says() {
-    for_each_timed_protocol(costs);
-}
-
-fn holds_inside(descriptor: &ProtocolDescriptor) {
+pub(crate) fn claims_hold_in_their_weakest_model(descriptor: &ProtocolDescriptor) {
     let mut runs = 0;
     for claim in descriptor.claims.iter().filter(|claim| claim.is_promise()) {
         for group in groups_within(claim) {
@@ -86,26 +76,18 @@ fn holds_inside(descriptor: &ProtocolDescriptor) {
                 continue;
             };
             assert!(!instance.requirements.is_empty(), "{} is known", claim.requirement);
-            let result = sweep(&instance, RUNS_INSIDE_BOUND, EVENT_BUDGET, false);
+            let result = sweep(&instance, RUNS_INSIDE_BOUND, size(5_000, EVENT_BUDGET), false);
             let context = format!("{} {group:?} {}", descriptor.name, claim.requirement);
             assert_eq!(result.failure, None, "{context}");
             runs += result.stats.runs;
         }
     }
     assert!(runs > 0, "{} promises nothing", descriptor.name);
-    crate::log(&format!("{}: {runs} runs keep what is promised", descriptor.name));
-}
-
-#[test]
-fn claims_hold_in_their_weakest_model() {
-    for_each_timed_protocol(holds_inside);
 }
 
 /// Returns a configured protocol, with a label, for every group size or weakened assumption under
 /// which the catalogue declares that a requirement is violated.
-pub(crate) fn declared_violations(
-    descriptor: &ProtocolDescriptor,
-) -> Vec<(ProtocolTestInstance, String)> {
+pub(crate) fn declared_violations(descriptor: &ProtocolDescriptor) -> Vec<(Fixture, String)> {
     let mut all = Vec::new();
     for claim in &descriptor.claims {
         let sizes = claim.breaks.iter().map(|size| (None, *size));
@@ -126,28 +108,20 @@ pub(crate) fn declared_violations(
     all
 }
 
-fn breaks_outside(descriptor: &ProtocolDescriptor) {
-    for (instance, context) in declared_violations(descriptor) {
-        let result = sweep(&instance, RUNS_OUTSIDE_BOUND, u64::MAX, false);
-        assert!(result.failure.is_some(), "{context} does not break in {RUNS_OUTSIDE_BOUND} runs");
-    }
-}
-
 /// The maximum numbers of runs and of events that minimising one failure may take.
 const MINIMISER_BUDGET: (u64, u64) = (200, 1_000_000);
 
-fn minimises_cheaply(descriptor: &ProtocolDescriptor) {
+pub(crate) fn declared_violations_are_found_and_minimised(descriptor: &ProtocolDescriptor) {
     for (instance, context) in declared_violations(descriptor) {
         let failing = sweep(&instance, RUNS_OUTSIDE_BOUND, u64::MAX, false).failure;
         let failing = failing.unwrap_or_else(|| panic!("{context} does not break"));
         let class = instance.requirements[failing.requirement].class;
-        let runner = runner(&instance).expect("it is of the catalogue");
+        let runner = runner(&instance);
         let mut minimiser =
             CounterexampleMinimiser::new(&*runner, (failing.requirement, class), u64::MAX);
         let drawn = runner.plan(failing.seed);
         let plan = minimiser.minimise(&drawn);
         let (tried, events) = (minimiser.tried, minimiser.events);
-        crate::log(&format!("{context}: {tried} runs, {events} events, {} faults", plan.faults()));
         let broken = runner.run(&plan, EVENTS_MAX).violations;
         let still = broken.iter().any(|(at, _)| *at == failing.requirement);
         assert!(still, "{context}: the simpler run breaks nothing");
@@ -158,111 +132,84 @@ fn minimises_cheaply(descriptor: &ProtocolDescriptor) {
     }
 }
 
-#[test]
-fn failing_runs_are_minimised_within_budget() {
-    for_each_timed_protocol(minimises_cheaply);
-}
-
-#[test]
-fn declared_violations_are_found_by_sweeps() {
-    for_each_timed_protocol(breaks_outside);
-}
-
-/// Simulates a protocol for many seeds with the determinism check, and returns whether each of its
-/// rules fired.
-fn rule_coverage(descriptor: &ProtocolDescriptor) -> Vec<(&'static str, bool)> {
-    let claims = &descriptor.claims;
-    let mut fired = 0;
+/// Returns the protocol in each distinct group and model of its claims that accepts `settings`.
+fn instances(descriptor: &ProtocolDescriptor, settings: &[(String, String)]) -> Vec<Fixture> {
     let mut seen = BTreeSet::new();
-    for claim in claims {
+    let mut all = Vec::new();
+    for claim in &descriptor.claims {
         for group in groups_within(claim) {
-            let conditions = weakest_model(claim, group);
-            if !seen.insert(format!("{group:?}{conditions:?}")) {
-                continue;
+            let model = weakest_model(claim, group);
+            if seen.insert(format!("{group:?}{model:?}")) {
+                all.extend(instance(descriptor, group, model, settings, &[]));
             }
-            let Ok(instance) = instance(descriptor, group, conditions, &[], &[]) else { continue };
-            // With too many traitors, a log gathers thousands of blocks that never become final.
-            // Hashing all of them after each step takes minutes.
-            let grows = claim.faults == Faults::Byzantine
-                && claim.requirement == "log-agreement"
-                && !(descriptor.bound.admits)(group);
-            let result = sweep(&instance, 60, EVENT_BUDGET / 4, !grows);
-            assert_eq!(result.determinism_error, None, "{} {group:?}", descriptor.name);
-            fired |= result.stats.cited;
         }
     }
-    let alternatives = descriptor
-        .parameters
-        .iter()
-        .flat_map(|parameter| parameter.values[1..].iter().map(|value| (parameter.key, *value)));
-    for setting in alternatives.chain([("each", "4")]) {
-        fired |= rules_fired_with(descriptor, claims, &[setting]);
+    all
+}
+
+pub(crate) fn runs_are_deterministic_and_recovery_is_faithful(descriptor: &ProtocolDescriptor) {
+    for instance in instances(descriptor, &[]) {
+        // With too many traitors, a log gathers thousands of blocks that never become final.
+        // Hashing all of them after each step takes minutes.
+        let grows = instance.plan_generator.model.faults == Faults::Byzantine
+            && descriptor.claims.iter().any(|claim| claim.requirement == "log-agreement")
+            && !(descriptor.bound.admits)(instance.group);
+        if !grows {
+            let result = sweep(&instance, 60, size(2_000, EVENT_BUDGET / 4), true);
+            assert_eq!(result.determinism_error, None, "{:?}", instance.group);
+        }
     }
+}
+
+/// Removes from `idle` the rules that fire in runs of this protocol, and stops if none is left.
+fn remove_fired(descriptor: &ProtocolDescriptor, idle: &mut Vec<&str>) {
+    let is_done = |idle: &[&str]| descriptor.rules.iter().all(|rule| !idle.contains(&rule.text));
+    let pair = |key: &str, value: &str| (key.to_string(), value.to_string());
     // Rules about unknown members fire only if some processes start as non-members.
-    fired |= rules_fired_with(descriptor, claims, &[("members", "3"), ("change", "drawn")]);
-    let rules = &descriptor.rules;
+    let more = [vec![pair("each", "4")], vec![pair("members", "3"), pair("change", "drawn")]];
+    let all =
+        settings(descriptor).into_iter().chain(more).flat_map(|it| instances(descriptor, &it));
+    // Rare rules need more runs.
+    let three = instances(descriptor, &[]).into_iter().filter(|it| it.group.n == 3);
+    let brief = all.map(|instance| (instance, EVENT_BUDGET / 4));
+    for (instance, events) in brief.chain(three.map(|instance| (instance, 20 * EVENT_BUDGET))) {
+        if is_done(idle) {
+            return;
+        }
+        let left = idle_rules(descriptor, sweep(&instance, 30_000, events, false).stats.cited);
+        idle.retain(|rule| left.contains(rule) || is_done(&[rule]));
+    }
+}
+
+/// A rule that protocols share is tested with the first of them, and may fire in any of them.
+pub(crate) fn every_rule_fires(descriptor: &ProtocolDescriptor) {
+    assert!(descriptor.rules.len() <= 64, "the fired rules are a set of 64 bits");
+    let all = Vec::from_iter(descriptors().into_iter().filter(|it| !it.in_rounds));
+    let (before, rest) =
+        all.split_at(all.iter().position(|it| it.name == descriptor.name).unwrap());
     // A rule whose mutant violates a requirement in the museum must have fired there.
     let mutants = violating_mutants(descriptor.name);
-    let shown = descriptor.mutant_variants.iter().filter(|piece| mutants.contains(&piece.id));
-    let broken = shown.flat_map(|piece| &piece.breaks);
-    let places = broken.filter_map(|id| rules.iter().position(|rule| rule.id == *id));
-    fired |= places.fold(0, |all, at| all | 1 << at);
-    assert!(rules.len() <= 64, "{} has more rules than a margin holds", descriptor.name);
-    let all = u64::MAX >> (64 - rules.len().max(1));
-    // Rare rules need more runs, under the claim that allows the most faults.
-    let most = claims.iter().filter(|claim| claim.is_promise());
-    let most = most.max_by_key(|claim| (claim.restarts, claim.links, claim.timing));
-    let group = most.and_then(|claim| groups_within(claim).into_iter().find(|group| group.n == 3));
-    if let (Some(claim), Some(group)) = (most.filter(|_| fired != all), group) {
-        let instance = instance(descriptor, group, weakest_model(claim, group), &[], &[]);
-        let result = instance.map(|instance| sweep(&instance, 30_000, 20 * EVENT_BUDGET, false));
-        fired |= result.map_or(0, |result| result.stats.cited);
-    }
-    rules.iter().enumerate().map(|(at, rule)| (rule.text, fired >> at & 1 == 1)).collect()
+    let shown = descriptor.mutant_variants.iter().filter(|mutant| mutants.contains(&mutant.id));
+    let shown = Vec::from_iter(shown.flat_map(|mutant| &mutant.breaks));
+    let rules = descriptor.rules.iter().filter(|rule| !shown.contains(&&rule.id));
+    let mut idle = Vec::from_iter(rules.map(|rule| rule.text));
+    idle.retain(|text| before.iter().flat_map(|it| &it.rules).all(|rule| rule.text != *text));
+    rest.iter().for_each(|other| remove_fired(other, &mut idle));
+    assert_eq!(idle, [""; 0], "these rules never fired");
 }
 
-/// Returns the bit mask of the protocol rules that fire in simulations with these parameter
-/// settings, or 0 if the protocol rejects them.
-fn rules_fired_with(
-    descriptor: &ProtocolDescriptor,
-    claims: &[Claim],
-    settings: &[(&str, &str)],
-) -> u64 {
-    let settings: Vec<(String, String)> =
-        settings.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
-    let mut fired = 0;
-    let mut seen = BTreeSet::new();
-    for claim in claims {
-        for group in groups_within(claim) {
-            let conditions = weakest_model(claim, group);
-            // The same group and model would repeat the same runs.
-            if !seen.insert(format!("{group:?}{conditions:?}")) {
-                continue;
-            }
-            let instance = instance(descriptor, group, conditions, &settings, &[]);
-            fired |= instance
-                .map_or(0, |instance| sweep(&instance, 40, EVENT_BUDGET / 4, false).stats.cited);
-        }
+/// With bounded delays, timers give a protocol in rounds all that it claims.
+pub(crate) fn rounds_in_lockstep_keep_their_claims(descriptor: &ProtocolDescriptor) {
+    for claim in descriptor.claims.iter().filter(|claim| claim.is_promise()) {
+        let Some(group) = groups_within(claim).pop() else { continue };
+        let claim = &Claim { faults: claim.faults.min(Faults::Crash), ..*claim };
+        let (model, names) = (weakest_model(claim, group), [claim.requirement]);
+        let instance = instance(descriptor, group, model, &claim.settings(), &names).unwrap();
+        assert_eq!(sweep(&instance, size(10, 1_000), u64::MAX, false).failure, None, "{names:?}");
     }
-    fired
 }
 
-/// Tests that simulated runs are deterministic, that recovery from disk is faithful, and that every
-/// protocol rule fires. A rule of a shared component counts as covered if it fires in any protocol
-/// that contains it.
-#[test]
-fn runs_are_deterministic_recovery_is_faithful_and_every_rule_fires() {
-    let mut fired: BTreeMap<&str, bool> = BTreeMap::new();
-    for descriptor in descriptors().iter().filter(|descriptor| !descriptor.in_rounds) {
-        for (rule, did) in rule_coverage(descriptor) {
-            *fired.entry(rule).or_default() |= did;
-        }
-    }
-    let silent: Vec<&&str> = fired.iter().filter(|(_, did)| !**did).map(|(rule, _)| rule).collect();
-    assert!(silent.is_empty(), "rules that never fired: {silent:#?}");
-}
-
-fn survives_crashes(descriptor: &ProtocolDescriptor) {
+pub(crate) fn claims_survive_a_crash_within_any_step(descriptor: &ProtocolDescriptor) {
     let claims = &descriptor.claims;
     let safe: Vec<&Claim> = claims
         .iter()
@@ -270,16 +217,17 @@ fn survives_crashes(descriptor: &ProtocolDescriptor) {
         .filter(|claim| (claim.within.admits)(Group { n: 3, f: 1 }))
         .collect();
     let group = Group { n: 3, f: 1 };
-    let (mut runs, mut cuts) = (0u32, 0u32);
-    for claim in safe {
+    // Claims with the same model and settings share their runs.
+    let key = |claim: &Claim| (weakest_model(claim, group), claim.settings());
+    for alike in safe.chunk_by(|one, other| key(one) == key(other)) {
+        let (claim, names) = (alike[0], Vec::from_iter(alike.iter().map(|it| it.requirement)));
         let mut conditions = weakest_model(claim, group);
         conditions.faults = Faults::Crash;
-        let Ok(instance) =
-            instance(descriptor, group, conditions, &claim.settings(), &[claim.requirement])
+        let Ok(instance) = instance(descriptor, group, conditions, &claim.settings(), &names)
         else {
             continue;
         };
-        let runner = runner(&instance).expect("it is of the catalogue");
+        let runner = runner(&instance);
         let fault_free = instance.fault_free_plan(&all_or_one(descriptor, group, false));
         for at in step_times(&instance, &fault_free) {
             for crash in crashes(group, at) {
@@ -292,23 +240,16 @@ fn survives_crashes(descriptor: &ProtocolDescriptor) {
                     continue;
                 }
                 let simulated = runner.run(&plan, EVENTS_MAX);
-                let (name, what) = (descriptor.name, claim.requirement);
-                assert!(simulated.violations.is_empty(), "{name} {what}: {:?}", plan.fault_events);
-                runs += 1;
-                cuts += simulated.outcome.crashes;
+                assert_eq!(simulated.violations, [], "{names:?}: {:?}", plan.fault_events);
             }
         }
     }
-    crate::log(&format!("{}: {runs} runs with a crash in a step, {cuts} crashes", descriptor.name));
 }
 
 /// Returns the times at which the steps of a fault-free run occur.
-fn step_times(
-    instance: &ProtocolTestInstance,
-    fault_free: &quorate_simulator::RunPlan,
-) -> Vec<u64> {
+fn step_times(instance: &Fixture, fault_free: &quorate_simulator::RunPlan) -> Vec<u64> {
     let half = Setup::DELAY_TICKS / 2;
-    let done = instance.run(fault_free, EVENTS_MAX).outcome.done_at.unwrap_or(0);
+    let done = runner(instance).run(fault_free, EVENTS_MAX).outcome.done_at.unwrap_or(0);
     let latest = done.min(30 * half) / half + 1;
     (0..=latest).map(|step| step * half).collect()
 }
@@ -335,11 +276,6 @@ fn crashes(group: Group, at: u64) -> Vec<Vec<(u64, FaultEvent)>> {
         }
     }
     all
-}
-
-#[test]
-fn claims_survive_a_crash_within_any_step() {
-    for_each_timed_protocol(survives_crashes);
 }
 
 /// Returns the ids of a protocol's mutants (deliberately broken variants) that violate a

@@ -1,24 +1,14 @@
-//! Regressions in which a message that was early or late broke a log of the catalogue.
+//! Tests of messages that come early, late or twice.
 
 use quorate_kernel::engine::{self, HandlerEvent};
 use quorate_kernel::{
-    Annotations, Domain, Effects, Group, Process, Protocol, Randomness, Setup, Value,
+    Annotations, Domain, Effects, FirstChoice, Group, InRound, Lockstep, LockstepConfig, Process,
+    Protocol, Rounds, Setup, Value,
 };
+use quorate_protocols::consensus::flood_set::{FloodSet, ValueSetMessage};
 use quorate_protocols::log::{kafka, multi_paxos, raft_core, viewstamped};
 
 const GROUP: Group = Group { n: 3, f: 1 };
-
-struct Zeros;
-
-impl Randomness for Zeros {
-    fn choose(&mut self, _: u32) -> u32 {
-        0
-    }
-
-    fn common_coin(&mut self, _: u64) -> bool {
-        false
-    }
-}
 
 /// One process, which is driven by hand.
 struct Driven<P: Protocol> {
@@ -31,6 +21,10 @@ struct Driven<P: Protocol> {
 impl<P: Protocol> Driven<P> {
     fn booted(me: u16) -> Self {
         let config = P::configure(&Setup::of(GROUP, Domain::BINARY)).expect("the setup is valid");
+        Self::configured(me, config)
+    }
+
+    fn configured(me: u16, config: P::Config) -> Self {
         let stable = P::initial_stable(&config);
         let mut new = Self { me: Process(me), config, state: None, stable };
         new.step(HandlerEvent::Boot);
@@ -41,7 +35,7 @@ impl<P: Protocol> Driven<P> {
     fn step(&mut self, event: HandlerEvent<P>) -> Vec<P::Message> {
         let (who, mut effects) = ((self.me, GROUP, &self.config), Effects::default());
         let (state, stable, notes) = (&mut self.state, &mut self.stable, Annotations::new(false));
-        engine::step(who, state, event, stable, &mut effects, &mut Zeros, &notes);
+        engine::step(who, state, event, stable, &mut effects, &mut FirstChoice, &notes);
         let mut released = effects.store(|_| Ok::<(), ()>(())).expect("nothing is written");
         released.sends().map(|(_, message)| message).collect()
     }
@@ -93,4 +87,26 @@ fn a_paxos_leader_proposes_a_command_only_after_the_one_before_it_is_chosen() {
     let mut leader = Driven::<multi_paxos::MultiPaxos>::booted(0);
     assert!(!leader.receive(1, multi_paxos::Message::Forward(1, Value(0))).is_empty());
     assert!(leader.receive(1, multi_paxos::Message::Forward(2, Value(0))).is_empty());
+}
+
+/// FloodSet relays each new value in the next round, which shows when it has read a message.
+#[test]
+fn lockstep_reads_a_message_only_in_its_round_and_counts_a_late_one() {
+    let rounds = FloodSet::configure(&Setup::of(GROUP, Domain { size: 8 })).expect("it is valid");
+    let config = LockstepConfig { rounds, round_ticks: 10, last: 4 };
+    let mut process = Driven::<Lockstep<FloodSet>>::configured(0, config);
+    let message = |round, value| InRound {
+        round,
+        message: ValueSetMessage([Value(value)].into_iter().collect()),
+    };
+    // The first message overtakes the input, the second is its copy, and the third is early.
+    process.receive(1, message(1, 4));
+    process.step(HandlerEvent::Input(Value(5)));
+    process.receive(1, message(1, 4));
+    process.receive(1, message(2, 3));
+    assert_eq!(process.step(HandlerEvent::Timer(1))[0], message(2, 4));
+    assert_eq!(process.state.as_ref().map(Lockstep::late), Some(0));
+    process.receive(2, message(1, 0));
+    assert_eq!(process.step(HandlerEvent::Timer(2))[0], message(3, 3));
+    assert_eq!(process.state.as_ref().map(Lockstep::late), Some(1));
 }

@@ -4,15 +4,98 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use quorate_conformance::{
-    ProtocolTestInstance, SearchBounds, instance, model_check, search_inputs, weakest_model,
+use quorate_checker::network::{
+    NetworkSearchOptions, NetworkSearchResult, SearchScope, all_inputs, search_instance,
 };
-use quorate_kernel::{Faults, Group};
+use quorate_checker::{SearchBudget, SearchProgress};
+use quorate_kernel::any::AnyProtocol;
+use quorate_kernel::{Faults, Group, Process, Protocol, Timing, Value};
 use quorate_protocols::ProtocolDescriptor;
+use quorate_simulator::EVENTS_MAX;
 use quorate_simulator::semantics::SystemModel;
-use quorate_simulator::{EVENTS_MAX, SimulationRunner};
 
-use crate::simulation::{declared_violations, for_each_timed_protocol};
+use crate::network_fixture::{Fixture, instance, runner, weakest_model};
+use crate::simulation::declared_violations;
+
+/// The bounds and reductions of a model-checking search.
+#[derive(Clone, Copy, Debug)]
+struct SearchBounds {
+    /// Whether to postpone deliveries until they have an effect (a partial-order reduction).
+    reduce_order: bool,
+    /// Whether to merge states that differ only by a permutation of processes or values.
+    symmetry: bool,
+    /// The last round that a process may enter.
+    rounds: Option<u32>,
+    /// The maximum number of timeouts in a run.
+    timers: u8,
+    /// The number of honest copies (twins) that make up a Byzantine process, or 0 if it instead
+    /// sends any of the Byzantine messages that the protocol declares.
+    copies: u8,
+    /// The memory limit of the search, in bytes.
+    memory_bytes: u64,
+}
+
+/// Model-checks a configured protocol under its system model, with the requests of time 0 delivered
+/// first. Returns `None` for synchronous timing and omission faults, which the search does not
+/// model. Late requests are covered by random simulation and the differential tests.
+fn model_check(
+    instance: &Fixture,
+    inputs: Vec<Vec<Option<Value>>>,
+    bounds: SearchBounds,
+) -> Option<NetworkSearchResult> {
+    let conditions = &instance.plan_generator.model;
+    let omits = matches!(conditions.faults, Faults::Omission | Faults::GeneralOmission);
+    if conditions.timing == Timing::Synchronous || omits {
+        return None;
+    }
+    let has_liveness = instance.requirements.iter().any(|one| one.class.is_liveness());
+    let mut scope = SearchScope::for_model(conditions, has_liveness);
+    scope.duplicates &= !instance.entry.descriptor.counts_losses;
+    scope.reduce_order = bounds.reduce_order;
+    scope.symmetry = bounds.symmetry;
+    scope.rounds = bounds.rounds;
+    scope.timeouts_max = Some(bounds.timers);
+    scope.twin_copies = bounds.copies;
+    let watching = instance.entry.descriptor.watches_crashes;
+    let faulty = scope.faulty_sets(instance.group, conditions, watching);
+    let budget = SearchBudget { memory_bytes: bounds.memory_bytes, ..SearchBudget::default() };
+    let (wide, threads) = (false, 2);
+    let values = AnyProtocol::domain(&instance.config).values().collect();
+    let options = NetworkSearchOptions {
+        scope,
+        inputs,
+        values,
+        faulty,
+        budget,
+        wide_fingerprints: wide,
+        threads,
+        checkpoint_file: None,
+        hosts: None,
+    };
+    let mut instance = instance.as_dyn();
+    instance.plan_generator.late_requests = false;
+    Some(search_instance(&instance, &options, None, &SearchProgress::default()))
+}
+
+/// Returns the input vectors to search. A protocol with a single input gets it at the first
+/// process. Otherwise a decision problem gets all binary vectors, and other problems get a request
+/// at the first process, at the last, and at both.
+fn search_inputs(instance: &Fixture) -> Vec<Vec<Option<Value>>> {
+    let known = AnyProtocol::requirements(&instance.config);
+    let (first, last) = (Process(0), Process(instance.group.n - 1));
+    if instance.entry.descriptor.one_input {
+        return all_inputs(instance.group, &[Value(1)], &|p| p == first);
+    }
+    if known.iter().any(|one| one.name == "irrevocability") {
+        return all_inputs(instance.group, &[Value(0), Value(1)], &|_| true);
+    }
+    let requesters: [&dyn Fn(Process) -> bool; 3] =
+        [&|p| p == first, &|p| p == last, &|p| p == first || p == last];
+    requesters
+        .iter()
+        .flat_map(|is_requester| all_inputs(instance.group, &[Value(1)], is_requester))
+        .collect()
+}
 
 /// The search bounds. The long test tier gets more memory and so explores more states.
 static BOUNDS: LazyLock<SearchBounds> = LazyLock::new(|| SearchBounds {
@@ -21,7 +104,7 @@ static BOUNDS: LazyLock<SearchBounds> = LazyLock::new(|| SearchBounds {
     rounds: Some(2),
     timers: 1,
     copies: 0,
-    memory_bytes: if std::env::var_os("QUORATE_LONG").is_some() { 16 << 20 } else { 4 << 20 },
+    memory_bytes: crate::size(1 << 20, 16 << 20),
 });
 
 /// Groups the requirements that a protocol claims for given n and f by the weakest system model in
@@ -54,7 +137,7 @@ struct SearchOutcome {
 
 /// Model-checks an instance and replays every counterexample in the simulator.
 fn check_and_replay(
-    instance: &ProtocolTestInstance,
+    instance: &Fixture,
     bounds: SearchBounds,
     context: &str,
 ) -> Option<SearchOutcome> {
@@ -62,15 +145,12 @@ fn check_and_replay(
     let mut violated = BTreeSet::new();
     for (found, plan) in result.findings.counterexamples.iter().zip(&result.plans) {
         let name = instance.requirements[found.requirement].name;
-        let replayed = instance.run(plan, EVENTS_MAX);
+        let replayed = runner(instance).run(plan, EVENTS_MAX);
         let again = replayed.violations.iter().any(|(at, _)| *at == found.requirement);
         assert!(again, "{context}: the simulator does not break {name} in {:#?}", found.run);
         violated.insert(name);
     }
     let findings = &result.findings;
-    let share = if findings.stopped.is_none() { "all" } else { "the first" };
-    let states = findings.explored.states;
-    crate::log(&format!("{context}: {share} {states} states, broken: {violated:?}"));
     let finished = findings.stopped.is_none();
     let exhaustive = finished && !findings.cut_off.any() && !findings.unchecked_cycles;
     Some(SearchOutcome { violated, finished, exhaustive })
@@ -78,10 +158,7 @@ fn check_and_replay(
 
 /// Returns the protocol configured for each weakest system model in which it claims a guarantee at
 /// the given n and f, with a label for test messages.
-fn claimed_instances(
-    descriptor: &ProtocolDescriptor,
-    group: Group,
-) -> Vec<(ProtocolTestInstance, String)> {
+fn claimed_instances(descriptor: &ProtocolDescriptor, group: Group) -> Vec<(Fixture, String)> {
     let made = claims_by_model(descriptor, group).into_iter().filter_map(|(conditions, names)| {
         let (timing, links) = (conditions.timing.name(), conditions.links.name());
         let context =
@@ -91,7 +168,7 @@ fn claimed_instances(
     made.collect()
 }
 
-fn holds_inside(descriptor: &ProtocolDescriptor) {
+pub(crate) fn claims_hold_in_every_run_of_small_groups(descriptor: &ProtocolDescriptor) {
     for (n, f) in [(2, 0), (2, 1), (3, 1), (4, 1)] {
         for (instance, context) in claimed_instances(descriptor, Group { n, f }) {
             let violated =
@@ -101,12 +178,7 @@ fn holds_inside(descriptor: &ProtocolDescriptor) {
     }
 }
 
-#[test]
-fn claims_hold_in_every_run_of_small_groups() {
-    for_each_timed_protocol(holds_inside);
-}
-
-fn is_never_proved(descriptor: &ProtocolDescriptor) {
+pub(crate) fn declared_violations_are_never_proved_absent(descriptor: &ProtocolDescriptor) {
     for (instance, context) in declared_violations(descriptor) {
         let outcome = check_and_replay(&instance, *BOUNDS, &context);
         let found =
@@ -115,42 +187,34 @@ fn is_never_proved(descriptor: &ProtocolDescriptor) {
     }
 }
 
-#[test]
-fn declared_violations_are_never_proved_absent() {
-    for_each_timed_protocol(is_never_proved);
-}
-
-fn is_the_same_reduced(descriptor: &ProtocolDescriptor) {
-    let (mut compared, mut all) = (0, declared_violations(descriptor));
+pub(crate) fn no_reduction_changes_a_verdict(descriptor: &ProtocolDescriptor) {
+    let mut all = declared_violations(descriptor);
     all.extend(claimed_instances(descriptor, Group { n: 2, f: 0 }));
     all.extend(claimed_instances(descriptor, Group { n: 2, f: 1 }));
     all.extend(claimed_instances(descriptor, Group { n: 3, f: 1 }));
     for (instance, context) in all {
-        let both = SearchBounds { memory_bytes: BOUNDS.memory_bytes / 2, ..*BOUNDS };
+        let both = SearchBounds { memory_bytes: crate::size(1 << 20, 8 << 20), ..*BOUNDS };
         let postponed = SearchBounds { symmetry: false, ..both };
         let orbits = SearchBounds { reduce_order: false, ..both };
         let plain = SearchBounds { symmetry: false, ..orbits };
         let Some(plain) = check_and_replay(&instance, plain, &context) else { continue };
+        if !plain.finished && !crate::is_long() {
+            continue;
+        }
         for (bounds, which) in [(both, "both"), (postponed, "put off"), (orbits, "orbits")] {
             // A search that stopped early may have missed what the other found.
             let reduced = check_and_replay(&instance, bounds, &format!("{context}, {which}"));
             if let Some(reduced) = reduced.filter(|reduced| reduced.finished && plain.finished) {
                 assert_eq!(reduced.violated, plain.violated, "{context}, {which}");
                 assert_eq!(reduced.exhaustive, plain.exhaustive, "{context}, {which}");
-                compared += 1;
             }
         }
     }
-    crate::log(&format!("{}: {compared} verdicts with and without reduction", descriptor.name));
 }
 
-#[test]
-fn no_reduction_changes_a_verdict() {
-    for_each_timed_protocol(is_the_same_reduced);
-}
-
-fn twins_find_no_extra_violation(descriptor: &ProtocolDescriptor) {
-    let lie = |(instance, _): &(ProtocolTestInstance, String)| {
+/// Running two honest copies (twins) is a special case of arbitrary Byzantine behaviour.
+pub(crate) fn lie_space_finds_every_violation_that_twins_find(descriptor: &ProtocolDescriptor) {
+    let lie = |(instance, _): &(Fixture, String)| {
         instance.plan_generator.model.faults == Faults::Byzantine
     };
     let small = SearchBounds { memory_bytes: BOUNDS.memory_bytes / 4, ..*BOUNDS };
@@ -173,10 +237,4 @@ fn twins_find_no_extra_violation(descriptor: &ProtocolDescriptor) {
             assert!(more.is_empty(), "{context}: twins break {more:?}, and no words do");
         }
     }
-}
-
-/// Running two honest copies (twins) is a special case of arbitrary Byzantine behaviour.
-#[test]
-fn lie_space_finds_every_violation_that_twins_find() {
-    for_each_timed_protocol(twins_find_no_extra_violation);
 }

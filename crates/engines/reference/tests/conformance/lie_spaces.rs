@@ -1,35 +1,48 @@
 //! Tests that a protocol's lie space (the messages that it declares a Byzantine process may send)
 //! covers every message that a receiver can distinguish.
 
+use std::collections::BTreeSet;
+
 use quorate_kernel::any::{AnyMessage, AnyOutput, AnyRounds};
-use quorate_kernel::{Annotations, Bits, Faults, Inbox, Outgoing, Process, Rounds, Value, engine};
+use quorate_kernel::{
+    Annotations, Bits, ByzantineView, Domain, Faults, Group, Inbox, Message, Outgoing, Process,
+    Rounds, Value, engine,
+};
+use quorate_protocols::ProtocolDescriptor;
 use quorate_simulator::semantics::{
     ByzantineStrategy, FaultModel, RoundAdversary, RoundEngine, StrategyAdversary,
 };
 
-use crate::rounds_fixture::{RoundsFixture, erased_inputs};
+use crate::rounds_fixture::{RoundsFixture, erased_inputs, test_groups};
+use crate::size;
 
-/// A message whose effect on its receiver is not reproduced by any of the Byzantine messages that
-/// the protocol declares.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct UncoveredByzantineMessage {
-    /// The protocol, round and link at which the uncovered Byzantine message was found.
-    pub location: String,
-    /// The message that the protocol's declared Byzantine messages do not cover, formatted for
-    /// display.
-    pub message: String,
+/// Tries silence, if the protocol claims to cover that, and every flip of one bit in the honest
+/// message and in the first 64 lies. Some lie must have the same effect on the receiver.
+pub(crate) fn lies_cover_every_distinguishable_message(descriptor: &ProtocolDescriptor) {
+    for group in test_groups(descriptor).into_iter().filter(|g| g.f > 0 && g.n > 2) {
+        for domain in [Domain::BINARY, Domain { size: 3 }] {
+            let Ok(fixture) = RoundsFixture::new(descriptor, group, domain, &[]) else { continue };
+            check_runs(&fixture, size(group.n.into(), 12)).expect("a run with one traitor");
+        }
+    }
 }
 
-/// Searches for messages whose effect none of the protocol's declared Byzantine messages
-/// reproduces. It tries silence, if the protocol claims to cover that, and every single-bit
-/// corruption of the honest message and of the first 64 declared ones.
-///
-/// The runs examined have one Byzantine process with the random strategy.
-///
-/// # Errors
-/// Fails if a run cannot be executed.
-pub fn gaps(fixture: &RoundsFixture, seeds: u64) -> Result<Vec<UncoveredByzantineMessage>, String> {
-    let mut gaps = Vec::new();
+pub(crate) fn distinct_lies_have_distinct_labels(descriptor: &ProtocolDescriptor) {
+    let fixture = RoundsFixture::binary(descriptor, Group { n: 4, f: 2 });
+    let (group, config, last) = (fixture.group, fixture.protocol.config(), fixture.last_round);
+    let traitors = [Process(0), Process(3)];
+    let keys = traitors.map(engine::signing_key);
+    for (round, me) in (1..=last).flat_map(|round| traitors.map(|me| (round, me))) {
+        let traitor = ByzantineView { me, group, config, last, keys: &keys, received: &[] };
+        let mut labels = BTreeSet::new();
+        for lie in AnyRounds::lies(traitor, round, Process(1)).lies().take(2_000) {
+            assert!(labels.insert(lie.label(&|value| value.to_string())), "round {round}: {lie:?}");
+        }
+    }
+}
+
+/// Checks each link of one traitor in each round of some random runs.
+fn check_runs(fixture: &RoundsFixture, seeds: u64) -> Result<(), String> {
     for seed in 0..seeds {
         let from = Process((seed % u64::from(fixture.group.n)) as u16);
         let inputs: Vec<Option<Value>> = fixture
@@ -54,13 +67,13 @@ pub fn gaps(fixture: &RoundsFixture, seeds: u64) -> Result<Vec<UncoveredByzantin
         while !world.is_over() {
             let outgoing = world.send_phase(&[])?;
             for to in fixture.group.others(from) {
-                check_link(fixture, &world, &outgoing, (from, to), &mut gaps);
+                check_link(fixture, &world, &outgoing, (from, to));
             }
             let faults = RoundAdversary::<AnyRounds>::faults(&mut strategist, &world, &outgoing)?;
             world.receive_phase(&outgoing, &faults)?;
         }
     }
-    Ok(gaps)
+    Ok(())
 }
 
 /// The maximum number of declared Byzantine messages on one link for which coverage is examined.
@@ -72,7 +85,6 @@ fn check_link(
     world: &RoundEngine<'_, AnyRounds>,
     outgoing: &[Outgoing<AnyMessage>],
     (from, to): (Process, Process),
-    gaps: &mut Vec<UncoveredByzantineMessage>,
 ) {
     let reaction =
         |message: Option<&AnyMessage>| react(fixture, world, outgoing, (from, to), message);
@@ -88,12 +100,7 @@ fn check_link(
     let location =
         format!("{} round {} from {from} to {to}", fixture.descriptor.name, world.round());
     if includes_silence && !lies.is_empty() {
-        if !known.contains(&reaction(None)) {
-            gaps.push(UncoveredByzantineMessage {
-                location: location.clone(),
-                message: "silence".into(),
-            });
-        }
+        assert!(known.contains(&reaction(None)), "{location}: no lie acts as silence");
     } else {
         known.push(reaction(None));
     }
@@ -101,12 +108,10 @@ fn check_link(
         for bit in 0..lie.bits(fixture.domain) {
             let mut flipped = lie.clone();
             flipped.flip(bit, fixture.domain);
-            if !known.contains(&reaction(Some(&flipped))) {
-                gaps.push(UncoveredByzantineMessage {
-                    location: location.clone(),
-                    message: format!("{flipped:?}"),
-                });
-            }
+            assert!(
+                known.contains(&reaction(Some(&flipped))),
+                "{location}: no lie acts as {flipped:?}"
+            );
         }
     }
 }

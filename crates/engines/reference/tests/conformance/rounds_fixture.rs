@@ -13,7 +13,7 @@ use quorate_simulator::semantics::{FaultModel, RoundSetup};
 
 /// Returns the groups at which a protocol is tested: all admissible ones with n up to 4, and the
 /// smallest that tolerates one fault if that is larger.
-pub fn test_groups(descriptor: &ProtocolDescriptor) -> Vec<Group> {
+pub(crate) fn test_groups(descriptor: &ProtocolDescriptor) -> Vec<Group> {
     let admits = |group: &Group| group.f < group.n && (descriptor.bound.admits)(*group);
     let mut test_groups: Vec<Group> =
         (1..=4).flat_map(|n| (0..n).map(move |f| Group { n, f })).filter(admits).collect();
@@ -22,37 +22,30 @@ pub fn test_groups(descriptor: &ProtocolDescriptor) -> Vec<Group> {
     test_groups
 }
 
+/// Returns those of the [`test_groups`] that a test can search exhaustively.
+pub(crate) fn searched_groups(descriptor: &ProtocolDescriptor) -> Vec<Group> {
+    let mut groups = test_groups(descriptor);
+    groups.retain(|group| !descriptor.slow_groups.contains(&(group.n, group.f)));
+    groups
+}
+
 /// A round-based protocol configured for one group and value domain.
-pub struct RoundsFixture {
+pub(crate) struct RoundsFixture {
     /// The protocol's metadata from the catalogue: its name, system model, rules and claims.
-    pub descriptor: ProtocolDescriptor,
+    pub(crate) descriptor: ProtocolDescriptor,
     /// The round-based protocol under test, with its configuration.
-    pub protocol: Arc<dyn ConfiguredRounds>,
+    pub(crate) protocol: Arc<dyn ConfiguredRounds>,
     /// The group size and fault bound.
-    pub group: Group,
+    pub(crate) group: Group,
     /// The values that may be proposed.
-    pub domain: Domain,
+    pub(crate) domain: Domain,
     /// The last round of a run.
-    pub last_round: u16,
-    /// The mutation (deliberate bug) injected into the protocol, if any.
-    pub mutation: Mutation,
+    pub(crate) last_round: u16,
 }
 
 /// Converts the inputs of the processes to type-erased values.
-pub fn erased_inputs(inputs: &[Option<Value>]) -> Vec<Option<AnyData>> {
+pub(crate) fn erased_inputs(inputs: &[Option<Value>]) -> Vec<Option<AnyData>> {
     inputs.iter().map(|input| input.map(AnyData::new)).collect()
-}
-
-/// The result of model checking one requirement.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum RequirementCheckOutcome {
-    /// The requirement holds in every run.
-    Holds,
-    /// Some run violates the requirement.
-    Violated,
-    /// The search stopped early without finding a violation, so it is unknown whether the
-    /// requirement holds.
-    Unknown,
 }
 
 impl RoundsFixture {
@@ -60,7 +53,7 @@ impl RoundsFixture {
     ///
     /// # Errors
     /// Fails if the protocol is not round-based or rejects the configuration.
-    pub fn new(
+    pub(crate) fn new(
         descriptor: &ProtocolDescriptor,
         group: Group,
         domain: Domain,
@@ -71,23 +64,27 @@ impl RoundsFixture {
         let missing = || format!("{} is not in the catalogue in rounds", descriptor.name);
         let protocol = configure.ok_or_else(missing)?(&setup)?;
         let last_round = AnyRounds::rounds(group, protocol.config());
-        let (descriptor, protocol, mutation) =
-            (descriptor.clone(), protocol.into(), Mutation::None);
-        Ok(Self { descriptor, protocol, group, domain, last_round, mutation })
+        let (descriptor, protocol) = (descriptor.clone(), protocol.into());
+        Ok(Self { descriptor, protocol, group, domain, last_round })
+    }
+
+    /// Configures a protocol for two values, with its default parameters.
+    pub(crate) fn binary(descriptor: &ProtocolDescriptor, group: Group) -> Self {
+        Self::new(descriptor, group, Domain::BINARY, &[]).expect("a plain setup")
     }
 
     /// Returns the fixed parameters of a run: group, configuration, last round and mutation.
-    pub fn round_setup(&self) -> RoundSetup<'_, AnyRounds> {
+    pub(crate) fn round_setup(&self) -> RoundSetup<'_, AnyRounds> {
         RoundSetup {
             group: self.group,
             config: self.protocol.config(),
             last: self.last_round,
-            mutation: self.mutation,
+            mutation: Mutation::None,
         }
     }
 
     /// Returns the possible inputs of each process.
-    pub fn inputs(&self) -> Vec<Vec<Option<Value>>> {
+    pub(crate) fn inputs(&self) -> Vec<Vec<Option<Value>>> {
         let every: Vec<Option<Value>> = self.domain.values().map(Some).collect();
         let proposes = |p: Process| !self.descriptor.one_input || p == Process(0);
         let all = self.group.processes();
@@ -95,12 +92,12 @@ impl RoundsFixture {
     }
 
     /// Returns all requirements of the protocol's problem.
-    pub fn requirements(&self) -> Vec<Requirement<AnyProblem>> {
+    pub(crate) fn requirements(&self) -> Vec<Requirement<AnyProblem>> {
         AnyRounds::requirements(self.protocol.config())
     }
 
     /// Returns the requirements with the given names.
-    pub fn requirements_named(&self, names: &[&str]) -> Vec<Requirement<AnyProblem>> {
+    pub(crate) fn requirements_named(&self, names: &[&str]) -> Vec<Requirement<AnyProblem>> {
         let mut all = self.requirements();
         all.retain(|one| names.contains(&one.name));
         all
@@ -108,7 +105,7 @@ impl RoundsFixture {
 
     /// Builds the model-checking problem for an exhaustive search of the given requirements under a
     /// fault model.
-    pub fn question(
+    pub(crate) fn question(
         &self,
         model: FaultModel,
         requirements: Vec<Requirement<AnyProblem>>,
@@ -126,7 +123,7 @@ impl RoundsFixture {
     }
 
     /// Checks the named requirements in every run with the given kind of fault.
-    pub fn search(&self, faults: Faults, names: &[&str]) -> RoundsSearchResult<AnyRounds> {
+    pub(crate) fn search(&self, faults: Faults, names: &[&str]) -> RoundsSearchResult<AnyRounds> {
         let question =
             self.question(FaultModel::of(self.group, faults), self.requirements_named(names), true);
         search(&question, 2, &SearchProgress::default())
@@ -134,7 +131,7 @@ impl RoundsFixture {
 
     /// Model-checks the named requirements with the given kind of fault, like `search`, but stops
     /// early if one of the initial passes with few faults finds a violation.
-    pub fn search_until_violation(
+    pub(crate) fn search_until_violation(
         &self,
         faults: Faults,
         names: &[&str],
@@ -145,27 +142,11 @@ impl RoundsFixture {
         search(&question, 2, &SearchProgress::default())
     }
 
-    /// Returns whether a search found the requirement with this index to hold or to be violated, or
-    /// left that unknown.
-    pub fn outcome(
-        answer: &RoundsSearchResult<AnyRounds>,
-        requirement: usize,
-    ) -> RequirementCheckOutcome {
-        if answer.findings.iter().any(|finding| finding.requirement == requirement) {
-            return RequirementCheckOutcome::Violated;
-        }
-        if answer.stopped.is_some() {
-            RequirementCheckOutcome::Unknown
-        } else {
-            RequirementCheckOutcome::Holds
-        }
-    }
-
     /// Replays a counterexample and returns whether it violates the requirement.
     ///
     /// # Errors
     /// Fails if the model does not admit the faults of the counterexample.
-    pub fn replays_violation(
+    pub(crate) fn replays_violation(
         &self,
         model: &FaultModel,
         requirement: &Requirement<AnyProblem>,
