@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
 # Builds the wheel, installs it in a new virtual environment, and runs the package's checks there.
-# Further arguments go to pytest. QUORATE_LONG=1 compares more generated protocols.
+# Further arguments go to pytest. With QUORATE_LONG=1 the wheel is the release that users get, and
+# the tests have their full size.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 scratch="$(mktemp -d)"
 trap 'rm -rf "$scratch"' EXIT
 
-cargo fmt --check
 python3 -m venv "$scratch/venv"
 bin="$scratch/venv/bin"
-"$bin/pip" wheel --quiet --no-deps --wheel-dir "$scratch" .
-"$bin/pip" install --quiet "$scratch"/*.whl --requirement tests/requirements.txt
-cargo clippy -- -D warnings
+wheel=("$bin/pip" wheel --quiet --no-deps --wheel-dir "$scratch" .)
+if [[ -n "${QUORATE_LONG:-}" ]]; then "${wheel[@]}"; else CARGO="$PWD/tests/cargo.sh" "${wheel[@]}"; fi
+"$bin/pip" install --quiet --no-compile "$scratch"/*.whl --requirement tests/requirements.txt
 "$bin/ruff" check .
 "$bin/ruff" format --check .
 "$bin/mypy" --cache-dir "$scratch/mypy"

@@ -2,6 +2,7 @@
 //!
 //! `tree` and `codec` freeze states and messages. `steps` calls each distinct step once, `rounds`
 //! and `protocol` give the steps to the engines, and `symmetry` checks them in rounds.
+#![cfg(feature = "extension")]
 
 mod automaton;
 mod codec;
