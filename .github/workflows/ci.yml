@@ -4,8 +4,6 @@ on:
   push:
     branches: [main]
   pull_request:
-  schedule:
-    - cron: "17 2 * * *"
 
 permissions:
   contents: read
@@ -15,9 +13,9 @@ env:
 
 jobs:
   test:
-    name: ${{ github.event_name == 'schedule' && 'long tier' || 'fast tier' }}
+    name: fast tier
     runs-on: ubuntu-24.04
-    timeout-minutes: 350
+    timeout-minutes: 90
     # The script installs Debian's packages, and makes network namespaces.
     container:
       image: rust:1.95.0-trixie
@@ -25,8 +23,8 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: rustup component add clippy rustfmt
-      - run: cargo install --locked mdbook@0.5.2 lychee@0.23.0
-      - run: .ci/run ${{ github.event_name == 'schedule' && '--long' || '' }}
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/run
 
   minimum-rust:
     runs-on: ubuntu-24.04

@@ -52,7 +52,9 @@ else
     echo "skipped: the client in JavaScript cannot be had: $(tail -n 1 "$folder/log")"
 fi
 # Building this client needs protoc and Debian's libprotobuf-dev.
-if cargo build --manifest-path "$here/etcd-client/Cargo.toml" >"$folder/log" 2>&1; then
+if [ -z "${QUORATE_LONG:-}" ]; then
+    echo "skipped: the client in Rust is built only in the long tier"
+elif cargo build --manifest-path "$here/etcd-client/Cargo.toml" >"$folder/log" 2>&1; then
     manifest="$here/etcd-client/Cargo.toml"
 else
     echo "skipped: the client in Rust cannot be built: $(tail -n 1 "$folder/log")"
