@@ -11,7 +11,7 @@ python3 -m venv "$scratch/venv"
 bin="$scratch/venv/bin"
 wheel=("$bin/pip" wheel --quiet --no-deps --wheel-dir "$scratch" .)
 if [[ -n "${QUORATE_LONG:-}" ]]; then "${wheel[@]}"; else CARGO="$PWD/tests/cargo.sh" "${wheel[@]}"; fi
-"$bin/pip" install --quiet --no-compile "$scratch"/*.whl --requirement tests/requirements.txt
+"$bin/pip" install --quiet "$scratch"/*.whl --requirement tests/requirements.txt
 "$bin/ruff" check .
 "$bin/ruff" format --check .
 "$bin/mypy" --cache-dir "$scratch/mypy"
@@ -21,4 +21,4 @@ if [[ -n "${QUORATE_LONG:-}" ]]; then "${wheel[@]}"; else CARGO="$PWD/tests/carg
 QUORATE_EXAMPLES="$(cd .. && cd "${CARGO_TARGET_DIR:-target}/debug/examples" && pwd)"
 export QUORATE_EXAMPLES
 # The tests get no Rust on their PATH.
-PATH="$bin:/usr/bin:/bin" pytest -p no:cacheprovider "$@"
+PATH="$bin:/usr/bin:/bin" pytest -p no:cacheprovider --numprocesses auto "$@"

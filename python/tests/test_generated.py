@@ -250,7 +250,7 @@ def on_a_network(table, restarts):
 
 @pytest.mark.skipif("QUORATE_EXAMPLES" not in os.environ, reason="needs the examples: run test.sh")
 def test_generated_protocols_get_the_verdicts_that_they_get_in_rust():
-    count = 5000 if os.environ.get("QUORATE_LONG") else 200
+    count = 5000 if os.environ.get("QUORATE_LONG") else 60
     program = os.path.join(os.environ["QUORATE_EXAMPLES"], "generated_verdicts")
     lines = subprocess.check_output([program, "0", str(count)], text=True).splitlines()
     compared = collections.Counter()

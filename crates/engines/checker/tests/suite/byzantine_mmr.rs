@@ -43,5 +43,7 @@ fn one_round(values: [u16; 3], symmetry: bool, threads: usize) -> ExplorationSta
 fn one_round_of_four_is_safe_against_all_lies() {
     assert_eq!(one_round([0, 0, 0], true, 1).states, 101);
     assert_eq!(one_round([0, 0, 0], false, 1).states, 436);
-    assert_eq!(one_round([0, 0, 1], false, 2).states, 20_972);
+    if crate::is_long() {
+        assert_eq!(one_round([0, 0, 1], false, 2).states, 20_972);
+    }
 }

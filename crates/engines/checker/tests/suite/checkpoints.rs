@@ -13,7 +13,7 @@ use quorate_protocols::consensus::mmr;
 
 use crate::models::unreplicated_register::SingleCopy;
 use crate::models::{named, paxos, register, two_phase};
-use crate::signed_value_fixture;
+use crate::{signed_value_fixture, size};
 
 /// Returns a separate checkpoint file for each test.
 fn checkpoint_file(name: &str) -> CheckpointFile {
@@ -89,8 +89,12 @@ fn assert_resumption_equivalent<P: Protocol>(
 
 #[test]
 fn resumed_search_has_the_same_findings() {
-    assert_resumption_equivalent(two_phase::question(5), "two-phase", &[1, 2_000]);
-    assert_resumption_equivalent(paxos::question(&2), "paxos", &[200]);
+    assert_resumption_equivalent(
+        two_phase::question(size(4, 5)),
+        "two-phase",
+        &[1, size(400, 2_000)],
+    );
+    assert_resumption_equivalent(paxos::question(&2), "paxos", &[size(8_000, 200)]);
 }
 
 #[test]
@@ -168,10 +172,11 @@ fn halted_search_writes_a_checkpoint() {
 
 #[test]
 fn checkpoint_includes_spilled_states() {
-    let mut question = two_phase::question(7);
+    let mut question = two_phase::question(size(6, 7));
     let whole = explore_with_checkpoint(&question, 1, &SearchProgress::default(), None, None);
-    question.budget.memory_bytes = whole.explored.bytes / 10 * 19;
-    let (found, parts) = search_with_interruptions(&mut question, ("spilled", 1, 140_000));
+    question.budget.memory_bytes = whole.explored.bytes / 10 * size(25, 19);
+    let (found, parts) =
+        search_with_interruptions(&mut question, ("spilled", 1, size(20_000, 140_000)));
     assert!(parts > 2 && found.explored.spilled > 0, "{:?}", found.explored);
     assert_eq!(summary(&found), summary(&whole));
 }

@@ -12,6 +12,7 @@ use crate::models::{
     atomic_commit, centralised_paxos, diffusion_broadcast, nonblocking_commit, paxos, paxos_commit,
     register, tla_specs, two_phase,
 };
+use crate::size;
 
 fn search<P: Protocol>(question: &NetworkQuestion<'_, P>, threads: usize) -> SearchFindings {
     explore(question, threads, &SearchProgress::default())
@@ -29,6 +30,8 @@ fn counts(found: &SearchFindings) -> (u64, u64, u32) {
 fn two_phase_commit_has_its_published_counts() {
     for (managers, published) in
         [(3, (288, 1_146, 11)), (5, (8_832, 58_146, 17)), (7, (296_448, 2_744_706, 23))]
+            .into_iter()
+            .take(size(2, 3))
     {
         for threads in [1, 2] {
             let found = search(&two_phase::question(managers), threads);
@@ -72,18 +75,18 @@ fn nonblocking_commitment_has_its_published_states() {
 }
 
 /// The counts (distinct states, generated states, depth) are from tlaplus/Examples:
-/// `transaction_commit`, `nbacg_guer01`, `nbacc_ray97` and `bcastByz`. TLC also counts stuttering
-/// steps, and evaluates an action once per witness of its guards. The long tier also
-/// checks `bcastFolklore`, `cf1s_folklore` and `aba_asyn_byz`, which takes minutes.
+/// see `PUBLISHED`. TLC also counts stuttering steps, and evaluates an action once per witness of
+/// its guards. The largest models take minutes.
 #[test]
 fn shared_memory_models_have_their_published_counts() {
-    let quick =
-        |published: &&tla_specs::PublishedCounts| published.2.0 < 100_000 || crate::is_long();
+    let quick = |published: &&tla_specs::PublishedCounts| published.2.0 < size(10_000, u64::MAX);
     for (name, spec, published, transitions) in tla_specs::PUBLISHED.iter().filter(quick) {
         let (states, generated) = tla_specs::count_like_tlc(*spec);
         let found = counts(&search(&tla_specs::question(spec), 1));
         assert_eq!((states, generated, found.2), *published, "{name}");
-        assert_eq!((found.0, found.1), (states, *transitions), "{name}");
+        assert_eq!(found.0, states, "{name}");
+        // Our own count of transitions is not recorded for the largest model.
+        assert!([0, found.1].contains(transitions), "{name}: {}", found.1);
     }
 }
 

@@ -91,7 +91,7 @@ pub(crate) fn tight_claims_have_replayable_violations_just_outside_the_bound(
         descriptor.bound.text
     );
     for claim in claims {
-        for group in claim.breaks {
+        for group in claim.breaks.iter().take(size(1, usize::MAX)) {
             assert_violated(descriptor, claim, *group, false);
         }
         for group in claim.breaks_early.iter().take(size(1, usize::MAX)) {

@@ -155,7 +155,7 @@ pub(crate) fn crash_runs_are_as_many_as_the_formula_says() {
 pub(crate) fn symmetry_changes_no_verdict_and_no_number_of_runs(descriptor: &ProtocolDescriptor) {
     for group in searched_groups(descriptor)
         .into_iter()
-        .filter(|g| g.n <= 4 && g.n + g.f <= crate::size(5, 7))
+        .filter(|g| g.n <= if descriptor.signed { crate::size(3, 4) } else { 4 })
     {
         for kind in [Faults::Crash, descriptor.faults] {
             let fixture = RoundsFixture::binary(descriptor, group);
