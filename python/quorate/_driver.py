@@ -156,7 +156,7 @@ class Driver(Handlers):
         if self._message_type is None:
             in_rounds = self.subject.in_rounds
             handler = getattr(self.subject.cls, "send" if in_rounds else "on_message")
-            self._message_type = MessageType(handler, in_rounds, self.n, self.f, self.values)
+            self._message_type = MessageType(handler, self)
         return self._message_type
 
     def audit(self, is_violated: bool) -> None:
@@ -169,9 +169,11 @@ class Driver(Handlers):
             again, _ = self.run(call, self.codec.thaw(call.state), self.codec.thaw(call.arguments))
             if again != result:
                 raise _diagnosis.nondeterministic(self, call)
-        if self._message_type and not is_violated:
-            for message in sorted(self._sent):
-                self._message_type.check_sent(self.codec.thaw(message))
+        if self._message_type:
+            for message in map(self.codec.thaw, sorted(self._sent)):
+                self._message_type.check_attributes(message)
+                if not is_violated:
+                    self._message_type.check_sent(message)
 
     def refuse_growth(self, name: str, what: str, count: int) -> None:
         raise growth_error(self.subject, name, what, count)

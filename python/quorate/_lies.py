@@ -12,9 +12,10 @@ import typing
 from collections.abc import Iterable, Sequence
 from typing import Any
 
+from ._api import Group
 from ._errors import Place, ProtocolError
 from ._inspection import closure
-from ._objects import descendants
+from ._objects import descendants, undeclared_attributes
 from ._values import Process, Signed, Value, signed
 
 #: The greatest number of different lies to one process.
@@ -38,9 +39,10 @@ class MessageType:
     Raises `ProtocolError` if it is missing or has too many values.
     """
 
-    def __init__(self, handler: Any, in_rounds: bool, n: int, f: int, values: int) -> None:
+    def __init__(self, handler: Any, group: Group) -> None:
         handler = inspect.unwrap(handler)
-        self.n, self.f, self.values = n, f, values
+        self.n, self.f, self.values = group.n, group.f, group.values
+        self.codec, in_rounds = group.codec, group.in_rounds
         self.place: Place = (handler.__code__.co_filename, handler.__code__.co_firstlineno)
         self.names = closure(handler)
         parameter = "return" if in_rounds else list(inspect.signature(handler).parameters)[-1]
@@ -137,13 +139,21 @@ class MessageType:
         """Returns the known chains and their prefixes, and their extensions to f + 1 signatures."""
         known = [chain for chain in self.chains if self._has(annotation, chain.body)]
         starts = [(it.body, it.signers[: at + 1]) for it in known for at in range(len(it.signers))]
-        chains = []
+        # A class may define an equality that hides a difference which a handler can see.
+        chains = {}
         for body, signers in starts + [(body, ()) for body in bodies]:
             for added in range(not signers, max(0, self.f + 1 - len(signers)) + 1):
                 for more in self._product([list(self.traitors)] * added, where):
-                    if (chain := signed(body, signers + more)) not in chains:
-                        chains.append(chain)
-        return chains
+                    chain = signed(body, signers + more)
+                    chains[self.codec.freeze(chain)] = chain
+        return list(chains.values())
+
+    def check_attributes(self, message: Any) -> None:
+        """Refuses a message of a correct process that holds more than a lie of its type would."""
+        for part in descendants(message):
+            for name in undeclared_attributes(part):
+                text = f"{type(part).__name__}.{name} is no field, so a traitor's messages lack it."
+                raise ProtocolError(f"{text} Declare it as a field, or as a property.", self.place)
 
     def check_sent(self, message: Any) -> None:
         """Refuses a message of a correct process that no traitor would try."""

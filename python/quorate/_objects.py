@@ -243,6 +243,15 @@ def parts(thing: Any) -> Iterable[Any]:
     return () if isinstance(thing, _ATOMS) else _attributes(thing, slots_of(cls)).values()
 
 
+def undeclared_attributes(thing: Any) -> list[str]:
+    """Returns the attributes of a dataclass's instance that are none of its fields."""
+    cls: Any = type(thing)
+    if not hasattr(cls, "__dataclass_fields__"):
+        return []
+    fields = {field.name for field in dataclasses.fields(cls)} | {"__orig_class__"}
+    return sorted(_attributes(thing, slots_of(cls)).keys() - fields)
+
+
 def descendants(thing: Any) -> Iterator[Any]:
     """Yields an object and all that it holds, each once."""
     seen, stack = set(), [thing]

@@ -1,5 +1,6 @@
 """Verdicts on protocols for each problem, and with each feature of the interface."""
 
+import dataclasses
 import enum
 from typing import Literal, NamedTuple
 
@@ -424,3 +425,42 @@ def test_a_traitor_replays_a_signature_from_any_kind_of_class(write, note):
     imports = "from dataclasses import dataclass\nfrom typing import NamedTuple\n"
     path = write(imports + note.replace("FIELD", "proof: q.Signed[q.Value]") + REPLAY)
     assert quorate("check", path, "-q").stdout.startswith("violated: ic2")
+
+
+def test_a_signature_outside_the_fields_of_a_message_is_refused(write):
+    """Lies are made of fields, so none had this signature, and the protocol was proved."""
+    note = """
+from dataclasses import InitVar, dataclass
+@dataclass
+class Note:
+    given: InitVar[q.Signed[q.Value]]
+    def __post_init__(self, given): self.proof = given
+"""
+    assert "Note.proof is no field" in quorate("check", write(note + REPLAY)).stderr
+
+
+@dataclasses.dataclass(frozen=True)
+class Order:
+    value: q.Value = dataclasses.field(compare=False)
+
+
+def test_a_traitor_keeps_signed_bodies_apart_that_compare_equal():
+    class Relays(q.Rounds):
+        faults, promises = "byzantine", ["agreement"]
+
+        def rounds(self):
+            return 2
+
+        def start(self, value):
+            pass
+
+        def send(self, round) -> tuple[q.Signed[Order], q.Signed[Order]] | None:
+            if (round, self.me) == (1, 0):
+                return self.sign(Order(q.ATTACK)), self.sign(Order(q.RETREAT))
+
+        def receive(self, round, inbox):
+            relayed = [it for p, pair in inbox.items() if p != 0 for it in pair]
+            if round == 2:
+                self.decide(int(len({it.body.value for it in relayed if it.signers == (0,)}) == 2))
+
+    assert "agreement" in q.check(Relays, n=3, f=1).violated
