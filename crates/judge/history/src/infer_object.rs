@@ -19,13 +19,31 @@ impl History {
     /// Fails if the events cannot be paired, if an operation does not fit the object type, or if
     /// the type is ambiguous.
     pub fn new(log: ParsedEvents, object: Option<ObjectType>) -> Result<Self, HistoryError> {
-        Self::read(log, object).map_err(|bad| {
+        Self::with_initial_elements(log, object, 0)
+    }
+
+    /// Builds the history of a container that begins with `count` elements. A drain whose result is
+    /// unknown may have removed them too.
+    ///
+    /// # Errors
+    ///
+    /// Fails as [`History::new`] does.
+    pub fn with_initial_elements(
+        log: ParsedEvents,
+        object: Option<ObjectType>,
+        count: usize,
+    ) -> Result<Self, HistoryError> {
+        Self::read(log, object, count).map_err(|bad| {
             let message = abbreviate(&bad.message, MAX_MESSAGE_CHARS).into_owned();
             HistoryError { message, ..bad }
         })
     }
 
-    fn read(log: ParsedEvents, object: Option<ObjectType>) -> Result<Self, HistoryError> {
+    fn read(
+        log: ParsedEvents,
+        object: Option<ObjectType>,
+        initial_count: usize,
+    ) -> Result<Self, HistoryError> {
         let PairedOperations { operations, failed } = pair_events(log.events)?;
         let mut history = Self { object: ObjectType::Register, operations, failed };
         if matches!(object, None | Some(ObjectType::Registers | ObjectType::Lists)) {
@@ -35,7 +53,7 @@ impl History {
             Some(object) => object,
             None => infer_object_type(&history)?,
         };
-        history.normalise()?;
+        history.normalise(initial_count)?;
         Ok(history)
     }
 }
@@ -226,7 +244,7 @@ impl ObjectTypeClues {
 
 impl History {
     /// Converts the names and values of all operations to the canonical form for the object type.
-    pub(crate) fn normalise(&mut self) -> Result<(), HistoryError> {
+    pub(crate) fn normalise(&mut self, initial_count: usize) -> Result<(), HistoryError> {
         let object = self.object;
         if matches!(object, ObjectType::Registers | ObjectType::Lists) {
             return Ok(());
@@ -262,7 +280,7 @@ impl History {
         match object {
             ObjectType::Queue | ObjectType::Bag | ObjectType::Stack => {
                 self.normalise_empty_results();
-                self.expand_drains();
+                self.expand_drains(initial_count);
             }
             ObjectType::Lock
             | ObjectType::OwnedLock

@@ -152,7 +152,7 @@ impl History {
 
     /// Expands each drain into dequeues, the last of which finds the queue empty. They are ordered
     /// if no other event occurs during the drain; otherwise they are concurrent.
-    pub(crate) fn expand_drains(&mut self) {
+    pub(crate) fn expand_drains(&mut self, initial_count: usize) {
         let is_drain = |one: &Operation| one.call.name == "drain";
         let in_order = |one: &Operation| match &one.call.output {
             Some(Value::List(parts)) if is_drain(one) && one.returned == Some(one.invoked + 1) => {
@@ -189,7 +189,7 @@ impl History {
                     all.into_iter().chain([Value::Nil]).map(Some).collect()
                 }
                 // The drain's result is unknown, so it may have removed any number of elements.
-                _ => vec![None; puts],
+                _ => vec![None; initial_count + puts],
             };
             let take = |(at, output): (u32, Option<Value>)| {
                 let invoked = if is_ordered { one.invoked + 2 * at } else { one.invoked };

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use quorate_history::transactions::Transactions;
 use quorate_history::{
-    History, HistoryError, ObjectType, ParsedEvents, StreamParseError, estimate_memory,
+    History, HistoryError, ObjectType, ParsedEvents, StreamParseError, Value, estimate_memory,
     parse_events,
 };
 
@@ -54,7 +54,11 @@ impl LoadedHistory {
         log.name_operations(&args.operations);
         let (notes, gap, is_untimed) = (log.notes.clone(), log.first_gap, log.is_untimed);
         let bad = |bad: HistoryError| CommandError::file(format!("{file}:{bad}"));
-        let history = History::new(log, args.model).map_err(bad)?;
+        let count = match args.initial.as_deref().map(str::parse) {
+            Some(Ok(Value::List(elements))) => elements.len(),
+            _ => 0,
+        };
+        let history = History::with_initial_elements(log, args.model, count).map_err(bad)?;
         let (data, bytes) = match history.object.has_transactions() {
             true => (
                 OperationsOrTransactions::Transactions(Transactions::of(&history).map_err(bad)?),
