@@ -7,10 +7,7 @@ use std::path::Path;
 /// project's, so that the packaged crate has them too.
 const FOLDERS: [&str; 3] = ["scenarios", "exercises", "course"];
 
-#[allow(clippy::print_stdout)]
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    // The engines are dependencies just as this crate is, so they share its optimisation level.
-    println!("cargo::rustc-env=QUORATE_OPT_LEVEL={}", std::env::var("OPT_LEVEL")?);
     FOLDERS.into_iter().try_for_each(include)
 }
 

@@ -70,8 +70,8 @@ impl ReportWithOutputOptions {
                 format!("This protocol has a deliberate error, {}: it {}.", mutant.id, mutant.text);
             report.notes.insert(0, note);
         }
-        let is_unoptimised = cfg!(debug_assertions) && env!("QUORATE_OPT_LEVEL") == "0";
-        if experiment.is_user_defined && is_unoptimised && report.command != "run" {
+        if experiment.is_user_defined && !quorate_fuzzer::is_optimised() && report.command != "run"
+        {
             report.notes.push(UNOPTIMISED.into());
         }
         let (exit_code, names) = (report.exit_code(experiment.expect), ProcessNames::default());

@@ -23,3 +23,8 @@ mod view;
 
 pub use job::{Finding, FoundBy, Job, JobResult, Method};
 pub use random::Random;
+
+/// Returns true if this engine was built with optimisation. Its users may have another level.
+pub fn is_optimised() -> bool {
+    env!("QUORATE_OPT_LEVEL") != "0"
+}
