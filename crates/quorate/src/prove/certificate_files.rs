@@ -24,8 +24,12 @@ fn read(path: &Path) -> Result<Certificate, CommandError> {
     if file.metadata().is_ok_and(|data| data.len() > BYTES_MAX) {
         return Err(CommandError::file(format!("{name} is too large to be a certificate")));
     }
-    serde_json::from_reader(BufReader::new(file))
-        .map_err(|error| CommandError::file(format!("{name}: this is not a certificate: {error}")))
+    serde_json::from_reader(BufReader::new(file)).map_err(|error| {
+        CommandError::file(format!(
+            "{name}: this is not a certificate: {error}. If an older version wrote it, run \
+             `quorate prove` with --certificate again"
+        ))
+    })
 }
 
 pub(super) fn write(path: &Path, certificate: &Certificate) -> Result<(), CommandError> {

@@ -29,6 +29,13 @@ pub(crate) fn replay(
     let file_error =
         |failure: CommandError| CommandError::file(format!("{path_text}: {}", failure.text));
     if let Some(time) = &trace.header.time {
+        // A run of real processes has no planned end, and no command that reproduces it.
+        if time.plan.until == 0 && trace.header.reproduce.is_empty() {
+            return Err(CommandError::file(format!(
+                "{path_text} is a run of real processes, which cannot be repeated: save a \
+                 simulated one with `quorate run --trace`"
+            )));
+        }
         let experiment = timed_experiment(catalogue, &trace, time).map_err(file_error)?;
         let report = replay_timed(&experiment, &trace, time).map_err(file_error)?;
         return verify_replay(&trace, report, &path_text);
