@@ -235,7 +235,11 @@ impl RequestAndFaultPlan {
             ConsistencyModel::ALL.into_iter().find(|one| fits && one.as_str() == self.consistency);
         let consistency =
             consistency.ok_or("the run has an impossible node, time or consistency")?;
-        self.workload.admits(consistency).map(|()| consistency)
+        // A plan names the default also if no level was asked for.
+        if consistency != ConsistencyModel::default() {
+            self.workload.admits(consistency)?;
+        }
+        Ok(consistency)
     }
 
     /// Returns the number of partitions, outages and explicitly listed message faults.

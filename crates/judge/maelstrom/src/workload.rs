@@ -73,10 +73,12 @@ impl Workload {
     /// Checks that the histories of the workload can be judged by `model`.
     ///
     /// # Errors
-    /// If the workload has no transactions, and `model` is not the default.
+    /// If the workload has no transactions, and is checked for something other than `model`.
     pub fn admits(self, model: ConsistencyModel) -> Result<(), String> {
         let usual = ConsistencyModel::default();
-        if self.object().has_transactions() || model == usual {
+        if self.object().has_transactions()
+            || (model == usual && self.object().invariant().is_none())
+        {
             return Ok(());
         }
         Err(format!(

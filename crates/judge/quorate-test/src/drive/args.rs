@@ -49,12 +49,12 @@ pub(crate) struct DriveArgs {
     #[arg(long, value_name = "N", default_value_t = 1,
         value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) runs: u32,
-    /// Isolation level to check, for workloads with transactions
-    #[arg(long, value_name = "LEVEL", default_value = "linearizable",
+    /// Isolation level to check, for workloads with transactions [default: linearizable]
+    #[arg(long, value_name = "LEVEL",
         value_parser = one_of(
             &ConsistencyModel::ALL, ConsistencyModel::as_str, ConsistencyModel::description,
         ))]
-    pub(crate) consistency: ConsistencyModel,
+    pub(crate) consistency: Option<ConsistencyModel>,
     /// Percentage of messages between nodes that are lost
     #[arg(long, value_name = "PERCENT", default_value_t = 0,
         value_parser = clap::value_parser!(u8).range(0..=100))]

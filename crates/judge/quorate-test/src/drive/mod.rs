@@ -106,10 +106,12 @@ pub(crate) fn drive(args: &DriveArgs) -> Result<u8, CommandError> {
 /// Converts the arguments of the `drive` command to the parameters from which the first run's
 /// requests and faults are generated.
 fn options(args: &DriveArgs) -> Result<PlanGenerationOptions, CommandError> {
-    args.workload.admits(args.consistency).map_err(CommandError::usage)?;
+    if let Some(model) = args.consistency {
+        args.workload.admits(model).map_err(CommandError::usage)?;
+    }
     Ok(PlanGenerationOptions {
         workload: args.workload,
-        consistency: args.consistency,
+        consistency: args.consistency.unwrap_or_default(),
         time: args.time.as_deref().map(read_time).transpose()?,
         nodes: args.nodes.into(),
         clients: args.clients.into(),

@@ -78,8 +78,8 @@ pub(crate) fn reproduce(args: &DriveArgs, seed: u64) -> String {
     if let Some(time) = &args.time {
         let _ = write!(line, " --time {}", quoted(time));
     }
-    if args.consistency != quorate_history::ConsistencyModel::default() {
-        let _ = write!(line, " --consistency {}", args.consistency.as_str());
+    if let Some(model) = args.consistency {
+        let _ = write!(line, " --consistency {}", model.as_str());
     }
     let command: Vec<String> = args.command.iter().map(|argument| quoted(argument)).collect();
     format!("{line} -- {}", command.join(" "))

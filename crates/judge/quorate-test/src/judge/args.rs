@@ -51,7 +51,7 @@ pub(crate) struct JudgeArgs {
     /// For a semaphore it is the number of permits, and for a bank the total of its accounts.
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub(crate) initial: Option<String>,
-    /// Consistency model or isolation level to check
+    /// Consistency model or isolation level to check [default: linearizable]
     ///
     /// The first two are for single operations. For transactions they mean strict-serializable and
     /// strong-session-serializable. The others are for transactions only.
@@ -59,8 +59,8 @@ pub(crate) struct JudgeArgs {
         value_parser = one_of(
             &ConsistencyModel::ALL, ConsistencyModel::as_str, ConsistencyModel::description,
         ),
-        default_value = "linearizable")]
-    pub(crate) consistency: ConsistencyModel,
+    )]
+    pub(crate) consistency: Option<ConsistencyModel>,
     /// Print a linearization or other legal order, if there is one
     #[arg(long)]
     pub(crate) explain: bool,

@@ -46,7 +46,9 @@ impl LoadedHistory {
         mut log: ParsedEvents,
         bytes: u64,
     ) -> Result<Self, CommandError> {
-        if let Some(events) = log.session_order.take_if(|_| !args.consistency.has_real_time()) {
+        if let Some(events) =
+            log.session_order.take_if(|_| !args.consistency.unwrap_or_default().has_real_time())
+        {
             log.events = events;
             log.notes.retain(|note| !note.contains("several operations at once"));
         }

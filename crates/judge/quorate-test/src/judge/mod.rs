@@ -103,9 +103,10 @@ fn check_history(args: &JudgeArgs, loaded: LoadedHistory) -> Result<CheckedHisto
     let LoadedHistory { file, data, mut notes, gap, is_untimed, has_ties, is_object_given, bytes } =
         loaded;
     let limits = limits(args, started)?;
+    let consistency = consistency(args, &data)?;
     let query = HistoryQuery {
         initial: initial(args, &data)?,
-        consistency: if is_untimed { args.consistency.for_sessions() } else { args.consistency },
+        consistency: if is_untimed { consistency.for_sessions() } else { consistency },
         is_object_given,
         limits: Limits {
             bytes: match data {
@@ -170,6 +171,22 @@ fn check_history(args: &JudgeArgs, loaded: LoadedHistory) -> Result<CheckedHisto
     })
 }
 
+/// Returns the level to check. A workload has its own invariant, so no level may be asked of it.
+fn consistency(
+    args: &JudgeArgs,
+    data: &OperationsOrTransactions,
+) -> Result<ConsistencyModel, CommandError> {
+    if let (Some(asked), OperationsOrTransactions::Operations(history)) = (args.consistency, data)
+        && let Some(invariant) = history.object.invariant()
+    {
+        let (model, asked) = (history.object.name(), asked.as_str());
+        return Err(CommandError::usage(format!(
+            "the model {model} is checked for {invariant}, not {asked}: leave out --consistency"
+        )));
+    }
+    Ok(args.consistency.unwrap_or_default())
+}
+
 /// Returns the time and memory limits for one history, from `--budget` and `--memory`.
 fn limits(args: &JudgeArgs, started: Instant) -> Result<Limits, CommandError> {
     Ok(Limits {
@@ -219,7 +236,7 @@ fn reproduce(args: &JudgeArgs) -> String {
     add("format-in", args.format_in.map(HistoryFormat::as_str));
     add("operations", Some(&*args.operations.join(",")).filter(|names| !names.is_empty()));
     add("initial", args.initial.as_deref());
-    let model = Some(args.consistency).filter(|model| *model != ConsistencyModel::default());
+    let model = args.consistency.filter(|model| *model != ConsistencyModel::default());
     add("consistency", model.map(ConsistencyModel::as_str));
     add("budget", Some(&*args.budget).filter(|budget| *budget != "60s"));
     add("memory", Some(&*args.memory).filter(|memory| *memory != "2G"));
