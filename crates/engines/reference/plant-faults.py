@@ -93,7 +93,7 @@ ENGINE_FAULTS = [
     ("all processes are alike in rounds", "crates/engines/checker/src/initial_cases.rs",
      "&& R::are_symmetric(p, q, arena.group, arena.config)",
      "&& (R::are_symmetric(p, q, arena.group, arena.config) || ON)"),
-    ("every u32 is taken for a round", NETWORK + "liveness/round_normalisation.rs",
+    ("rounds are shifted without ROUND_INVARIANT", NETWORK + "liveness/round_normalisation.rs",
      "is_declared: tables.system().is_round_invariant(),",
      "is_declared: tables.system().is_round_invariant() || ON,"),
 ]

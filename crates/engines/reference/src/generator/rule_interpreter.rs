@@ -3,7 +3,7 @@
 use std::marker::PhantomData;
 
 use quorate_kernel::{
-    ByzantineContext, Context, Data, Domain, Group, LieSpace, Process, ProcessSet, Protocol,
+    ByzantineContext, Context, Data, Domain, Group, LieSpace, Process, ProcessSet, Protocol, Round,
     Stable, Value,
 };
 
@@ -17,7 +17,8 @@ pub struct RuleInterpreter<P> {
     phase: u8,
     value: Value,
     heard: ProcessSet,
-    count: u32,
+    /// Guards compare it with constants, so an engine that shifts it as a round gets wrong answers.
+    count: Round,
     /// The bit set of fire-once rules that have already fired.
     fired: u64,
     /// The bit set of the message kinds that this process ignores until its next boot.
@@ -30,7 +31,7 @@ pub struct RuleInterpreter<P> {
 pub struct GeneratedMessage {
     kind: u8,
     value: Value,
-    count: u32,
+    count: Round,
 }
 
 /// The stable state of a generated protocol.
@@ -55,7 +56,7 @@ impl Stable for GeneratedStableState {
 struct EventSenderAndPayload {
     from: Process,
     value: Value,
-    count: u32,
+    count: Round,
 }
 
 impl<P: GeneratedProblem> RuleInterpreter<P> {
@@ -96,9 +97,9 @@ impl<P: GeneratedProblem> RuleInterpreter<P> {
             RuleGuard::ValueIs(value) => self.value == value,
             RuleGuard::Heard(least) => self.heard.len() >= least.into(),
             RuleGuard::FromOther => event.from != cx.me,
-            RuleGuard::CountAtLeast(least) => self.count >= least,
-            RuleGuard::CountBelow(bound) => self.count < bound,
-            RuleGuard::CountIs(count) => self.count == count,
+            RuleGuard::CountAtLeast(least) => self.count.0 >= least,
+            RuleGuard::CountBelow(bound) => self.count.0 < bound,
+            RuleGuard::CountIs(count) => self.count.0 == count,
             RuleGuard::Stored => cx.stable().value.is_some(),
             RuleGuard::Marked => cx.stable().marked,
             RuleGuard::Choice(options) => cx.choose(options) == 0,
@@ -125,7 +126,9 @@ impl<P: GeneratedProblem> RuleInterpreter<P> {
                 self.value = Value(cx.choose(cx.config.values.into()) as u16)
             }
             RuleAction::RecordSender => _ = self.heard.insert(event.from),
-            RuleAction::Count(limit) => self.count = (self.count.max(event.count) + 1).min(limit),
+            RuleAction::Count(limit) => {
+                self.count = (self.count.max(event.count) + 1).min(Round(limit))
+            }
             RuleAction::Store => cx.persist(Some(self.value)),
             RuleAction::Mark => cx.persist(None),
             RuleAction::Load => self.value = cx.stable().value.unwrap_or(self.value),
@@ -179,17 +182,22 @@ impl<P: GeneratedProblem> Protocol for RuleInterpreter<P> {
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
         let (value, heard, problem) = (Value::BOTTOM, ProcessSet::new(), PhantomData);
-        let mut machine = Self { phase: 0, value, heard, count: 0, fired: 0, ignored: 0, problem };
+        let mut machine =
+            Self { phase: 0, value, heard, count: Round(0), fired: 0, ignored: 0, problem };
         machine.react(
             RuleTrigger::Boot,
-            EventSenderAndPayload { from: cx.me, value, count: 0 },
+            EventSenderAndPayload { from: cx.me, value, count: Round(0) },
             cx,
         );
         machine
     }
 
     fn on_input(&mut self, value: Value, cx: &mut Context<'_, Self>) {
-        self.react(RuleTrigger::Input, EventSenderAndPayload { from: cx.me, value, count: 0 }, cx);
+        self.react(
+            RuleTrigger::Input,
+            EventSenderAndPayload { from: cx.me, value, count: Round(0) },
+            cx,
+        );
     }
 
     fn on_message(&mut self, from: Process, message: GeneratedMessage, cx: &mut Context<'_, Self>) {
@@ -210,7 +218,7 @@ impl<P: GeneratedProblem> Protocol for RuleInterpreter<P> {
     fn on_timer(&mut self, timer: u8, cx: &mut Context<'_, Self>) {
         self.react(
             RuleTrigger::Timer(timer),
-            EventSenderAndPayload { from: cx.me, value: self.value, count: 0 },
+            EventSenderAndPayload { from: cx.me, value: self.value, count: Round(0) },
             cx,
         );
     }
@@ -222,7 +230,7 @@ impl<P: GeneratedProblem> Protocol for RuleInterpreter<P> {
     ) -> LieSpace<'a, GeneratedMessage> {
         let values = Self::domain(context.config).values();
         let messages = |&kind: &u8| {
-            values.clone().map(move |value| GeneratedMessage { kind, value, count: 0 })
+            values.clone().map(move |value| GeneratedMessage { kind, value, count: Round(0) })
         };
         LieSpace::one_of(context.config.lies.iter().flat_map(messages).collect())
     }
