@@ -1,9 +1,13 @@
 //! Catches panics that are not bugs in this program: those in a user's protocol or caused by
-//! corrupted data.
+//! corrupted data. A call of such a protocol that never returns is caught by [`watch`].
 
 use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Once;
+
+use quorate_kernel::any::Call;
+use quorate_simulator::watchdog::announce;
+pub(crate) use quorate_simulator::watchdog::watch;
 
 thread_local! {
     static IS_CONTAINED: Cell<bool> = const { Cell::new(false) };
@@ -16,11 +20,33 @@ thread_local! {
 #[derive(Debug)]
 pub struct Exception(pub String);
 
-/// Runs protocol code, catching any panic without printing it.
+/// Makes a call of a user's protocol in sight of [`watch`], and catches its panic.
+///
+/// # Errors
+/// See [`contain`].
+pub(crate) fn catch(call: Call, work: &mut dyn FnMut()) -> Result<(), String> {
+    if call.unwinds() {
+        announce(call, work);
+        return Ok(());
+    }
+    contain(|| announce(call, work))
+}
+
+/// Like [`catch`], for a function of a user's protocol that is no handler, such as `configure`.
+///
+/// # Errors
+/// See [`contain`].
+pub(crate) fn call<T>(name: &'static str, work: impl FnOnce() -> T) -> Result<T, String> {
+    let (mut work, mut done) = (Some(work), None);
+    catch(Call::Function(name), &mut || done = work.take().map(|work| work()))?;
+    Ok(done.expect("the work has run to its end"))
+}
+
+/// Runs `work`, which may take any time, catching any panic without printing it.
 ///
 /// # Errors
 /// The panic, as "panics at FILE:LINE:COLUMN: MESSAGE".
-pub(crate) fn catch(work: &mut dyn FnMut()) -> Result<(), String> {
+pub(crate) fn contain<T>(work: impl FnOnce() -> T) -> Result<T, String> {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let hook = std::panic::take_hook();
@@ -42,14 +68,4 @@ pub(crate) fn catch(work: &mut dyn FnMut()) -> Result<(), String> {
             PANIC_LOCATION.take().map(|location| format!(" at {location}")).unwrap_or_default();
         format!("panics{location}: {}", message.split_whitespace().collect::<Vec<_>>().join(" "))
     })
-}
-
-/// Runs `work` and returns its result, catching any panic without printing it.
-///
-/// # Errors
-/// See [`catch`].
-pub(crate) fn contain<T>(work: impl FnOnce() -> T) -> Result<T, String> {
-    let (mut work, mut done) = (Some(work), None);
-    catch(&mut || done = work.take().map(|work| work()))?;
-    Ok(done.expect("the work has run to its end"))
 }

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use quorate_checker::network::STEP_TICKS;
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Faults, Links, Observations, Process, Protocol, Timing};
+use quorate_kernel::{Observations, Process, Protocol, Timing};
 use quorate_simulator::{RunPlan, SimulationRunner};
 
 use crate::coin_game::CoinGame;
@@ -77,18 +77,21 @@ impl Campaign<'_> {
         if !self.has_work_left() {
             return None;
         }
-        let (group, model) = (self.job.instance.group, &self.job.instance.plan_generator.model);
-        let has_twins = model.faults == Faults::Byzantine && model.faulty_max > 0;
+        let (group, adversary) = (self.job.instance.group, self.execution.adversary);
+        let has_twins = adversary.traitors > 0;
         let has_liveness = self.execution.judged(true).next().is_some();
         if method == Method::CoinGame {
             let is_invariant = AnyProtocol::is_round_invariant(&self.job.instance.config);
-            let is_free = model.timing == Timing::Asynchronous && !model.fifo;
+            let is_free = adversary.timing == Timing::Asynchronous && adversary.may_reorder;
             return (is_invariant && is_free && !has_twins).then(|| self.play_against_coin())?;
         }
-        let may_stall = has_twins && has_liveness && model.timing == Timing::Partial && !model.fifo;
+        let may_stall = has_twins
+            && has_liveness
+            && adversary.timing == Timing::Partial
+            && adversary.may_reorder;
         self.gst = (method == Method::FairRuns && may_stall).then(|| self.random.pick(&[0, 1, 1]));
         self.swarm = match method {
-            Method::MixedFaults => Swarm::draw(model, &mut self.random),
+            Method::MixedFaults => Swarm::draw(adversary, &mut self.random),
             // Twins and the fates of messages are faults enough for most attacks.
             _ if has_twins => Swarm::default(),
             _ => Swarm::partitions(&mut self.random),
@@ -345,12 +348,11 @@ impl Campaign<'_> {
         {
             return None;
         }
-        let model = &self.job.instance.plan_generator.model;
+        let adversary = self.execution.adversary;
         let mut crashed: Vec<Process> = self.job.instance.group.processes().collect();
         self.random.shuffle(&mut crashed);
-        let crashes = model.faults == Faults::Crash && self.random.chance(5);
-        crashed.truncate(if crashes { model.faulty_max.into() } else { 0 });
-        let loses_messages = model.links == Links::Lossy && self.random.chance(4);
+        crashed.truncate(adversary.crashes.filter(|_| self.random.chance(5)).unwrap_or(0));
+        let loses_messages = adversary.may_lose && self.random.chance(4);
         let ending = Ending::Stabilises { seed: self.random.bits(), crashed, loses_messages };
         let (schedule, _) = self.schedule(path);
         let replay = schedule.replay(&mut self.execution);

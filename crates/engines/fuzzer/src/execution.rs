@@ -9,11 +9,12 @@ use quorate_checker::network::STEP_TICKS;
 use quorate_kernel::any::{AnyObservations, AnyProtocol};
 use quorate_kernel::engine::Step;
 use quorate_kernel::{
-    Faults, Observation, Observations, Process, ProcessSet, Protocol, Randomness, RunEnd,
-    TimerCommand, Value,
+    Observation, Observations, Process, ProcessSet, Protocol, Randomness, RunEnd, TimerCommand,
+    Value,
 };
 use quorate_simulator::{ByzantineTwin, TypeErasedInstance};
 
+use crate::adversary::Adversary;
 use crate::history::{Histories, Update};
 use crate::random::Random;
 use crate::transitions::{Draw, Event, Id, Transition, Transitions};
@@ -68,11 +69,10 @@ impl InitialConfig {
         let mut traitors: Vec<Process> =
             std::iter::once(first).chain(group.others(first)).collect();
         random.shuffle(&mut traitors[1..]);
-        let lies = generator.model.faults == Faults::Byzantine;
-        traitors.truncate(if lies { generator.model.faulty_max.into() } else { 0 });
         if let Some(named) = &generator.traitors {
             traitors = named.iter().map(|(who, _)| *who).collect();
         }
+        traitors.truncate(execution.adversary.traitors);
         let size = usize::from(AnyProtocol::domain(&instance.config).size);
         let mut other = |value: Value| {
             Value(((usize::from(value.0) + 1 + random.below(size - 1)) % size) as u16)
@@ -209,6 +209,7 @@ pub(crate) struct LoggedStep {
 /// Takes steps of one configured protocol, and checks its requirements.
 pub(crate) struct Execution<'a> {
     pub(crate) instance: &'a TypeErasedInstance<'a>,
+    pub(crate) adversary: Adversary,
     pub(crate) transitions: Transitions<'a>,
     pub(crate) histories: Histories,
     /// The requirements that count: bit k stands for requirement k.
@@ -225,6 +226,7 @@ impl<'a> Execution<'a> {
     pub(crate) fn new(instance: &'a TypeErasedInstance<'a>, judged: u64, cost: u64) -> Self {
         Self {
             instance,
+            adversary: Adversary::of(&instance.plan_generator),
             transitions: Transitions::new(instance, cost),
             histories: Histories::default(),
             judged,

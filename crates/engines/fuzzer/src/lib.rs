@@ -7,6 +7,7 @@
 //!
 //! It proves nothing. What it finds is a plan for the simulator, which confirms and draws it.
 
+mod adversary;
 mod campaign;
 mod coin_game;
 mod corpus;

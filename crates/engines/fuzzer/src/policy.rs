@@ -1,8 +1,6 @@
 //! A policy: what the adversary does during one view. Policies are drawn at random.
 
-use quorate_kernel::Links;
-use quorate_simulator::semantics::SystemModel;
-
+use crate::adversary::Adversary;
 use crate::execution::{Execution, GlobalState, NodeSet};
 use crate::random::Random;
 
@@ -110,13 +108,13 @@ pub(crate) struct Swarm {
 impl Swarm {
     /// Switches some of the kinds of fault on that the model has. A few at a time go deeper than
     /// all together, and so do few requests.
-    pub(crate) fn draw(model: &SystemModel, random: &mut Random) -> Self {
+    pub(crate) fn draw(adversary: Adversary, random: &mut Random) -> Self {
         Self {
             partitions: random.chance(6),
             holds: random.chance(3),
             delays: random.chance(2),
-            duplicates: random.chance(2) && model.links == Links::Lossy && !model.fifo,
-            restarts: random.chance(3) && model.restarts,
+            duplicates: random.chance(2) && adversary.may_duplicate && adversary.may_reorder,
+            restarts: random.chance(3) && adversary.may_restart,
             triggers: random.chance(2),
             one_times_out: random.pick(&[Some(8), Some(8), Some(4), None]),
             requests_max: random.pick(&[Some(2), Some(2), Some(3), Some(4), Some(u32::MAX), None]),
@@ -157,9 +155,8 @@ impl Swarm {
         };
         let mut pick = |is_on: bool, eighths: &[u8]| if is_on { random.pick(eighths) } else { 0 };
         let has_twins = state.initial.byzantine != 0;
-        let is_lossy = execution.instance.plan_generator.model.links == Links::Lossy;
         // Without loss, a second message of the same kind is rarely the first to count anywhere.
-        let hears_both = pick(has_twins && is_lossy, &[0, 0, 1]) == 1;
+        let hears_both = pick(has_twins && execution.adversary.may_lose, &[0, 0, 1]) == 1;
         Policy {
             rules,
             hear_twin,

@@ -1,7 +1,8 @@
 //! Does a job, by random runs or by campaigns.
 
-use quorate_kernel::{Faults, Timing};
+use quorate_kernel::Timing;
 
+use crate::adversary::Adversary;
 use crate::campaign::run_campaigns;
 use crate::execution::NODES_MAX;
 use crate::job::{EVENT_WORK, Finding, FoundBy, Job, JobResult, Method, RUN_EVENTS_MAX};
@@ -16,10 +17,9 @@ impl Job<'_> {
     /// Does the job. Without traitors, the methods with twins search under few faults instead.
     /// Random runs replace a search by views if the model bounds all delays or has over 16 nodes.
     pub fn run(&self, method: Method) -> JobResult {
-        let model = &self.instance.plan_generator.model;
-        let twins = if model.faults == Faults::Byzantine { model.faulty_max.into() } else { 0 };
+        let Adversary { timing, traitors, .. } = Adversary::of(&self.instance.plan_generator);
         let has_views =
-            model.timing != Timing::Synchronous && self.instance.group.size() + twins <= NODES_MAX;
+            timing != Timing::Synchronous && self.instance.group.size() + traitors <= NODES_MAX;
         match has_views && method != Method::RandomRuns {
             true => run_campaigns(self, method),
             false if method == Method::CoinGame => JobResult::default(),

@@ -4,7 +4,7 @@
 use std::rc::Rc;
 
 use quorate_checker::network::{MessagePassingRun, RunEvent, RunStep, STEP_TICKS, StepEffects};
-use quorate_kernel::{Links, Process, TimerCommand, Timing};
+use quorate_kernel::{Process, TimerCommand, Timing};
 use quorate_simulator::semantics::FaultEvent;
 use quorate_simulator::{MessageOutcome, NEVER, RunPlan, ScheduledRequest};
 
@@ -179,22 +179,20 @@ impl Replay {
         link: (u8, u8),
         wanted: Id,
     ) -> Option<&mut Sent> {
-        let (model, kind_of) =
-            (&execution.instance.plan_generator.model, &execution.transitions.kind_of);
-        let is_lossy = model.links == Links::Lossy;
+        let (adversary, kind_of) = (execution.adversary, &execution.transitions.kind_of);
         let on_link = self.sent.iter().enumerate().filter(|(_, one)| (one.from, one.to) == link);
         let mut all: Vec<(usize, &Sent)> = on_link.collect();
-        if model.fifo {
+        if !adversary.may_reorder {
             let arrived = all.iter().rposition(|(_, one)| one.has_arrived);
             all.drain(..arrived.map_or(0, |at| at + 1));
-            all.truncate(if is_lossy { usize::MAX } else { 1 });
+            all.truncate(if adversary.may_lose { usize::MAX } else { 1 });
         }
         let is_same = |(_, one): &&(usize, &Sent)| one.message == wanted;
         let is_like =
             |(_, one): &&(usize, &Sent)| kind_of[one.message as usize] == kind_of[wanted as usize];
         let waiting = || all.iter().filter(|(_, one)| !one.has_arrived);
         let (at, _) = *(waiting().find(is_same))
-            .or_else(|| all.iter().find(is_same).filter(|_| is_lossy))
+            .or_else(|| all.iter().find(is_same).filter(|_| adversary.may_duplicate))
             .or_else(|| waiting().rfind(is_like))?;
         Some(&mut self.sent[at])
     }
@@ -237,7 +235,9 @@ impl Replay {
         let is_complete = matches!(ending, Ending::Quiescent { .. });
         run.write_plan((&traitors, Some(&initial.twins), &[]), (is_complete, true), &mut plan);
         match ending {
-            Ending::Prefix if generator.model.timing == Timing::Partial => plan.gst = plan.end_time,
+            Ending::Prefix if execution.adversary.timing == Timing::Partial => {
+                plan.gst = plan.end_time
+            }
             Ending::Prefix => {}
             Ending::Quiescent { gst } | Ending::Fair { gst, .. } => {
                 plan.gst = gst * STEP_TICKS + STEP_TICKS / 2;

@@ -7,7 +7,7 @@
 
 use std::ops::ControlFlow::{self, Break, Continue};
 
-use quorate_kernel::{Links, Observations};
+use quorate_kernel::Observations;
 
 use crate::execution::{
     Action, Envelope, Execution, GlobalState, NODES_MAX, NodeSet, Status, contains,
@@ -72,10 +72,10 @@ pub(crate) fn run_view(
 ) -> ViewEnd {
     execution.transitions.work += VIEW_WORK;
 
-    let model = &execution.instance.plan_generator.model;
+    let adversary = execution.adversary;
     let mut view = View {
-        is_fifo: model.fifo,
-        may_skip: !model.fifo || model.links == Links::Lossy,
+        is_fifo: !adversary.may_reorder,
+        may_skip: adversary.may_reorder || adversary.may_lose,
         steps_max: state.steps + STEPS_PER_LINK * state.nodes.len().pow(2) as u64,
         triggers_left: policy.trigger.1,
         random: Random::new(policy.seed),

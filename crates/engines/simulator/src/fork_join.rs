@@ -1,9 +1,11 @@
 //! A fork-join helper over scoped threads.
 
+use crate::watchdog::Watchdog;
+
 /// Calls `work` on each of `workers` concurrently and returns the results in order.
 ///
 /// The first runs on the caller's thread, so a single worker also runs on platforms without
-/// threads.
+/// threads. The caller's watchdog, if any, watches them all.
 ///
 /// # Panics
 /// If a worker panics.
@@ -13,9 +15,13 @@ pub fn run_in_parallel<W: Send, T: Send>(
 ) -> Vec<T> {
     let mut workers = workers.into_iter();
     let Some(first) = workers.next() else { return Vec::new() };
-    let work = &work;
+    let watchdog = Watchdog::current();
+    let watched = &|worker| {
+        watchdog.iter().for_each(Watchdog::adopt_thread);
+        work(worker)
+    };
     std::thread::scope(|scope| {
-        let others: Vec<_> = workers.map(|worker| scope.spawn(move || work(worker))).collect();
+        let others: Vec<_> = workers.map(|worker| scope.spawn(move || watched(worker))).collect();
         let mut all = vec![work(first)];
         for other in others {
             all.push(other.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));

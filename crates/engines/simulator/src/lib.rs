@@ -25,6 +25,7 @@ mod seed_sweep;
 pub mod semantics;
 mod simulation;
 mod trace_recorder;
+pub mod watchdog;
 
 pub use byzantine_messages::AvailableLies;
 pub use byzantine_messages::{

@@ -55,9 +55,14 @@ impl<'a, M: Clone + 'a> LieSpace<'a, M> {
 
     /// Applies `wrap` to every message that a Byzantine process may send.
     pub fn map<N: 'a>(self, wrap: impl Fn(M) -> N + 'a) -> LieSpace<'a, N> {
+        self.around(move |build| wrap(build()))
+    }
+
+    /// Builds every message through `wrap`, which gets the function that builds the original.
+    pub(crate) fn around<N: 'a>(self, wrap: impl Fn(&dyn Fn() -> M) -> N + 'a) -> LieSpace<'a, N> {
         let Self { radices: digits, build, includes_silence } = self;
-        let build =
-            build.map(|build| -> LieBuilder<'a, N> { Box::new(move |index| wrap(build(index))) });
+        let build = build
+            .map(|build| -> LieBuilder<'a, N> { Box::new(move |index| wrap(&|| build(index))) });
         LieSpace { radices: digits, build, includes_silence }
     }
 

@@ -99,6 +99,9 @@ pub struct Description {
     pub links: Links,
     /// Whether the protocol assumes FIFO links. Every verdict states this assumption.
     pub fifo: bool,
+    /// Whether lossy links may deliver a message more than once. True by default. Lossy FIFO links
+    /// without duplicates are TCP with reconnections.
+    pub duplicates: bool,
     /// Whether processes may crash and restart from stable storage (the crash-recovery model).
     pub restarts: bool,
     /// The most severe kind of process fault that the protocol tolerates. Crashes by default.
@@ -166,6 +169,7 @@ impl Description {
             timing: Timing::Asynchronous,
             links: Links::Reliable,
             fifo: false,
+            duplicates: true,
             restarts: false,
             faults: Faults::Crash,
             bound: Bound::ANY,

@@ -104,8 +104,7 @@ pub struct TimingAssumptions {
     pub links: String,
     /// True if a link delivers in the order of sending.
     pub fifo: bool,
-    /// Whether lossy links never duplicate messages. It is set only if the run checks invariants
-    /// over global states, which can tell the difference.
+    /// Whether lossy links never duplicate messages.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub no_duplicates: bool,
     /// Whether crashed processes may restart.

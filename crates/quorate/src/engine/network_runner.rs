@@ -491,7 +491,7 @@ impl<'e> NetworkRunner<'e> {
             round_ticks: self.protocol.round_ticks(),
             links: conditions.links.name().into(),
             fifo: conditions.fifo,
-            no_duplicates: experiment.no_duplicates,
+            no_duplicates: experiment.no_duplicates || !conditions.duplicates,
             restarts: conditions.restarts,
             lossy_disks: conditions.lossy_disks,
             complete: outcome.end.complete,

@@ -177,7 +177,8 @@ impl ExperimentConfig {
         &self,
         work: impl FnOnce() -> Result<T, String>,
     ) -> Result<T, CommandError> {
-        let done = if self.is_user_defined { catch_panics::contain(work) } else { Ok(work()) };
+        let done =
+            if self.is_user_defined { catch_panics::call("configure", work) } else { Ok(work()) };
         let name = self.descriptor.name;
         let panicked = |panic| format!("{name} cannot be set up for this question: it {panic}");
         done.map_err(panicked).and_then(|done| done).map_err(CommandError::usage)

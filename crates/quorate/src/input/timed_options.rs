@@ -137,6 +137,7 @@ pub(crate) fn read_timed(
     let (least, most) = delay_ticks.unwrap_or((Setup::DELAY_TICKS / 10, Setup::DELAY_TICKS));
     let mut conditions = SystemModel::of(group, timing, links, faults);
     conditions.fifo = question.fifo || descriptor.fifo;
+    conditions.duplicates = !question.search.no_duplicates && descriptor.duplicates;
     conditions.delay_ticks = most;
     conditions.restarts = has_restarts(question, descriptor, faults);
     let fault_events = read_fault_events(question, group)?;

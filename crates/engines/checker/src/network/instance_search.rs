@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use quorate_kernel::any::{AnyData, AnyProtocol};
-use quorate_kernel::{Faults, Group, Process, ProcessSet, Protocol, Timing, Value};
+use quorate_kernel::{Faults, Group, Links, Process, ProcessSet, Protocol, Timing, Value};
 use quorate_simulator::semantics::SystemModel;
 use quorate_simulator::{ByzantineTwin, RunBounds, RunPlan, TypeErasedInstance};
 
@@ -149,27 +149,42 @@ impl SearchScope {
     /// `has_liveness` is true if a liveness property is checked. Under partial synchrony it must
     /// hold after GST.
     pub fn for_model(model: &SystemModel, has_liveness: bool) -> Self {
-        let crashes = match model.faults {
+        let SystemModel {
+            timing,
+            links,
+            fifo,
+            duplicates,
+            faults,
+            faulty_max,
+            restarts,
+            lossy_disks,
+            flips_max,
+            protection,
+            // The search is untimed.
+            delay_ticks: _,
+        } = *model;
+        let crashes = match faults {
             Faults::None | Faults::Byzantine => 0,
-            _ => model.faulty_max,
+            _ => faulty_max,
         };
         // The exhaustive search has no crashes beside traitors.
-        let restarts = u8::from(model.restarts && model.faults != Faults::Byzantine);
+        let restarts = u8::from(restarts && faults != Faults::Byzantine);
         // Bit flips that the code corrects need not be searched.
-        let corrected = u32::from(model.flips_max) <= model.protection.corrects();
-        let flips = if corrected { 0 } else { model.flips_max.min(200) as u8 };
+        let corrected = u32::from(flips_max) <= protection.corrects();
+        let flips = if corrected { 0 } else { flips_max.min(200) as u8 };
         Self {
-            fifo: model.fifo,
-            has_gst: has_liveness && model.timing != Timing::Asynchronous,
+            fifo,
+            duplicates: duplicates && links == Links::Lossy,
+            has_gst: has_liveness && timing != Timing::Asynchronous,
             timeouts_max: Some(DEFAULT_TIMEOUTS),
             timer_ratio: Some(DEFAULT_TIMER_RATIO),
             crashes: (crashes.min(200) as u8) + restarts,
-            faulty_max: model.faulty_max,
+            faulty_max,
             restarts,
-            lossy_disks: model.lossy_disks,
+            lossy_disks,
             flips,
-            protection: model.protection,
-            ..Self::of(model.links)
+            protection,
+            ..Self::of(links)
         }
     }
 

@@ -59,7 +59,7 @@ fn trace(plan: &RunPlan, outcome: &RunOutcome, events: Vec<Event>) -> Trace {
         round_ticks: None,
         links: model.links.name().into(),
         fifo: model.fifo,
-        no_duplicates: false,
+        no_duplicates: !model.duplicates,
         restarts: model.restarts,
         lossy_disks: model.lossy_disks,
         complete: end.complete,

@@ -71,6 +71,7 @@ pub(super) fn set_up<P: GeneratedProblem>(
     };
     let model = SystemModel {
         fifo,
+        duplicates: !case.question.no_duplicates,
         restarts: adversary.restarts() > 0,
         lossy_disks: matches!(adversary, ProcessFaultModel::Crashes { lossy_disks: true, .. }),
         ..SystemModel::of(group, timing, links, faults)
@@ -105,7 +106,6 @@ pub(super) fn unreduced_options(
     let mut scope = SearchScope::for_model(model, true);
     (scope.timeouts_max, scope.timer_ratio) =
         (question.timeouts_max, question.timer_ratio.filter(|_| question.partial_synchrony));
-    scope.duplicates &= !question.no_duplicates;
     scope.fairness = Some(Fairness { strong: false, probabilistic: !question.adversarial_coins });
     match question.adversary {
         ProcessFaultModel::None => {}

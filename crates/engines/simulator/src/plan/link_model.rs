@@ -170,7 +170,7 @@ impl RandomLinkModel {
         if self.loss.hits(more) {
             return MessageOutcome::Lost;
         }
-        if self.duplication.hits(more >> 32) {
+        if model.duplicates && self.duplication.hits(more >> 32) {
             return MessageOutcome::Duplicated(
                 delay,
                 delay + below(more.rotate_left(20), 4 * max + 1),

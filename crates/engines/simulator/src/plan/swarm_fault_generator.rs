@@ -201,12 +201,26 @@ impl FaultPlanGenerator {
     }
 
     fn link_model(&self, rng: &mut SwarmRng) -> RandomLinkModel {
-        let delay = self.model.delay_ticks;
+        let SystemModel {
+            timing,
+            links,
+            duplicates,
+            delay_ticks: delay,
+            // These bind `add_failures` and `add_transient_faults`.
+            faults: _,
+            faulty_max: _,
+            restarts: _,
+            lossy_disks: _,
+            flips_max: _,
+            // The simulation applies these to every plan.
+            fifo: _,
+            protection: _,
+        } = self.model;
         let most = 1 + rng.below(delay);
         let between = 1 + rng.below(most);
         let least = rng.pick(&[1, most, between]);
-        let lossy = self.model.links == Links::Lossy;
-        let bounded = self.model.timing == Timing::Synchronous;
+        let lossy = links == Links::Lossy;
+        let bounded = timing == Timing::Synchronous;
         let rate = |rng: &mut SwarmRng, on: bool, of: &[u32]| {
             let permille = rng.pick(of);
             if on { Probability::permille(permille) } else { Probability::NEVER }
@@ -216,15 +230,16 @@ impl FaultPlanGenerator {
             slow: rate(rng, !bounded, &[0, 10, 100, 400]),
             slow_factor: rng.pick(&[3, 10, 30]),
             loss: rate(rng, lossy, &[0, 10, 50, 200, 400]),
-            duplication: rate(rng, lossy, &[0, 20, 200]),
-            orphaned: rate(rng, self.model.links != Links::Strong, &[0, 300, 1000]),
+            duplication: rate(rng, lossy && duplicates, &[0, 20, 200]),
+            orphaned: rate(rng, links != Links::Strong, &[0, 300, 1000]),
         }
     }
 
     /// Adds random crashes, omission faults or Byzantine processes to a run's description, unless
-    /// the user has scripted process failures.
+    /// the user has scripted process failures. Fixed traitors are in every run.
     fn add_failures(&self, plan: &mut RunPlan, window: u64, rng: &mut SwarmRng) {
         if self.scripted.has_failures() {
+            plan.traitors = self.traitors.clone().unwrap_or_default();
             return;
         }
         let most = usize::from(self.model.faulty_max);

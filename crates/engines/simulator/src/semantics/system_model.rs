@@ -5,6 +5,8 @@ use quorate_kernel::{Faults, Group, Links, Process, ProcessSet, Timing};
 use crate::semantics::{BitFlipProtection, MidStepCrash};
 
 /// The assumptions of a message-passing run: timing, links, process faults, disks and bit flips.
+///
+/// Each engine takes it apart once without `..`, so a new field does not compile until all handle it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SystemModel {
     /// The timing assumption: synchronous, partially synchronous or asynchronous.
@@ -13,6 +15,8 @@ pub struct SystemModel {
     pub links: Links,
     /// True if a link delivers in the order of sending.
     pub fifo: bool,
+    /// Whether a lossy link may deliver a message more than once. Other links never do.
+    pub duplicates: bool,
     /// The bound on message delay in ticks. Under asynchrony it bounds nothing, and only sets the
     /// scale of delays.
     pub delay_ticks: u64,
@@ -38,6 +42,7 @@ impl SystemModel {
             timing,
             links,
             fifo: false,
+            duplicates: true,
             delay_ticks: 10_000,
             faults,
             faulty_max: if faults == Faults::None { 0 } else { group.f },

@@ -23,9 +23,10 @@ pub(super) fn model(header: &Header, time: &TimingAssumptions) -> String {
         timing => timing,
     };
     let order = if time.fifo { " in order" } else { "" };
+    let once = if time.no_duplicates && time.links == "lossy" { " without duplicates" } else { "" };
     let links = match time.links.as_str() {
         "" => String::new(),
-        links => format!(", {links} links{order}"),
+        links => format!(", {links} links{order}{once}"),
     };
     format!("{timing}{links}")
 }

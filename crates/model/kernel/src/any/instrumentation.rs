@@ -12,6 +12,7 @@ use alloc::vec::Vec;
 use core::any::Any;
 use core::fmt::Debug;
 
+use super::call::Call;
 use super::messages_and_storage::AnyMessage;
 use crate::{
     Bits, Coded, DecodeError, Domain, Fields, Group, LieSpace, Message, Process, Reader, Renamed,
@@ -32,9 +33,9 @@ pub fn is_no_panic(name: &str) -> bool {
 /// The suffix of the error text for a message addressed to a process outside the group.
 pub const NO_SUCH_PROCESS: &str = "which does not exist";
 
-/// A function that runs a closure and, if it panics, returns the panic's message and source
-/// location.
-pub type PanicCatcher = fn(&mut dyn FnMut()) -> Result<(), String>;
+/// A function that runs the closure of a call and, if it panics, returns the panic's message and
+/// source location, unless the call [unwinds](Call::unwinds).
+pub type PanicCatcher = fn(Call, &mut dyn FnMut()) -> Result<(), String>;
 
 /// A predicate on the global state of a protocol. Its argument is the run's record of events,
 /// extended with that state and type-erased.
@@ -77,12 +78,24 @@ pub struct Instrumentation {
 }
 
 impl Instrumentation {
-    /// Returns the messages that a Byzantine process may send instead of those that the protocol
-    /// declares, if the engine has supplied any.
-    pub(super) fn lie_space(&self) -> Option<LieSpace<'_, AnyMessage>> {
-        let lies = self.lies.as_ref()?;
-        let digits = Vec::from([lies.len() as u32]);
-        Some(LieSpace::mixed_radix(digits, |index| lies[index[0] as usize].clone()))
+    /// Returns the messages that the traitor `from` may send to `to`: those that the engine has
+    /// supplied, or else those that the protocol has `declared`.
+    pub(super) fn lie_space<'a>(
+        &'a self,
+        from: Process,
+        to: Process,
+        declared: impl FnOnce() -> LieSpace<'a, AnyMessage>,
+    ) -> LieSpace<'a, AnyMessage> {
+        if let Some(lies) = &self.lies {
+            let digits = Vec::from([lies.len() as u32]);
+            return LieSpace::mixed_radix(digits, |index| lies[index[0] as usize].clone());
+        }
+        if self.catch.is_none() {
+            return declared();
+        }
+        let call = move || Call::Lies { from, to };
+        run_unwinding(self.catch, call, declared)
+            .around(move |build| run_unwinding(self.catch, call, build))
     }
 
     /// Checks that all receivers are in the group, unless panics are not caught or misaddressed
@@ -106,12 +119,23 @@ impl Instrumentation {
 #[inline]
 pub(super) fn run_guarded<T>(
     catch: Option<PanicCatcher>,
+    call: impl FnOnce() -> Call,
     work: impl FnOnce() -> T,
 ) -> Result<T, Panic> {
     let Some(catch) = catch else { return Ok(work()) };
     let (mut work, mut done) = (Some(work), None);
-    catch(&mut || done = work.take().map(|work| work())).map_err(Panic)?;
+    catch(call(), &mut || done = work.take().map(|work| work())).map_err(Panic)?;
     Ok(done.expect("the guard has run the closure to its end"))
+}
+
+/// Runs `work`, which is a call that [unwinds](Call::unwinds).
+#[inline]
+pub(super) fn run_unwinding<T>(
+    catch: Option<PanicCatcher>,
+    call: impl FnOnce() -> Call,
+    work: impl FnOnce() -> T,
+) -> T {
+    run_guarded(catch, call, work).expect("the panics of this call are not caught")
 }
 
 /// A caught panic, as a verb phrase: "panics at src/main.rs:7:9: no quorum".

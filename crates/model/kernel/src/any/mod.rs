@@ -4,6 +4,7 @@
 //! value. Only [`AnyConfig`] identifies the protocol, so an engine that has no value yet calls the
 //! functions of [`Protocol`](crate::Protocol) that take a configuration.
 
+mod call;
 mod config;
 mod data;
 mod instrumentation;
@@ -16,6 +17,7 @@ mod rounds;
 mod state_properties;
 mod synchronous;
 
+pub use call::Call;
 pub use config::{AnyConfig, DynConfig};
 pub use data::{AnyData, DynData, DynOrdered, Erased};
 pub use instrumentation::{

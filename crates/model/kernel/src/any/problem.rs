@@ -9,6 +9,7 @@ use core::cmp::Ordering;
 use core::fmt::{self, Debug};
 use core::hash::Hasher;
 
+use super::call::Call;
 use super::data::{AnyData, DynData, Erased, impl_erased, order};
 use super::instrumentation::{Panic, PanicCatcher, PanickedObservations, run_guarded};
 use crate::{
@@ -253,7 +254,8 @@ impl AnyObservations {
     /// recorded with the panic.
     #[inline]
     fn record_guarded(&mut self, who: Process, event: impl FnOnce(&mut dyn DynObservations)) {
-        if let Err(panic) = run_guarded(self.0.catch(), || event(self.change())) {
+        let call = || Call::Observe(who);
+        if let Err(panic) = run_guarded(self.0.catch(), call, || event(self.change())) {
             self.0 = Arc::new(PanickedObservations { who, panic, in_observations: true });
         }
     }
@@ -306,16 +308,19 @@ impl Requirement<AnyProblem> {
         // If the problem does not count losses, its standard requirements never read `lost`, so the
         // copy that hides it is skipped.
         let hides_losses = !P::COUNTS_LOSSES && !one.is_standard();
-        let monitor = one.monitor.clone();
+        let (monitor, name) = (one.monitor.clone(), one.name);
         one.with_monitor(move |observations: &AnyObservations, end: &RunEnd| {
             let Some(typed) = observations.typed() else { return Ok(()) };
             let hidden = hides_losses.then(|| RunEnd { lost: None, ..end.clone() });
             let end = hidden.as_ref().unwrap_or(end);
-            run_guarded(observations.0.catch(), || monitor.check(typed, end)).unwrap_or_else(
-                |Panic(text)| {
-                    Err(Violation { witnesses: Vec::new(), text: format!("its monitor {text}") })
-                },
+            run_guarded(
+                observations.0.catch(),
+                || Call::Monitor(name),
+                || monitor.check(typed, end),
             )
+            .unwrap_or_else(|Panic(text)| {
+                Err(Violation { witnesses: Vec::new(), text: format!("its monitor {text}") })
+            })
         })
     }
 

@@ -21,9 +21,9 @@ pub type AnyProtocol = Erased<dyn DynProtocol>;
 pub trait DynProtocol: DynData + Bits + Fields {
     fn copy(&self) -> Arc<dyn DynProtocol>;
     fn dyn_round(&self) -> u32;
-    fn input(&mut self, input: AnyData, cx: &mut Context<'_, AnyProtocol>);
-    fn message(&mut self, from: Process, message: AnyMessage, cx: &mut Context<'_, AnyProtocol>);
-    fn timer(&mut self, timer: AnyData, cx: &mut Context<'_, AnyProtocol>);
+    fn input(&mut self, input: &AnyData, cx: &mut Context<'_, AnyProtocol>);
+    fn message(&mut self, from: Process, message: &AnyMessage, cx: &mut Context<'_, AnyProtocol>);
+    fn timer(&mut self, timer: &AnyData, cx: &mut Context<'_, AnyProtocol>);
     fn ignores(&self, from: Process, message: &AnyMessage) -> bool;
     fn origin_of(&self, message: &AnyMessage) -> Option<Process>;
     fn lie_space<'a>(
@@ -43,15 +43,15 @@ impl<P: Protocol> DynProtocol for P {
         self.round()
     }
 
-    fn input(&mut self, input: AnyData, cx: &mut Context<'_, AnyProtocol>) {
+    fn input(&mut self, input: &AnyData, cx: &mut Context<'_, AnyProtocol>) {
         typed::<P, _>(cx, |cx| self.on_input(input.get::<InputOf<P>>().clone(), cx));
     }
 
-    fn message(&mut self, from: Process, message: AnyMessage, cx: &mut Context<'_, AnyProtocol>) {
+    fn message(&mut self, from: Process, message: &AnyMessage, cx: &mut Context<'_, AnyProtocol>) {
         typed::<P, _>(cx, |cx| self.on_message(from, message.get::<P::Message>().clone(), cx));
     }
 
-    fn timer(&mut self, timer: AnyData, cx: &mut Context<'_, AnyProtocol>) {
+    fn timer(&mut self, timer: &AnyData, cx: &mut Context<'_, AnyProtocol>) {
         typed::<P, _>(cx, |cx| self.on_timer(timer.get::<P::Timer>().clone(), cx));
     }
 
@@ -110,11 +110,11 @@ impl DynProtocol for Panic {
         0
     }
 
-    fn input(&mut self, _: AnyData, _: &mut Context<'_, AnyProtocol>) {}
+    fn input(&mut self, _: &AnyData, _: &mut Context<'_, AnyProtocol>) {}
 
-    fn message(&mut self, _: Process, _: AnyMessage, _: &mut Context<'_, AnyProtocol>) {}
+    fn message(&mut self, _: Process, _: &AnyMessage, _: &mut Context<'_, AnyProtocol>) {}
 
-    fn timer(&mut self, _: AnyData, _: &mut Context<'_, AnyProtocol>) {}
+    fn timer(&mut self, _: &AnyData, _: &mut Context<'_, AnyProtocol>) {}
 
     fn ignores(&self, _: Process, _: &AnyMessage) -> bool {
         true

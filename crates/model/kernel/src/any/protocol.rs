@@ -3,6 +3,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use super::call::Call;
 use super::config::AnyConfig;
 use super::data::{AnyData, Erased};
 use super::instrumentation::{Panic, run_guarded};
@@ -66,17 +67,19 @@ impl Protocol for AnyProtocol {
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
         let config = cx.config;
-        guarded(cx, |cx| config.0.start(cx)).unwrap_or_else(|stopped| stopped)
+        guarded(cx, Call::Start, |cx| config.0.start(cx)).unwrap_or_else(|stopped| stopped)
     }
 
     fn on_input(&mut self, input: AnyData, cx: &mut Context<'_, Self>) {
-        if let Err(stopped) = guarded(cx, |cx| self.change().input(input, cx)) {
+        let call = |me| Call::Input(me, input.clone());
+        if let Err(stopped) = guarded(cx, call, |cx| self.change().input(&input, cx)) {
             *self = stopped;
         }
     }
 
     fn on_message(&mut self, from: Process, message: AnyMessage, cx: &mut Context<'_, Self>) {
-        if let Err(stopped) = guarded(cx, |cx| self.change().message(from, message, cx)) {
+        let call = |to| Call::Message { from, to, message: message.clone() };
+        if let Err(stopped) = guarded(cx, call, |cx| self.change().message(from, &message, cx)) {
             *self = stopped;
         }
     }
@@ -86,7 +89,8 @@ impl Protocol for AnyProtocol {
     }
 
     fn on_timer(&mut self, timer: AnyData, cx: &mut Context<'_, Self>) {
-        if let Err(stopped) = guarded(cx, |cx| self.change().timer(timer, cx)) {
+        let call = |me| Call::Timer(me, timer.clone());
+        if let Err(stopped) = guarded(cx, call, |cx| self.change().timer(&timer, cx)) {
             *self = stopped;
         }
     }
@@ -96,8 +100,7 @@ impl Protocol for AnyProtocol {
         to: Process,
         honest: Option<&AnyMessage>,
     ) -> LieSpace<'a, AnyMessage> {
-        let added = liar.config.additions().lie_space();
-        added.unwrap_or_else(|| liar.state.0.lie_space(liar, to, honest))
+        liar.config.additions().lie_space(liar.me, to, || liar.state.0.lie_space(liar, to, honest))
     }
 
     fn origin(&self, message: &AnyMessage) -> Option<Process> {
@@ -110,10 +113,11 @@ impl Protocol for AnyProtocol {
 #[inline]
 fn guarded<T>(
     cx: &mut Context<'_, AnyProtocol>,
+    call: impl FnOnce(Process) -> Call,
     handler: impl FnOnce(&mut Context<'_, AnyProtocol>) -> T,
 ) -> Result<T, AnyProtocol> {
-    let additions = cx.config.additions();
-    let done = run_guarded(additions.catch, || handler(cx)).and_then(|done| {
+    let (additions, me) = (cx.config.additions(), cx.me);
+    let done = run_guarded(additions.catch, || call(me), || handler(cx)).and_then(|done| {
         let receivers = cx.effects.sends.iter().map(|(to, _)| *to);
         additions.check_receivers(cx.group, receivers).map(|()| done)
     });

@@ -14,8 +14,11 @@ use core::cmp::Ordering;
 use core::fmt::Debug;
 use core::marker::PhantomData;
 
+use super::call::Call;
 use super::data::Erased;
-use super::instrumentation::{Instrumentation, PanicCatcher, StatePredicate, StateProperty};
+use super::instrumentation::{
+    Instrumentation, PanicCatcher, StatePredicate, StateProperty, run_unwinding,
+};
 use super::messages_and_storage::{AnyMessage, AnyStable};
 use super::problem::{AnyObservations, AnyOutput, AnyProblem, DynObservations};
 use super::process_state::AnyProtocol;
@@ -84,7 +87,7 @@ impl<'a, P: Protocol> State<'a, P> {
     /// A lost message stays in flight, since it is indistinguishable from a slow one. So does a
     /// message to a Byzantine process. On links that can duplicate, this is the set of all messages
     /// ever sent, like `msgs` in most TLA+ specifications. Lossy links can duplicate, unless the
-    /// question sets `no_duplicates` or `max_losses`.
+    /// protocol or the question rules that out.
     pub fn in_flight(&self) -> impl Iterator<Item = Envelope<'a, P::Message>> + use<'a, P> {
         let all = self.observed.in_flight.iter();
         all.map(|(from, to, message)| Envelope { from: *from, to: *to, message: message.get() })
@@ -342,8 +345,11 @@ impl DynObservations for StateObservations {
             return;
         }
         for StateProperty { name, trigger, holds } in &*Arc::clone(&self.shared.properties) {
-            if !holds(self) {
-                self.unmet.extend(trigger.as_ref().is_none_or(|is| is(self)).then_some(name));
+            let is_true = |predicate: &StatePredicate| {
+                run_unwinding(self.catch(), || Call::Property(name), || predicate(self))
+            };
+            if !is_true(holds) {
+                self.unmet.extend(trigger.as_ref().is_none_or(is_true).then_some(name));
             } else if trigger.is_some() {
                 self.unmet.remove(name);
             }

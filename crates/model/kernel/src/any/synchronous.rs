@@ -3,6 +3,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use super::call::Call;
 use super::data::AnyData;
 use super::instrumentation::{Panic, run_guarded};
 use super::messages_and_storage::AnyMessage;
@@ -62,12 +63,13 @@ impl Rounds for AnyRounds {
 
     fn start(input: Option<AnyData>, view: &AnyView<'_>) -> Self {
         let start = || view.config.0.start(input.as_ref(), view);
-        run_guarded(view.config.additions().catch, start)
+        run_guarded(view.config.additions().catch, || Call::Start(view.me), start)
             .unwrap_or_else(|panic| Self(Arc::new(panic)))
     }
 
     fn send(&self, round: u16, view: &AnyView<'_>) -> Outgoing<AnyMessage> {
-        run_guarded(view.config.additions().catch, || self.0.dyn_send(round, view))
+        let call = || Call::Send(view.me, round);
+        run_guarded(view.config.additions().catch, call, || self.0.dyn_send(round, view))
             .and_then(|outgoing| check_outgoing(outgoing, view))
             .unwrap_or_else(|panic| Outgoing::To(Vec::from([(view.me, AnyMessage::new(panic))])))
     }
@@ -80,9 +82,10 @@ impl Rounds for AnyRounds {
     ) -> Option<AnyOutput> {
         let catch = view.config.additions().catch;
         let own = catch.and_then(|_| inbox.from(view.me));
+        let call = || Call::Receive(view.me, round);
         let result = match own.and_then(|message| Panic::of(message.0.as_any())) {
             Some(panic) => Err(panic.clone()),
-            None => run_guarded(catch, || self.change().dyn_receive(round, inbox, view)),
+            None => run_guarded(catch, call, || self.change().dyn_receive(round, inbox, view)),
         };
         result.unwrap_or_else(|panic| {
             let output = panic.output();
@@ -104,7 +107,6 @@ impl Rounds for AnyRounds {
         round: u16,
         to: Process,
     ) -> LieSpace<'a, AnyMessage> {
-        let added = liar.config.additions().lie_space();
-        added.unwrap_or_else(|| liar.config.0.lie_space(liar, round, to))
+        liar.config.additions().lie_space(liar.me, to, || liar.config.0.lie_space(liar, round, to))
     }
 }

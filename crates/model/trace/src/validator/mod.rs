@@ -10,7 +10,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::{Event, EventKind, Trace};
+use crate::{Event, EventKind, TimingAssumptions, Trace};
 
 /// Whether a counterexample is a finite prefix (for safety) or must be a fair run (for liveness).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -69,7 +69,9 @@ struct TraceModelValidator<'t> {
     /// The run's link model: `strong` (delivers even if the sender crashes), `reliable` or `lossy`.
     links: &'t str,
     is_fifo: bool,
+    has_duplicates: bool,
     has_restarts: bool,
+    has_lossy_disks: bool,
     outages: Vec<ProcessOutage>,
     /// The trace indices of the send events whose message has arrived, or was dropped by its
     /// receiver.
@@ -82,17 +84,43 @@ struct TraceModelValidator<'t> {
 
 impl<'t> TraceModelValidator<'t> {
     fn new(trace: &'t Trace) -> Self {
-        let time = trace.header.time.as_ref();
-        Self {
+        let in_rounds = Self {
             trace,
             faults: &trace.header.model.faults,
-            links: time.map_or("strong", |time| &time.links),
-            is_fifo: time.is_some_and(|time| time.fifo),
-            has_restarts: time.is_some_and(|time| time.restarts),
+            links: "strong",
+            is_fifo: false,
+            has_duplicates: false,
+            has_restarts: false,
+            has_lossy_disks: false,
             outages: Vec::new(),
             arrived: BTreeSet::new(),
             lost: BTreeSet::new(),
             latest: BTreeMap::new(),
+        };
+        let Some(time) = &trace.header.time else { return in_rounds };
+        let TimingAssumptions {
+            links,
+            fifo,
+            no_duplicates,
+            restarts,
+            lossy_disks,
+            // The times of a run that an untimed search has found only give the order of its steps.
+            ticks_per_ms: _,
+            delay_ticks: _,
+            gst: _,
+            round_ticks: _,
+            // These describe the run, and assume nothing.
+            end_time: _,
+            complete: _,
+            plan: _,
+        } = time;
+        Self {
+            links,
+            is_fifo: *fifo,
+            has_duplicates: links == "lossy" && !no_duplicates,
+            has_restarts: *restarts,
+            has_lossy_disks: *lossy_disks,
+            ..in_rounds
         }
     }
 
@@ -113,6 +141,8 @@ impl<'t> TraceModelValidator<'t> {
         let down = self.outage(me).map(|outage| outage.round);
         // In rounds a process still sends in the round of its crash.
         let is_crashing = event.round > 0 && down == Some(event.round);
+        require(me < self.trace.header.n, "it is not in the group")?;
+        require(event.round <= self.trace.header.rounds, "the last round is over")?;
         require(event.copy == 0 || lies, "only a traitor has twins")?;
         match &event.kind {
             EventKind::Send { honest, flipped, .. } => {
@@ -140,11 +170,7 @@ impl<'t> TraceModelValidator<'t> {
                 require(!is_damaged || flips, "a message is damaged, and no bit may flip")
             }
             EventKind::Crash { forgotten: lost_records, .. } => {
-                let time = self.trace.header.time.as_ref();
-                require(
-                    *lost_records == 0 || time.is_some_and(|t| t.lossy_disks),
-                    "its disk forgets",
-                )?;
+                require(*lost_records == 0 || self.has_lossy_disks, "its disk forgets")?;
                 require(down.is_none(), "it crashes while it is down")?;
                 let (crash, round) = (event.i, event.round);
                 self.outages.push(ProcessOutage { process: me, crash, restart: u32::MAX, round });
@@ -176,16 +202,18 @@ impl<'t> TraceModelValidator<'t> {
             is_to_me && send.process == from && send.i < event.i && send.round == event.round
         });
         let send = send.ok_or("it receives what was not sent to it")?;
-        let is_first = self.arrived.insert(sent);
-        require(is_first || self.links == "lossy", "a link that is not lossy repeats a message")?;
+        let is_first = self.arrived.insert(sent) && matches!(event.kind, EventKind::Receive { .. });
+        require(is_first || self.has_duplicates, "a link without duplicates repeats a message")?;
         let link = ((from, send.copy), (event.process, event.copy));
         let before = self.latest.insert(link, (sent, event.at.unwrap_or(0)));
         let is_in_order = before.is_none_or(|(before, _)| before <= sent);
         require(is_in_order || !self.is_fifo, "a FIFO link reorders messages")
     }
 
-    /// Checks that at most f processes are faulty.
+    /// Checks that at most f processes are faulty, and in a way that the model has.
     fn faulty(&self, kind: CounterexampleKind) -> Result<(), String> {
+        let has_traitor = self.trace.header.faulty.iter().any(|one| one.kind == "traitor");
+        require(!has_traitor || self.faults.starts_with("byzantine"), "the model has no traitors")?;
         // A process that is down may not be faulty: it can still restart, or it stopped on a
         // detected bit flip.
         let is_open =

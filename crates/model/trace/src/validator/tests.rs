@@ -32,7 +32,7 @@ fn event(i: usize, token: &str, before: &[Json]) -> Json {
 }
 
 /// Validates a two-process run, written as tokens such as `s01 r0`, with f = 1. `model` names the
-/// faults, the links, and perhaps `fifo`.
+/// faults, the links, and perhaps `fifo` and `no-duplicates`.
 fn validated(model: &str, run: &str, ending: CounterexampleKind) -> Result<(), String> {
     let parts: Vec<&str> = model.split(' ').collect();
     let mut events = Vec::new();
@@ -43,6 +43,7 @@ fn validated(model: &str, run: &str, ending: CounterexampleKind) -> Result<(), S
         "ticks_per_ms": 1, "delay_ticks": 1, "gst": 0, "end_time": 9, "links": parts[1],
         "fifo": parts.contains(&"fifo"), "restarts": parts[0] == "crash-recovery",
         "lossy_disks": false, "complete": false,
+        "no_duplicates": parts.contains(&"no-duplicates"),
     });
     let traitors = (parts[0] == "byzantine").then(|| json!({"process": 0, "kind": "traitor"}));
     let header = json!({
@@ -68,6 +69,8 @@ fn a_run_is_valid_only_where_its_faults_are_allowed() {
         ("s01 l0", "crash lossy", "crash reliable", "lost on a reliable link"),
         ("s01 l0 c0", "crash reliable", "crash strong", "lost on a reliable link"),
         ("s01 r0 r0", "none lossy", "none reliable", "repeats"),
+        ("s01 r0 r0", "none lossy fifo", "none lossy fifo no-duplicates", "repeats"),
+        ("s01 s01 l0 r1", "none lossy fifo no-duplicates", "none reliable fifo", "skips"),
         ("s01 s01 r1 r0", "none reliable", "none reliable fifo", "reorders"),
         ("s01 s01 c0 r1", "crash reliable", "crash reliable fifo", "skips"),
         ("c0", "crash reliable", "none reliable", "it crashes"),
@@ -97,4 +100,10 @@ fn a_violation_of_liveness_needs_a_fair_run() {
     assert!(validated("crash reliable", "s01", complete).is_err());
     assert_eq!(validated("crash reliable", "s01 c1", complete), Ok(()));
     assert!(validated("crash-recovery reliable", "c0 c1", complete).is_err());
+}
+
+#[test]
+fn a_run_of_a_larger_group_is_refused() {
+    let refusal = validated("none reliable", "t2", CounterexampleKind::Prefix);
+    assert_eq!(refusal, Err("event 0 at p2: it is not in the group".into()));
 }

@@ -1,0 +1,176 @@
+//! Notices a call of a protocol's own code that does not return.
+//!
+//! Each thread of the watched work publishes the call that it is in, and the thread that asked for
+//! the work polls them. It counts polls instead of reading a clock, so the time in which the program
+//! is suspended or starved does not count against a call.
+
+use std::cell::OnceCell;
+use std::fmt::{self, Display};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU32};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use quorate_kernel::any::{AnyData, Call};
+use quorate_kernel::{Message, simplify_debug};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// How long one call may take.
+const CALL_MAX: Duration = Duration::from_secs(10);
+
+/// How long one call may take once the budget is spent.
+const OVERDUE_CALL_MAX: Duration = Duration::from_millis(1500);
+
+/// The stack of the watched work, which is no smaller than that of a main thread.
+const STACK_BYTES: usize = 64 << 20;
+
+thread_local! {
+    static WORKER: OnceCell<Arc<Worker>> = const { OnceCell::new() };
+}
+
+/// A call that has not returned in time.
+#[derive(Clone, Debug)]
+pub struct Stuck(pub Call);
+
+impl Display for Stuck {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let show = |data: &AnyData| simplify_debug(&format!("{data:?}"));
+        let (code, event) = match &self.0 {
+            Call::Function(name) => ((*name).into(), String::new()),
+            Call::Start(who) => (format!("start of {who}"), String::new()),
+            Call::Input(who, input) => {
+                (format!("on_input of {who}"), format!(" when it gets the input {}", show(input)))
+            }
+            Call::Message { from, to, message } => {
+                let message = Message::label(message, &|value| value.0.to_string());
+                (format!("on_message of {to}"), format!(" when it gets {message} from {from}"))
+            }
+            Call::Timer(who, timer) => {
+                (format!("on_timer of {who}"), format!(" when its timer {} fires", show(timer)))
+            }
+            Call::Send(who, round) => (format!("send of {who}"), format!(" in round {round}")),
+            Call::Receive(who, round) => {
+                (format!("receive of {who}"), format!(" in round {round}"))
+            }
+            Call::Lies { from, to } => {
+                (format!("lies of {from}"), format!(" for a message to {to}"))
+            }
+            Call::Observe(who) => ("the observer".into(), format!(" on an event of {who}")),
+            Call::Property(name) => (format!("the predicate of {name}"), String::new()),
+            Call::Monitor(name) => (format!("the monitor of {name}"), String::new()),
+        };
+        write!(out, "{code} does not return{event}")
+    }
+}
+
+impl std::error::Error for Stuck {}
+
+/// The threads of one piece of watched work.
+#[derive(Default)]
+pub(crate) struct Watchdog {
+    workers: Mutex<Vec<Weak<Worker>>>,
+    has_given_up: AtomicBool,
+}
+
+/// What one thread publishes. It has its cache lines to itself.
+#[repr(align(128))]
+struct Worker {
+    watchdog: Arc<Watchdog>,
+    /// The number of calls that the thread is in. Only that thread writes it.
+    depth: AtomicU32,
+    /// The latest call, and the time for which polls have seen it run.
+    latest: Mutex<Option<(Call, Duration)>>,
+}
+
+/// Locks a mutex. A panic leaves nothing here half changed.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Watchdog {
+    /// Returns the watchdog of the current thread, if it has one.
+    pub(crate) fn current() -> Option<Arc<Self>> {
+        WORKER.with(|worker| Some(Arc::clone(&worker.get()?.watchdog)))
+    }
+
+    /// Watches the current thread, which is new, until it ends.
+    pub(crate) fn adopt_thread(self: &Arc<Self>) {
+        let new = || {
+            Arc::new(Worker { watchdog: Arc::clone(self), depth: 0.into(), latest: None.into() })
+        };
+        lock(&self.workers).push(WORKER.with(|worker| Arc::downgrade(worker.get_or_init(new))));
+    }
+
+    /// Charges one interval to every running call, and returns one that has reached `limit`.
+    fn poll(&self, limit: Duration) -> Option<Stuck> {
+        let mut workers = lock(&self.workers);
+        workers.retain(|worker| worker.strong_count() > 0);
+        workers.iter().filter_map(Weak::upgrade).find_map(|worker| {
+            let mut latest = lock(&worker.latest);
+            let (call, age) = latest.as_mut().filter(|_| worker.depth.load(Relaxed) > 0)?;
+            *age += POLL_INTERVAL;
+            (*age >= limit).then(|| Stuck(call.clone()))
+        })
+    }
+}
+
+/// Marks the end of a call when it is dropped, also by a panic.
+struct Running<'w>(&'w Worker);
+
+impl Drop for Running<'_> {
+    fn drop(&mut self) {
+        self.0.depth.store(self.0.depth.load(Relaxed) - 1, Relaxed);
+    }
+}
+
+/// Runs `work`, which makes `call`, in sight of the [`watch`] around it, if there is one.
+pub fn announce(call: Call, work: &mut dyn FnMut()) {
+    WORKER.with(|worker| {
+        let Some(worker) = worker.get() else { return work() };
+        while worker.watchdog.has_given_up.load(Relaxed) {
+            thread::park();
+        }
+        *lock(&worker.latest) = Some((call, Duration::ZERO));
+        worker.depth.store(worker.depth.load(Relaxed) + 1, Relaxed);
+        let _running = Running(worker);
+        work();
+    });
+}
+
+/// Does `work` on a new thread, and watches the calls that it [announces](announce) there and in
+/// [`run_in_parallel`](crate::run_in_parallel). On WebAssembly it only does the work.
+///
+/// # Errors
+/// A call that has taken 10 s, or 1.5 s if `budget` is spent. A thread cannot be killed, so that
+/// one runs until the program ends. The other threads of the work sleep from their next call on.
+///
+/// # Panics
+/// If `work` panics, or no thread can be started.
+pub fn watch<T: Send + 'static>(
+    budget: Option<Duration>,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Stuck> {
+    if cfg!(target_family = "wasm") {
+        return Ok(work());
+    }
+    let (watchdog, start) = (Arc::<Watchdog>::default(), Instant::now());
+    let (shared, (alive, ended)) = (Arc::clone(&watchdog), mpsc::channel::<()>());
+    let watched = move || {
+        let _alive = alive;
+        shared.adopt_thread();
+        work()
+    };
+    let thread = thread::Builder::new().stack_size(STACK_BYTES).spawn(watched);
+    let thread = thread.expect("a thread can be started");
+    while ended.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+        let is_overdue = budget.is_some_and(|budget| start.elapsed() >= budget);
+        if let Some(stuck) = watchdog.poll(if is_overdue { OVERDUE_CALL_MAX } else { CALL_MAX }) {
+            watchdog.has_given_up.store(true, Relaxed);
+            return Err(stuck);
+        }
+    }
+    Ok(thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+}
