@@ -127,7 +127,8 @@ impl DistributedSearchEndpoint {
     fn sequence(&self, from: usize, bytes: &[u8], to_all: bool) -> Option<()> {
         let head = [from as u64, bytes.len() as u64].map(u64::to_le_bytes);
         let mut backlogs = self.backlogs.lock().unwrap_or_else(PoisonError::into_inner);
-        for (to, backlog) in backlogs.iter_mut().enumerate() {
+        // The sequencer comes last. With the final broadcast its search ends and closes the links.
+        for (to, backlog) in backlogs.iter_mut().enumerate().rev() {
             backlog.extend(head.as_flattened());
             backlog.extend(bytes);
             match to {
@@ -261,4 +262,27 @@ fn answer_query(visited: &VisitedSet, bytes: &[u8]) -> Vec<u8> {
     let mut is_new = Vec::new();
     visited.insert_all(&fingerprints, &mut is_new);
     is_new.into_iter().map(u8::from).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Weak, mpsc};
+
+    use super::*;
+
+    #[test]
+    fn the_sequencer_forwards_a_broadcast_before_its_own_search_can_end() {
+        let (link, sent) = mpsc::channel();
+        let sequencer = Arc::new_cyclic(|own: &Weak<DistributedSearchEndpoint>| {
+            let own = own.clone();
+            DistributedSearchEndpoint::new(0, 3, move |_, _| {
+                let may_have_ended = !own.upgrade().expect("it sends").inbox().ordered.is_empty();
+                link.send(may_have_ended).expect("the test listens");
+            })
+        });
+        let last =
+            DistributedSearchEndpoint::new(2, 3, move |_, bytes| sequencer.receive(2, bytes));
+        last.broadcast(vec![7], true);
+        assert_eq!(Vec::from_iter(sent.try_iter()), [false, false]);
+    }
 }
