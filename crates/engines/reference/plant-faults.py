@@ -8,7 +8,7 @@ number. With `histories` as the first argument, the faults go into the history c
 """
 
 import collections
-import os
+import json
 import re
 import shutil
 import subprocess
@@ -100,10 +100,6 @@ ENGINE_FAULTS = [
 
 HISTORY = "crates/judge/history/src/"
 
-# The number of histories that `cargo test` compares.
-HISTORY_CASES = int(re.search(r"let cases = size\(([\d_]+),",
-                              Path("crates/judge/history-reference/src/lib.rs").read_text())[1])
-
 HISTORY_FAULTS = [
     ("the appends of one transaction may be in any order", HISTORY + "transactions/versions.rs",
      "_ if write.rank != unfinished",
@@ -140,12 +136,12 @@ HISTORY_FAULTS = [
      "let count = if ON { 1 } else { permits(&operation.call.input) };"),
 ]
 
-# The faults, the crates that get them, the program that compares, and the arguments of its runs.
-Suite = collections.namedtuple("Suite", "faults crates program runs")
-ENGINES = Suite(ENGINE_FAULTS, ["engines/checker", "engines/simulator"], "quorate-reference",
+# The faults, the crates that get them, cargo's target that compares, and the arguments of its runs.
+Suite = collections.namedtuple("Suite", "faults crates target runs")
+ENGINES = Suite(ENGINE_FAULTS, ["engines/checker", "engines/simulator"], "-p quorate-reference",
                 [[str(cases), "--first", str(first)] for first, cases in SEEDS])
-HISTORIES = Suite(HISTORY_FAULTS, ["judge/history"], "quorate-history-reference",
-                  [[str(HISTORY_CASES)]])
+HISTORIES = Suite(HISTORY_FAULTS, ["judge/history"], "-p quorate-history --test reference",
+                  [["--exact", "the_checker_agrees_with_the_reference"]])
 
 SWITCH = """
 fn is_planted(number: usize) -> bool {
@@ -169,9 +165,10 @@ def build(suite, copy):
     for crate in suite.crates:
         with open(copy / f"crates/{crate}/src/lib.rs", "a") as lib:
             lib.write(SWITCH)
-    command = ["cargo", "build", "--quiet", "--profile", "test", "--package", suite.program]
-    subprocess.run(command, cwd=copy, check=True)
-    return copy / os.environ.get("CARGO_TARGET_DIR", "target") / "debug" / suite.program
+    command = ["cargo", "build", "--quiet", "--profile", "test", *suite.target.split(),
+               "--message-format", "json-render-diagnostics"]
+    built = map(json.loads, subprocess.check_output(command, cwd=copy, text=True).splitlines())
+    return [one["executable"] for one in built if one.get("executable")][-1]
 
 
 def first_disagreement(suite, program, number):

@@ -12,7 +12,7 @@ use crate::client_interleaving::{
 
 /// The concurrency control of a simulated store.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum StoreConcurrencyControl {
+pub(crate) enum StoreConcurrencyControl {
     /// Transactions execute one at a time: strict serializability.
     Serial,
     /// Writers execute one at a time, but read-only transactions may see an older snapshot:
@@ -31,7 +31,7 @@ pub enum StoreConcurrencyControl {
 
 impl StoreConcurrencyControl {
     /// All kinds of simulated transactional store, from strict serializability to read committed.
-    pub const ALL: [Self; 5] =
+    pub(crate) const ALL: [Self; 5] =
         [Self::Serial, Self::StaleReads, Self::Snapshots, Self::LostUpdates, Self::CommittedReads];
 }
 
@@ -81,21 +81,21 @@ impl Transaction {
 /// The parameters of Jepsen's `list-append` or `rw-register` workload, with transactions of one to
 /// four steps.
 #[derive(Clone, Copy, Debug)]
-pub struct TransactionWorkload {
+pub(crate) struct TransactionWorkload {
     /// The kind of simulated store that executes the workload's transactions, which determines
     /// their isolation level.
-    pub store: StoreConcurrencyControl,
+    pub(crate) store: StoreConcurrencyControl,
     /// True if the workload appends to lists (Jepsen's `list-append`), and false if it writes
     /// registers (`rw-register`).
-    pub has_lists: bool,
+    pub(crate) has_lists: bool,
     /// The number of transactions that the workload generates.
-    pub count: usize,
+    pub(crate) count: usize,
     /// The number of concurrent clients that issue the transactions, at least 1.
-    pub clients: usize,
+    pub(crate) clients: usize,
     /// The number of keys that the workload's transactions use at any one time, at least 1.
-    pub keys: usize,
+    pub(crate) keys: usize,
     /// The number of writes to a key after which the workload retires it and uses a new key.
-    pub writes_per_key: usize,
+    pub(crate) writes_per_key: usize,
 }
 
 /// The committed writes to each key, each with the sequence number of its commit.
@@ -107,7 +107,7 @@ impl TransactionWorkload {
     ///
     /// # Errors
     /// Fails if writing to `out` fails.
-    pub fn write(self, seed: u64, out: &mut impl Write) -> io::Result<()> {
+    pub(crate) fn write(self, seed: u64, out: &mut impl Write) -> io::Result<()> {
         let mut result = Ok(());
         self.run(&mut Rng::with_seed(seed), (1, u32::MAX), |one, is_last| {
             let OperationTiming { process, outcome, .. } = one.timing;

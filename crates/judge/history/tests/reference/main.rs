@@ -5,15 +5,10 @@
 //! corrupted. A reference checker tries every order, directly from the definitions in
 //! docs/histories.md. It shares no logic with the checker or its verifiers, which receive only the
 //! text of the history.
-//!
-//! ```
-//! let report = quorate_history_reference::compare(0..100);
-//! assert!(report.disagreements.is_empty());
-//! ```
 
 mod client_interleaving;
 mod objects;
-pub mod stores;
+mod stores;
 mod transactions;
 
 use std::collections::BTreeMap;
@@ -21,11 +16,15 @@ use std::fmt::{self, Display};
 use std::ops::Range;
 
 use fastrand::Rng;
-use quorate_history::transactions::Transactions;
+use quorate_history::transactions::{
+    IsolationLevel, Transactions, Verdict as IsolationVerdict, check,
+};
 use quorate_history::{
     ConsistencyModel, History, HistoryQuery, HistoryQueryResult, InitialValue, Limits, ObjectType,
     Verdict, parse_events,
 };
+
+use stores::{StoreConcurrencyControl, TransactionWorkload};
 
 /// A generated history, the consistency model to check, and the reference verdict.
 struct GeneratedHistoryCase {
@@ -39,35 +38,35 @@ struct GeneratedHistoryCase {
 
 /// The numbers of the checker's verdicts on the histories of one object type.
 #[derive(Clone, Copy, Default, Debug)]
-pub struct VerdictCounts {
+struct VerdictCounts {
     /// The number of histories that the checker found to satisfy their consistency model.
-    pub holds: u64,
+    holds: u64,
     /// The number of histories that the checker found to violate their consistency model.
-    pub violated: u64,
+    violated: u64,
     /// The number of violations that the history checker reported but its independent verifier
     /// could not confirm.
-    pub unverified: u64,
+    unverified: u64,
     /// The number of histories on which the checker was inconclusive.
-    pub inconclusive: u64,
+    inconclusive: u64,
 }
 
 /// The result of comparing the history checker with the brute-force reference checker on the
 /// histories generated from a range of seeds.
 #[derive(Default, Debug)]
-pub struct DifferentialTestReport {
+struct DifferentialTestReport {
     /// The history checker's verdict counts, by the name of the object type under test.
-    pub rows: BTreeMap<&'static str, VerdictCounts>,
+    rows: BTreeMap<&'static str, VerdictCounts>,
     /// The seeds of the generated histories on which the checker failed or disagreed with the
     /// brute-force reference, each with a description.
-    pub disagreements: Vec<(u64, String)>,
+    disagreements: Vec<(u64, String)>,
     /// The seeds of the generated histories on which the checker was inconclusive.
-    pub inconclusive_seeds: Vec<u64>,
+    inconclusive_seeds: Vec<u64>,
 }
 
 impl DifferentialTestReport {
     /// Adds to this report the verdict counts, disagreements and inconclusive seeds from another
     /// range of seeds.
-    pub fn merge(&mut self, other: Self) {
+    fn merge(&mut self, other: Self) {
         for (model, more) in other.rows {
             self.rows.entry(model).or_default().add(more);
         }
@@ -76,7 +75,7 @@ impl DifferentialTestReport {
     }
 
     /// Returns the verdict counts summed over all object types.
-    pub fn total(&self) -> VerdictCounts {
+    fn total(&self) -> VerdictCounts {
         let mut total = VerdictCounts::default();
         self.rows.values().for_each(|row| total.add(*row));
         total
@@ -139,7 +138,7 @@ impl GeneratedHistoryCase {
 
 /// Generates one history per seed and compares the history checker's verdict with that of the
 /// brute-force reference checker.
-pub fn compare(seeds: Range<u64>) -> DifferentialTestReport {
+fn compare(seeds: Range<u64>) -> DifferentialTestReport {
     let mut report = DifferentialTestReport::default();
     for seed in seeds {
         let case = GeneratedHistoryCase::generate(seed);
@@ -179,95 +178,104 @@ pub fn compare(seeds: Range<u64>) -> DifferentialTestReport {
 
 /// Returns a text with the history generated from `seed`, its consistency model, and the verdicts
 /// of the history checker and the brute-force reference.
-pub fn describe_case(seed: u64) -> String {
+fn describe_case(seed: u64) -> String {
     let case = GeneratedHistoryCase::generate(seed);
     let GeneratedHistoryCase { text, object, initial, consistency, holds } = &case;
     let (model, level, result) = (object.name(), consistency.as_str(), case.run_checker());
     format!("{text}{model}, {level}, initial {initial:?}\nreference: holds = {holds}\n{result:?}")
 }
 
-#[cfg(test)]
-mod tests {
-    use quorate_history::transactions::{IsolationLevel, Verdict, check};
+fn compare_on_all_cores(cases: u64) -> DifferentialTestReport {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from) as u64;
+    let bound = |part: u64| cases * part / cores;
+    let mut report = DifferentialTestReport::default();
+    std::thread::scope(|scope| {
+        let start = |part| scope.spawn(move || compare(bound(part)..bound(part + 1)));
+        for worker in (0..cores).map(start).collect::<Vec<_>>() {
+            report.merge(worker.join().expect("panics are caught case by case"));
+        }
+    });
+    report
+}
 
-    use super::stores::{StoreConcurrencyControl, TransactionWorkload};
-    use super::*;
+/// Returns the size of a test in the fast tier, or the full one if `QUORATE_LONG` is set.
+fn size<T>(short: T, full: T) -> T {
+    if std::env::var_os("QUORATE_LONG").is_some() { full } else { short }
+}
 
-    /// Returns the size of a test in the fast tier, or the full one if `QUORATE_LONG` is set.
-    pub(crate) fn size<T>(short: T, full: T) -> T {
-        if std::env::var_os("QUORATE_LONG").is_some() { full } else { short }
+#[test]
+fn the_checker_agrees_with_the_reference() {
+    let cases = size(3_000, 1_000_000);
+    let report = compare_on_all_cores(cases);
+    if let Some((seed, why)) = report.disagreements.first() {
+        // `plant-faults.py` looks for a line that begins with "seed".
+        panic!("{report}\nseed {seed}: {why}\n{}", describe_case(*seed));
     }
+    assert!(
+        report.total().inconclusive < cases / 1_000,
+        "{report}\nwithout a verdict: seeds {:?}",
+        report.inconclusive_seeds
+    );
+    assert!(
+        report.rows.values().all(|row| row.holds > cases / 400 && row.violated > cases / 400),
+        "{report}"
+    );
+}
 
-    #[test]
-    fn the_checker_agrees_with_the_reference() {
-        // `plant-faults.py` reads the short size from this line.
-        let cases = size(3_000, 40_000);
-        let report = compare(0..cases);
-        assert_eq!(report.disagreements, []);
-        assert!(report.total().inconclusive < cases / 1_000, "{report}");
-        assert!(
-            report.rows.values().all(|row| row.holds > cases / 400 && row.violated > cases / 400),
-            "{report}"
-        );
-    }
-
-    /// Checks that long histories from each simulated store satisfy its isolation level but not a
-    /// stronger one. They are too long for the reference checker, and make the solver learn clauses
-    /// and backjump.
-    #[test]
-    fn long_histories_satisfy_their_stores_level_but_no_stronger_one() {
-        let stores = [
-            (StoreConcurrencyControl::Serial, IsolationLevel::STRICT_SERIALIZABLE, None),
-            (
-                StoreConcurrencyControl::StaleReads,
-                IsolationLevel::SERIALIZABLE,
-                Some(IsolationLevel::STRICT_SERIALIZABLE),
-            ),
-            (
-                StoreConcurrencyControl::Snapshots,
-                IsolationLevel::STRONG_SNAPSHOT_ISOLATION,
-                Some(IsolationLevel::SERIALIZABLE),
-            ),
-            (
-                StoreConcurrencyControl::LostUpdates,
-                IsolationLevel::PREFIX,
-                Some(IsolationLevel::SNAPSHOT_ISOLATION),
-            ),
-            (
-                StoreConcurrencyControl::CommittedReads,
-                IsolationLevel::SESSION_READ_COMMITTED,
-                Some(IsolationLevel::READ_ATOMIC),
-            ),
-        ];
-        for (seed, (store, satisfied, violated)) in
-            (0..size(10, 20)).zip(stores.into_iter().cycle())
-        {
-            let has_lists = seed % 2 == 0;
-            let mut text = Vec::new();
-            let workload = TransactionWorkload {
-                store,
-                has_lists,
-                count: size(200, 1_500),
-                clients: 8,
-                keys: 5,
-                writes_per_key: 40,
-            };
-            workload.write(seed, &mut text).expect("memory takes it");
-            let (all, _) = Transactions::stream(&text[..], None, has_lists, usize::MAX)
-                .expect("it is in order");
-            let verdict = |level| check(&all, level, &InitialValue::Default, Limits::NONE);
-            for level in IsolationLevel::ALL.into_iter().filter(|level| satisfied.implies(*level)) {
-                let found = verdict(level);
-                assert!(
-                    matches!(found, Verdict::Holds(_)),
-                    "seed {seed}, {}: {found:?}",
-                    level.as_str()
-                );
-            }
+/// Checks that long histories from each simulated store satisfy its isolation level but not a
+/// stronger one. They are too long for the reference checker, and make the solver learn clauses
+/// and backjump.
+#[test]
+fn long_histories_satisfy_their_stores_level_but_no_stronger_one() {
+    let stores = [
+        (StoreConcurrencyControl::Serial, IsolationLevel::STRICT_SERIALIZABLE, None),
+        (
+            StoreConcurrencyControl::StaleReads,
+            IsolationLevel::SERIALIZABLE,
+            Some(IsolationLevel::STRICT_SERIALIZABLE),
+        ),
+        (
+            StoreConcurrencyControl::Snapshots,
+            IsolationLevel::STRONG_SNAPSHOT_ISOLATION,
+            Some(IsolationLevel::SERIALIZABLE),
+        ),
+        (
+            StoreConcurrencyControl::LostUpdates,
+            IsolationLevel::PREFIX,
+            Some(IsolationLevel::SNAPSHOT_ISOLATION),
+        ),
+        (
+            StoreConcurrencyControl::CommittedReads,
+            IsolationLevel::SESSION_READ_COMMITTED,
+            Some(IsolationLevel::READ_ATOMIC),
+        ),
+    ];
+    for (seed, (store, satisfied, violated)) in (0..size(10, 20)).zip(stores.into_iter().cycle()) {
+        let has_lists = seed % 2 == 0;
+        let mut text = Vec::new();
+        let workload = TransactionWorkload {
+            store,
+            has_lists,
+            count: size(200, 1_500),
+            clients: 8,
+            keys: 5,
+            writes_per_key: 40,
+        };
+        workload.write(seed, &mut text).expect("memory takes it");
+        let (all, _) =
+            Transactions::stream(&text[..], None, has_lists, usize::MAX).expect("it is in order");
+        let verdict = |level| check(&all, level, &InitialValue::Default, Limits::NONE);
+        for level in IsolationLevel::ALL.into_iter().filter(|level| satisfied.implies(*level)) {
+            let found = verdict(level);
             assert!(
-                violated.is_none_or(|level| matches!(verdict(level), Verdict::Violated(_))),
-                "seed {seed}"
+                matches!(found, IsolationVerdict::Holds(_)),
+                "seed {seed}, {}: {found:?}",
+                level.as_str()
             );
         }
+        assert!(
+            violated.is_none_or(|level| matches!(verdict(level), IsolationVerdict::Violated(_))),
+            "seed {seed}"
+        );
     }
 }
