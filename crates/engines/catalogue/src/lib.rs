@@ -16,6 +16,7 @@ mod proposal_workload;
 mod registry;
 mod rounds;
 mod timed_rounds;
+mod validation;
 
 pub use configured_protocol::ConfiguredProtocol;
 pub use proposal_workload::{ProposalSource, ProposalWorkload, requests};

@@ -40,7 +40,7 @@ pub(crate) fn all_mutants(description: &Description) -> Vec<MutantInfo> {
         let (breaks, text) = (breaks.to_vec(), text.to_string());
         add(id.to_string(), MutantInfo { id: String::new(), breaks, text, source, mutation });
     }
-    for (rule, index) in rules.iter().zip(0..) {
+    for (rule, index) in rules.iter().zip(0..=u8::MAX) {
         let text = format!("leaves rule {} out: {}", rule.id, rule.text);
         let (breaks, mutation) = (vec![rule.id], Mutation::OmitRule(index));
         let mutant = MutantInfo { id: String::new(), breaks, text, source: "", mutation };
