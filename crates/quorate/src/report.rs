@@ -416,10 +416,6 @@ impl VerificationReport {
             if let Some(what) = &self.caption {
                 let _ = writeln!(out, "\n{what}");
             }
-            let why = quorate_diagram::causal_summary(trace);
-            if !why.is_empty() {
-                let _ = writeln!(out, "\n  {}", why.join("\n  "));
-            }
             let picture = quorate_diagram::text(trace, &diagram_options(colour));
             let _ = writeln!(out, "\n{}", picture.trim_end());
         }

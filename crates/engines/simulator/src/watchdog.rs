@@ -1,7 +1,7 @@
 //! Notices a call of a protocol's own code that does not return.
 //!
 //! Each thread of the watched work publishes the call that it is in, and the thread that asked for
-//! the work polls them. It counts polls instead of reading a clock, so the time in which the program
+//! the work polls them. It counts polls instead of reading a clock, so time in which the program
 //! is suspended or starved does not count against a call.
 
 use std::cell::OnceCell;

@@ -5,7 +5,7 @@
 //! - [`text`]: the space-time diagram for a terminal, with one row per message;
 //! - [`table`]: the messages received and the state of every process, round by round;
 //! - [`svg`]: the space-time diagram as a standalone SVG image;
-//! - [`causal_summary`]: a summary of the causal past of a violation;
+//! - [`counterexample`] and [`overview`]: the terminal diagram, abridged to about a screen;
 //! - [`html`]: a self-contained page that steps through the run.
 //!
 //! A trace can also be exported as:
@@ -39,13 +39,13 @@ extern crate alloc;
 
 mod atomic_steps;
 mod canvas;
-mod causal_summary;
 mod dependency_cycle;
 mod describe;
 mod formats;
 mod html;
 mod intervals;
 pub mod plot;
+mod relevance;
 mod svg;
 pub mod svg_writer;
 mod table;
@@ -57,12 +57,11 @@ mod trace_index;
 pub use crate::formats::itf::itf;
 pub use crate::formats::mermaid::mermaid;
 pub use crate::formats::shiviz::shiviz;
-pub use causal_summary::causal_summary;
 pub use dependency_cycle::{CycleTransaction, DependencyArrow, cycle_svg};
 pub use html::{CAUSES_JS, COLOURS_CSS, MARKS_JS, fill_template, html};
 pub use intervals::{OperationInterval, intervals_svg};
 pub use svg::svg;
-pub use text::{table, text};
+pub use text::{counterexample, overview, table, text};
 
 /// Options for drawing diagrams and histograms in a terminal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -17,10 +17,15 @@ use crate::table::{self};
 use crate::text_fit;
 use crate::trace_index::{Multicast, TraceIndex, is_violated, multicasts};
 
+mod abridged;
 mod arrows;
+mod excerpt;
+mod snapshots;
 mod symbols;
 mod timed;
 mod verdict;
+
+pub use abridged::{counterexample, overview};
 
 /// The number of terminal columns reserved for annotations to the right of the diagram.
 const NOTE_COLUMNS: usize = 34;
@@ -49,7 +54,7 @@ pub fn text(trace: &Trace, options: &TextOptions) -> String {
 fn framed(
     trace: &Trace,
     options: &TextOptions,
-    draw: fn(&TraceIndex<'_>, usize) -> Vec<StyledLine>,
+    draw: impl FnOnce(&TraceIndex<'_>, usize) -> Vec<StyledLine>,
 ) -> String {
     let scene = TraceIndex::new(trace);
     render(options, |width| {
@@ -69,6 +74,8 @@ fn framed(
 struct LifelineColumns {
     n: u16,
     gap: usize,
+    /// The width outside the first and the last lifeline together.
+    margins: usize,
     /// The width in characters of the column of times to the left of the lifelines.
     left: usize,
 }
@@ -93,15 +100,16 @@ impl LifelineColumns {
         });
         let parts = (0..n).map(|process| scene.role(process).chars().count() + 2);
         let wanted = labels.chain(parts).max().unwrap_or(0).max(10);
-        Some(Self { n, gap: wanted.min(room).clamp(LANE_COLUMNS.0, LANE_COLUMNS.1), left })
+        let gap = wanted.min(room).clamp(LANE_COLUMNS.0, LANE_COLUMNS.1);
+        Some(Self { n, gap, margins: gap, left })
     }
 
     fn column(self, process: u16) -> usize {
-        self.left + usize::from(process) * self.gap + self.gap / 2
+        self.left + usize::from(process) * self.gap + self.margins / 2
     }
 
     fn end(self) -> usize {
-        self.left + usize::from(self.n) * self.gap
+        self.left + usize::from(self.n - 1) * self.gap + self.margins
     }
 }
 
@@ -118,6 +126,8 @@ struct TextDiagram<'a, 'b> {
     time_label: String,
     /// The legend entries as (symbol, meaning), keyed by display order.
     legend_entries: BTreeMap<usize, (String, &'static str)>,
+    /// Whether a violation is named beside the outputs that show it.
+    marks_outputs: bool,
     lines: Vec<StyledLine>,
 }
 
@@ -131,12 +141,14 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
             paused: BTreeMap::new(),
             time_label: String::new(),
             legend_entries: BTreeMap::new(),
+            marks_outputs: true,
             lines: Vec::new(),
         }
     }
 
     fn draw(mut self) -> Vec<StyledLine> {
         self.header_rows();
+        self.lines.push(self.lifelines());
         let mut rows = 0;
         for (at, &round) in self.scene.rounds.iter().enumerate() {
             let multicasts = multicasts(self.scene.messages(round));
@@ -147,6 +159,7 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
             }
             self.lines.push(self.rule(&format!("round {round}")));
             self.round(round, multicasts);
+            self.decision_rows(round);
         }
         self.lines.push(self.lifelines());
         self.lines.push(StyledLine::default());
@@ -168,7 +181,6 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
         self.name_row("", TextStyle::Plain, |process| scene.role(process).to_string());
         self.name_row("", TextStyle::Fault, |process| scene.fault(process).to_string());
         self.name_row("input", TextStyle::Decision, |process| input(process).to_string());
-        self.lines.push(self.lifelines());
     }
 
     fn name_row(&mut self, note: &str, ink: TextStyle, name: impl Fn(u16) -> String) {
@@ -256,7 +268,6 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
                 self.crashed.insert(process);
             }
         }
-        self.decision_rows(round);
     }
 
     fn crash(&mut self, process: u16) {
@@ -329,7 +340,7 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
                 .then(|| format!("{} violated at {}", result.name, describe::names(who)))
         };
         let violated = self.scene.trace.footer.requirements.iter().filter(|one| is_violated(one));
-        violated.filter_map(|result| deciding(&result)).collect()
+        violated.filter(|_| self.marks_outputs).filter_map(|result| deciding(&result)).collect()
     }
 
     fn decision(&mut self, value: &str) -> String {

@@ -67,6 +67,14 @@ impl TracedMessage<'_> {
         self.honest_label.is_some() || self.unsolicited || self.cause == Some("silence")
     }
 
+    /// Returns whether the message is a lie, is damaged, or is omitted at either end.
+    pub(crate) fn is_faulty(&self) -> bool {
+        use DeliveryOutcome::{Lost, Missed, Unsent};
+        self.is_lie()
+            || self.flipped.is_some()
+            || matches!(self.delivery, Lost | Missed(_) | Unsent)
+    }
+
     pub(crate) fn same_but_receiver(&self, other: &Self) -> bool {
         self.from == other.from
             && self.label == other.label

@@ -6,7 +6,7 @@ use crate::semantics::{BitFlipProtection, MidStepCrash};
 
 /// The assumptions of a message-passing run: timing, links, process faults, disks and bit flips.
 ///
-/// Each engine takes it apart once without `..`, so a new field does not compile until all handle it.
+/// Each engine takes it apart once without `..`, so each must handle a new field.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SystemModel {
     /// The timing assumption: synchronous, partially synchronous or asynchronous.

@@ -33,6 +33,7 @@ pub(super) const RESTART: char = '▲';
 pub(super) const PAUSE: char = '■';
 pub(super) const CLOCK: char = '±';
 pub(super) const TIMER: char = '◆';
+pub(super) const GAP: char = '…';
 pub(super) const CUT: char = '━';
 
 pub(super) const DUPLICATE: ArrowStyle = arrow_style('╌', ['┼', '├', '┤'], TextStyle::Faint);

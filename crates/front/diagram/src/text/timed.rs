@@ -27,9 +27,11 @@ const ROWS_AFTER: usize = 18;
 const PARTITION_CAPTION_MAX: usize = 240;
 
 /// One row of the diagram: simultaneous steps that have the same description.
-struct DiagramRow<'a> {
-    steps: Vec<AtomicStep<'a>>,
-    actions: Vec<(TextStyle, String)>,
+pub(super) struct DiagramRow<'a> {
+    pub(super) steps: Vec<AtomicStep<'a>>,
+    pub(super) actions: Vec<(TextStyle, String)>,
+    /// Whether to say when the arriving message was sent, since its sender has moved on.
+    pub(super) is_overtaken: bool,
 }
 
 pub(super) fn time_column_width(scene: &TraceIndex<'_>) -> usize {
@@ -39,9 +41,9 @@ pub(super) fn time_column_width(scene: &TraceIndex<'_>) -> usize {
 }
 
 /// Groups the steps into rows, merging simultaneous arrivals of one multicast.
-fn rows<'a>(scene: &TraceIndex<'a>) -> Vec<DiagramRow<'a>> {
+pub(super) fn rows<'a>(scene: &TraceIndex<'a>, steps: Vec<AtomicStep<'a>>) -> Vec<DiagramRow<'a>> {
     let mut rows: Vec<DiagramRow<'a>> = Vec::new();
-    for step in steps(scene) {
+    for step in steps {
         if step.is_silent(scene) {
             continue;
         }
@@ -51,7 +53,7 @@ fn rows<'a>(scene: &TraceIndex<'a>) -> Vec<DiagramRow<'a>> {
             Some(row) if row.actions == actions && can_share_row(scene, &row.steps, &step) => {
                 row.steps.push(step);
             }
-            _ => rows.push(DiagramRow { steps: alloc::vec![step], actions }),
+            _ => rows.push(DiagramRow { steps: alloc::vec![step], actions, is_overtaken: false }),
         }
     }
     rows
@@ -87,7 +89,8 @@ impl<'a> TextDiagram<'a, '_> {
     pub(super) fn draw_timed(mut self) -> Vec<StyledLine> {
         self.time_label = "ms".to_string();
         self.header_rows();
-        let mut rows = rows(self.scene);
+        self.lines.push(self.lifelines());
+        let mut rows = rows(self.scene, steps(self.scene));
         let rest = rows.split_off(self.rows_that_matter(&rows));
         let clock = TimeFormat::from_header(&self.scene.trace.header)
             .for_run_length(self.scene.last_event_time());
@@ -151,13 +154,13 @@ impl<'a> TextDiagram<'a, '_> {
     }
 
     /// Formats a time, right-aligned in the time column.
-    fn time_cell(&self, clock: TimeFormat, time: u64) -> String {
+    pub(super) fn time_cell(&self, clock: TimeFormat, time: u64) -> String {
         format!("{:>width$}", clock.axis_label(time), width = self.lanes.left - 1)
     }
 
     /// Appends the horizontal lines that mark the start of a round, GST or the start of a lasso's
     /// cycle, if these fall after `last` and no later than `time`.
-    fn marker_rows(&mut self, last: Option<u64>, time: u64, clock: TimeFormat) {
+    pub(super) fn marker_rows(&mut self, last: Option<u64>, time: u64, clock: TimeFormat) {
         for TimeMarker { at, text: caption, is_round } in time_markers(self.scene, last, time) {
             if is_round {
                 let mut line = self.rule(&caption);
@@ -171,11 +174,11 @@ impl<'a> TextDiagram<'a, '_> {
     }
 
     /// Removes the processes whose pause has ended by `time` from the paused set.
-    fn resume_paused(&mut self, time: u64) {
+    pub(super) fn resume_paused(&mut self, time: u64) {
         self.paused.retain(|_, until| *until > time);
     }
 
-    fn row(&mut self, row: &DiagramRow<'a>) {
+    pub(super) fn row(&mut self, row: &DiagramRow<'a>) {
         let step = &row.steps[0];
         let actions = row.actions.clone();
         match step.trigger() {
@@ -285,6 +288,12 @@ impl<'a> TextDiagram<'a, '_> {
         if took > long && !lost {
             let clock = TimeFormat::from_header(&self.scene.trace.header);
             head.push((TextStyle::Faint, format!("sent {} earlier", clock.duration(took))));
+        } else if row.is_overtaken {
+            let clock = TimeFormat::from_header(&self.scene.trace.header);
+            head.push((
+                TextStyle::Faint,
+                format!("sent at {}", clock.duration(self.scene.when(message.at))),
+            ));
         }
         if let (true, Some((_, first))) = (row.steps.len() > 1, notes.first_mut()) {
             *first = format!("each {first}");
@@ -326,10 +335,10 @@ impl<'a> TextDiagram<'a, '_> {
     }
 
     /// Appends the decisions and outputs of the steps, each in a box on its lifeline.
-    fn outputs(&mut self, steps: &[AtomicStep<'a>]) {
+    pub(super) fn outputs(&mut self, steps: &[AtomicStep<'a>]) {
         for step in steps {
             for (at, event) in step.outputs() {
-                let is_witness = self.scene.witnesses.contains(&at);
+                let is_witness = self.marks_outputs && self.scene.witnesses.contains(&at);
                 let ink = if is_witness { TextStyle::Bad } else { TextStyle::Decision };
                 let (label, note) = match &event.kind {
                     EventKind::Decide { value } => {

@@ -1,5 +1,6 @@
 //! Compares rendered runs with golden files. `UPDATE_GOLDEN=1` regenerates them.
 
+mod abridged;
 mod cycle;
 mod exports;
 mod intervals;

@@ -1,6 +1,6 @@
 //! Tests the renderers on damaged, hostile and very large traces.
 
-use quorate_diagram::{TextOptions, html, itf, mermaid, shiviz, svg, table, text};
+use quorate_diagram::{TextOptions, counterexample, html, itf, mermaid, shiviz, svg, table, text};
 use quorate_trace::{DistinguishedProcess, EventKind, FaultyProcess, MessageFlip, Trace};
 
 use crate::samples::{self, flooding, saved};
@@ -66,7 +66,13 @@ fn damaged_traces_are_drawn_without_panic() {
 
 pub(crate) fn draw_quickly(trace: &Trace) {
     let options = TextOptions::default();
-    let all = text(trace, &options) + &table(trace, &options) + &svg(trace) + &converted(trace);
+    let violated = trace.footer.requirements.iter().find(|one| one.verdict == "violated");
+    let abridged = counterexample(trace, violated.map_or("", |one| &one.name), &options);
+    let all = text(trace, &options)
+        + &abridged
+        + &table(trace, &options)
+        + &svg(trace)
+        + &converted(trace);
     assert!(!all.is_empty());
 }
 

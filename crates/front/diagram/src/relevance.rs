@@ -1,0 +1,197 @@
+//! Decides which parts of a run an abridged diagram shows.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use quorate_trace::{Event, EventKind, RequirementVerdict};
+
+use crate::atomic_steps::AtomicStep;
+use crate::describe;
+use crate::trace_index::TraceIndex;
+
+/// How often a process takes the same kind of step before further ones count as retries.
+const REPEATS_MAX: usize = 2;
+
+/// How much an event tells, from most to least. A long diagram loses the last ranks first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Rank {
+    Witness,
+    /// A fault of a process or of links, a request or a decision.
+    Milestone,
+    /// A lie, or a message that is lost, repeated or damaged.
+    MessageFault,
+    /// A write to stable storage, or an output.
+    Effect,
+    StateChange,
+    Other,
+}
+
+pub(crate) fn rank(scene: &TraceIndex<'_>, (at, event): (usize, &Event)) -> Rank {
+    use EventKind as Kind;
+    match &event.kind {
+        _ if scene.witnesses.contains(&at) => Rank::Witness,
+        Kind::Input { .. } | Kind::Request { .. } | Kind::Decide { .. } => Rank::Milestone,
+        Kind::Crash { .. } | Kind::Restart { .. } | Kind::Pause { .. } => Rank::Milestone,
+        Kind::Cut { .. } | Kind::Heal { .. } | Kind::Step { .. } => Rank::Milestone,
+        Kind::Drift { .. } | Kind::Flip { .. } | Kind::FlipRecord { .. } => Rank::Milestone,
+        Kind::Unsent { .. } | Kind::Missed { .. } | Kind::Duplicate { .. } => Rank::MessageFault,
+        Kind::Lost { .. } if !is_implied_loss(event) => Rank::MessageFault,
+        Kind::Receive { .. } if scene.arriving(event).is_some_and(|one| one.is_faulty()) => {
+            Rank::MessageFault
+        }
+        Kind::Store { .. } | Kind::Output { .. } | Kind::Broken { .. } | Kind::Expose { .. } => {
+            Rank::Effect
+        }
+        Kind::State { .. } => Rank::StateChange,
+        _ => Rank::Other,
+    }
+}
+
+fn step_rank(scene: &TraceIndex<'_>, step: &AtomicStep<'_>) -> Rank {
+    step.events.iter().map(|event| rank(scene, *event)).min().unwrap_or(Rank::Other)
+}
+
+/// Returns true for a loss that a crash or a partition in the diagram already explains.
+pub(crate) fn is_implied_loss(event: &Event) -> bool {
+    matches!(&event.kind, EventKind::Lost { cause, .. } if cause == "down" || cause == "cut")
+}
+
+pub(crate) fn is_output(event: &Event) -> bool {
+    matches!(event.kind, EventKind::Decide { .. } | EventKind::Output { .. })
+}
+
+/// Returns a label without its numbers, which all messages or outputs of one kind share.
+fn kind_of(label: &str) -> String {
+    label.chars().filter(|mark| mark.is_alphabetic()).collect()
+}
+
+/// A violation, with the events that lead to it.
+pub(crate) struct Violation<'a> {
+    pub(crate) verdict: &'a RequirementVerdict,
+    /// Whether it may lie in what never happens. A trace does not say which requirements are of
+    /// liveness, so this holds in every complete run, unless decisions conflict.
+    pub(crate) may_be_liveness: bool,
+    /// For each event, whether it happened before one that shows the violation (Lamport 1978).
+    pub(crate) is_in_past: Vec<bool>,
+}
+
+impl<'a> Violation<'a> {
+    pub(crate) fn new(scene: &TraceIndex<'_>, verdict: &'a RequirementVerdict) -> Self {
+        let events = &scene.trace.events;
+        let decides = |at: &usize| matches!(events[*at].kind, EventKind::Decide { .. });
+        // One process may decide on one request, and wait for ever on the next.
+        let is_conflict = scene.witnesses.len() >= verdict.witnesses.len().max(2)
+            && scene.witnesses.iter().all(decides);
+        let is_complete =
+            scene.time.is_none_or(|time| time.complete) || scene.cycle_start().is_some();
+        let may_be_liveness = is_complete && !is_conflict;
+        // A process that does not answer is in nobody's causal past, and may be why another waits.
+        let is_all = verdict.witnesses.is_empty() || may_be_liveness && scene.time.is_some();
+        let mut is_in_past = alloc::vec![is_all; events.len()];
+        scene.witnesses.iter().for_each(|at| is_in_past[*at] = true);
+        if !is_conflict {
+            // The verdict may name only one side: the leader that lacks what another commits.
+            is_in_past.iter_mut().zip(events).for_each(|(is, event)| *is |= is_output(event));
+            let last_of = |who: &u16| events.iter().rposition(|one| one.process == *who);
+            verdict.witnesses.iter().filter_map(last_of).for_each(|at| is_in_past[at] = true);
+        }
+        let mut reached = BTreeSet::new();
+        for (at, event) in events.iter().enumerate().rev() {
+            let node = (event.process, event.copy);
+            if is_in_past[at] || reached.contains(&node) {
+                reached.insert(node);
+                is_in_past[at] = true;
+                let arrives = !matches!(event.kind, EventKind::Lost { .. });
+                if let Some(sent) = scene.send_position(event).filter(|_| arrives) {
+                    is_in_past[sent] = true;
+                }
+            }
+        }
+        Self { verdict, may_be_liveness, is_in_past }
+    }
+
+    /// Returns the indices of the steps that are worth a row, the most telling first.
+    pub(crate) fn steps(&self, scene: &TraceIndex<'_>, steps: &[AtomicStep<'_>]) -> Vec<usize> {
+        let horizon = self.is_in_past.iter().rposition(|is| *is).unwrap_or(0);
+        // A prefix ends with its violation, which a fault or a request may complete.
+        let is_prefix = scene.time.is_some_and(|time| !time.complete);
+        let shown_at = scene.witnesses.iter().rfind(|at| is_output(&scene.trace.events[**at]));
+        let last_of = |who: &u16| steps.iter().rposition(|step| step.process == *who);
+        let waiting = self.verdict.witnesses.iter().filter(|_| self.may_be_liveness);
+        let last_steps: Vec<usize> = waiting.filter_map(last_of).collect();
+        let (mut repeats, mut ranked) = (BTreeMap::new(), Vec::new());
+        for (index, step) in steps.iter().enumerate() {
+            let (at, mut rank) = (step.events[0].0, step_rank(scene, step));
+            let is_in_cycle = scene.cycle_start().is_some_and(|start| step.time >= start);
+            if last_steps.contains(&index)
+                || self.verdict.witnesses.is_empty() && index + 1 == steps.len()
+            {
+                rank = Rank::Witness;
+            } else if rank <= Rank::Milestone {
+                repeats.clear();
+            } else if is_in_cycle {
+                rank = Rank::MessageFault;
+            } else if self.may_be_liveness && shown_at.is_none_or(|shown| at > *shown) {
+                let count: &mut usize = repeats.entry(step_kind(scene, step)).or_default();
+                *count += 1;
+                if *count > REPEATS_MAX {
+                    continue;
+                }
+                // A step without effect may be why a process waits.
+                rank = rank.min(Rank::Effect);
+            }
+            let is_from_outside = rank <= Rank::Milestone && step.outputs().next().is_none();
+            if step.events.iter().any(|(at, _)| self.is_in_past[*at])
+                || is_from_outside && (at < horizon || is_prefix)
+            {
+                let is_later = !is_prefix
+                    && rank > Rank::Milestone
+                    && !is_in_cycle
+                    && shown_at.is_some_and(|shown| at > *shown);
+                let focus =
+                    shown_at.copied().unwrap_or(if self.may_be_liveness { 0 } else { horizon });
+                ranked.push((is_later, rank, at.abs_diff(focus), index));
+            }
+        }
+        ranked.sort_unstable();
+        ranked.into_iter().map(|(.., index)| index).collect()
+    }
+}
+
+/// Returns what a step has in common with its retries: process, sender and kind of event.
+fn step_kind(scene: &TraceIndex<'_>, step: &AtomicStep<'_>) -> (u16, Option<u16>, String) {
+    let first = step.events[0].1;
+    let from = scene.arriving(first).map(|message| message.from);
+    (step.process, from, kind_of(&describe::predicate(scene, first)))
+}
+
+/// Cuts the milestones, faults of messages and outputs out of the steps. Returns them, and their
+/// indices by kind, the most telling first: the rarer a kind of event is, the more it tells.
+pub(crate) fn milestones<'a>(
+    scene: &TraceIndex<'a>,
+    steps: &[AtomicStep<'a>],
+) -> (Vec<AtomicStep<'a>>, Vec<Vec<usize>>) {
+    let mut parts = Vec::new();
+    for step in steps {
+        let part = |events| AtomicStep { events, ..*step };
+        if let Some(first) = step.trigger().filter(|it| rank(scene, *it) <= Rank::MessageFault) {
+            // A partition is one event for each direction.
+            let is_like = |one: &(usize, &Event)| {
+                core::mem::discriminant(&one.1.kind) == core::mem::discriminant(&first.1.kind)
+            };
+            parts.push(part(step.events.iter().copied().filter(is_like).collect()));
+        }
+        parts.extend(step.outputs().map(|output| part(alloc::vec![output])));
+    }
+    let (mut ranked, mut kinds) = (Vec::new(), BTreeMap::<String, Vec<usize>>::new());
+    for (index, part) in parts.iter().enumerate() {
+        match step_rank(scene, part) {
+            Rank::Witness | Rank::Milestone => ranked.push(alloc::vec![index]),
+            _ => kinds.entry(step_kind(scene, part).2).or_default().push(index),
+        }
+    }
+    ranked.extend(kinds.into_values());
+    ranked.sort_by_key(Vec::len);
+    (parts, ranked)
+}
